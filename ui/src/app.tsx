@@ -1,4 +1,4 @@
-// The frame: left what to run, centre what happens, right what is selected, bottom when.
+// Page layout: setup on the left, views in the centre, inspector on the right, timeline at the bottom.
 
 import { useSignalEffect } from "@preact/signals";
 import { BranchDialog } from "./frame/branch";
@@ -24,9 +24,9 @@ export function App() {
     const at = route.value;
     if (at.at === "run") void openRun(at.run);
     else closeRun();
-    // What was chosen there is to be seen.
+    // On a narrow screen, collapse the left panel to reveal the selected view.
     if (narrow.peek()) leftFolded.value = at.at !== "bench";
-    // Whoever was sent the address of a service finds the others beside it.
+    // A link to a service also opens the list of services.
     if (at.at === "store" || at.at === "tracker") leftTab.value = "services";
   });
   useSignalEffect(() => {

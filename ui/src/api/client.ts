@@ -1,15 +1,14 @@
-// Asks the lab over HTTP, and turns every way of failing into one kind of error with a sentence.
+// HTTP client for the lab. Every failure becomes a `LabError` with a readable message.
 
 import type { Check, Experiment, LogPage, Mode, Order, Run, Value } from "./types";
 
-/** Why the lab did not do what was asked. */
 export class LabError extends Error {
-  /** HTTP status; 0 when the lab did not answer. */
+  /** HTTP status, or 0 if the lab did not respond. */
   readonly status: number;
   readonly field: string | null;
   readonly line: number | null;
   readonly column: number | null;
-  /** What to do about it, when the lab knows. */
+  /** Suggested remedy, if any. */
   readonly next: string | null;
 
   constructor(status: number, message: string, more: Partial<LabError> = {}) {
@@ -22,7 +21,7 @@ export class LabError extends Error {
     this.next = more.next ?? null;
   }
 
-  /** The message and, where known, what to do next. */
+  /** The message, followed by the suggested remedy if there is one. */
   get sentence(): string {
     return this.next ? `${this.message}; ${this.next}` : this.message;
   }
@@ -32,7 +31,7 @@ const GONE = "The lab is not responding. Restart it with: rumormill lab";
 const SIGNED_OUT =
   "This page is not authorized. Open the URL that the lab printed in the terminal.";
 
-/** Asks the lab something; every way of failing is a `LabError`. */
+/** Sends a request and returns its JSON body. Throws a `LabError` on any failure other than an abort. */
 export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
   let answer: Response;
   try {
@@ -62,7 +61,7 @@ async function refusal(answer: Response): Promise<LabError> {
   );
 }
 
-/** A request that brings something along. */
+/** Returns the options for a POST with a JSON body. */
 export function post(body: unknown, signal?: AbortSignal): RequestInit {
   return {
     method: "POST",
@@ -72,7 +71,6 @@ export function post(body: unknown, signal?: AbortSignal): RequestInit {
   };
 }
 
-/** What the event log is asked for. */
 export interface LogQuery {
   kind?: string;
   text?: string;
@@ -88,7 +86,7 @@ function query(of: LogQuery): string {
   return parts.toString();
 }
 
-/** An id such as `r1` names another run after the lab restarts, so it must not get into an address. */
+/** Replaces the id with the stable link name: an id such as `r1` means a different run after the lab restarts. */
 function byLink(run: Run): Run {
   return { ...run, id: run.link ?? run.id };
 }

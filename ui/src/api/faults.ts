@@ -1,23 +1,23 @@
-// What can be done to a run by hand, in the words of a run's plan: it is kept there as it is sent here.
+// Manual fault injection, branching and saving. Faults have the same format here as in a run's plan.
 
 import { ask, post } from "./client";
 import type { Value } from "./types";
 
-/** A span of time, as a plan writes it. */
+/** A duration, as serialized in a plan. */
 export interface Span {
   secs: number;
   nanos: number;
 }
 
-/** Some of a run's peers. */
+/** Selects a subset of a run's peers. */
 export type Peers =
   | "all"
   | { numbers: number[] }
   | { share: { from: number; to: number } }
-  /** The lab says of a run's plan which `peers` were drawn, unless they are very many. */
+  /** In a plan returned by the lab, `peers` lists the selected peers unless there are too many. */
   | { random: { count: number; draw: number; peers?: number[] } };
 
-/** What happens to messages on a link, besides latency. */
+/** Link conditions other than base latency. */
 export interface Conditions {
   loss: number;
   duplication: number;
@@ -28,14 +28,13 @@ export interface Conditions {
   upload?: number | null;
 }
 
-/** The value of a parameter in a plan. */
 export type Parameter =
   | { count: number }
   | { number: number }
   | { flag: boolean }
   | { text: string }
   | { span: Span }
-  /** Values with how many peers in a row have each, peer 1 first. */
+  /** Run-length encoded values, starting at peer 1. */
   | { per_peer: [number, number][] };
 
 /** A fault of a simulated disk. */
@@ -47,7 +46,7 @@ export type DiskFault =
   | "fill"
   | "free";
 
-/** What can go wrong, be mended, or be asked. */
+/** A fault, a repair or a request. */
 export type Fault =
   | "heal"
   | "drop_in_flight"
@@ -70,13 +69,12 @@ export type Fault =
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };
 
-/** A fault and when it happens. */
 export interface Timed {
   at: Span;
   fault: Fault;
 }
 
-/** What a branch does differently from its parent. */
+/** Where a branch starts and how it differs from its parent. */
 export interface BranchOrder {
   at_s?: number;
   event?: string;
@@ -89,17 +87,17 @@ export interface BranchOrder {
 
 const of = (run: string) => `/api/runs/${encodeURIComponent(run)}`;
 
-/** Does something to a run under way; it is in the plan from then on, at the time that comes back. */
+/** Injects a fault into a running run. The lab adds it to the plan at the returned time. */
 export function inject(run: string, fault: Fault): Promise<{ at_s: number; text: string }> {
   return ask(`${of(run)}/faults`, post({ fault }));
 }
 
-/** Starts a run that is its parent up to a moment, and goes on by itself. */
+/** Starts a run that replays its parent up to the branch point and then continues independently. */
 export function branch(run: string, order: BranchOrder): Promise<string> {
   return ask<{ run: string }>(`${of(run)}/branch`, post(order)).then((answer) => answer.run);
 }
 
-/** Writes an experiment that repeats a run with all that was done to it. */
+/** Saves a run, including manual faults, as an experiment that reproduces it. */
 export function save(
   run: string,
   as: { name: string; title?: string; overwrite?: boolean },

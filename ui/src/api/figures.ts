@@ -1,15 +1,15 @@
-// What the lab computes from runs: metrics, comparisons, explorations of many seeds, sweeps.
+// API for results computed from runs: metrics, comparisons, seed explorations and sweeps.
 
 import type { Histogram } from "../plot/histogram";
 import { ask, post } from "./client";
 import type { LogLine, Mode, Outcome, Run, Value } from "./types";
 
-/** One measure of a run over its time. */
+/** The time series of one metric. */
 export interface Series {
   id: string;
   name: string;
   unit: string;
-  /** Series of one group belong into one plot. */
+  /** Series in the same group share a plot. */
   group: string;
   kind: "rate" | "gauge" | "count";
   values: (number | null)[];
@@ -17,7 +17,7 @@ export interface Series {
   mean: number | null;
 }
 
-/** The measures of a run: a value for each column of `dt` seconds. */
+/** A run's metrics, with one value per interval of `dt` seconds. */
 export interface Metrics {
   from: number;
   to: number;
@@ -26,16 +26,16 @@ export interface Metrics {
   histograms: Histogram[];
 }
 
-/** A number that runs have in common. */
+/** One total, with a value for each compared run. */
 export interface Total {
   name: string;
   unit: string;
   values: (number | null)[];
-  /** Each value to the first run's. */
+  /** Ratio of each value to the first run's. */
   ratios: (number | null)[];
 }
 
-/** The first event that differs. */
+/** The first event at which two runs diverge. */
 export interface Difference {
   n: number | null;
   t: number;
@@ -46,7 +46,6 @@ export interface Difference {
   aligned: "event by event" | "peer by peer";
 }
 
-/** Runs beside each other. */
 export interface Comparison {
   runs: Run[];
   totals: Total[];
@@ -54,25 +53,25 @@ export interface Comparison {
   parameters: { name: string; values: unknown[] }[];
 }
 
-/** Many seeds of one experiment. */
+/** A job that runs one experiment with many seeds. */
 export interface Exploration {
   job: string;
   experiment: string;
   state: "running" | "ended" | "stopped";
   seeds: [number, number];
   done: number;
-  /** A letter a seed: . not yet, c completed, t time limit, v violated, f failed. */
+  /** One letter per seed: . pending, c completed, t time limit, v violated, f failed. */
   outcomes: string;
   failing: number[];
   shrink: Shrinking | null;
   found: Found | null;
-  /** Once all seeds have run. */
+  /** Present once all seeds have run. */
   summary?: Coverage | null;
   error?: string | null;
   values?: Record<string, Value>;
 }
 
-/** How far a failing run has been made smaller; pairs are before and now. */
+/** Progress of shrinking a failing run. Each pair is [original, current]. */
 export interface Shrinking {
   tries: number;
   state: string;
@@ -104,7 +103,7 @@ export interface Found {
   text: string;
 }
 
-/** What one measure was over the seeds of a point. */
+/** Statistics of one metric over the seeds of a sweep point. */
 export interface Measure {
   unit: string;
   mean: number;
@@ -115,7 +114,7 @@ export interface Measure {
   values: number[];
 }
 
-/** One parameter over several values. */
+/** A job that runs an experiment for several values of one parameter. */
 export interface Sweep {
   job: string;
   experiment: string;
@@ -126,7 +125,7 @@ export interface Sweep {
   error?: string | null;
 }
 
-/** A job of the lab, in its list. */
+/** An entry in the job list. */
 export interface JobLine {
   link: string;
   job: string;
@@ -177,7 +176,7 @@ const LETTERS: Record<string, Outcome | null> = {
   s: "stopped",
 };
 
-/** The outcome that a letter of an exploration stands for; null for a seed that has not run. */
+/** Returns the outcome for a letter of `Exploration.outcomes`, or null if the seed has not run. */
 export function outcomeOf(letter: string): Outcome | null {
   return LETTERS[letter] ?? null;
 }

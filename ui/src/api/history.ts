@@ -1,12 +1,12 @@
-// What the lab says of a run's recording: the space-time diagram, searches, states.
+// API for querying a recorded trace: space-time diagram, search and statecharts.
 
 import { ask } from "./client";
 import type { LogLine } from "./types";
 
-/** One event as the diagram gets it: what is empty may be left out. */
+/** An event in the space-time diagram. Empty fields may be omitted. */
 export type Happening = Pick<LogLine, "id" | "t" | "peer" | "kind" | "name"> & Partial<LogLine>;
 
-/** [sent event, its end's event, from, to, sent at, ended at, kind, lost, bytes] */
+/** [send event, delivery or drop event, from, to, send time, end time, kind, lost, bytes] */
 export type MessageRow = [
   sent: string,
   end: string | null,
@@ -20,43 +20,42 @@ export type MessageRow = [
 ];
 
 interface SpacetimeBase {
-  /** The span that is answered for, seconds. */
+  /** The time range covered, in seconds. */
   from: number;
   to: number;
-  /** Events in it, of the peers in sight. */
+  /** Number of events in the range at the visible peers. */
   total: number;
-  /** The same of all peers. */
+  /** Number of events in the range at all peers. */
   total_all?: number;
-  /** The rows, top to bottom: so ordered that arrows are short. */
+  /** The rows from top to bottom, ordered to keep arrows short. */
   peers: number[];
-  /** Peers for which there was no row. */
+  /** Number of peers omitted because of the row limit. */
   hidden_peers: number;
-  /** Peers left out because nothing happened to them. */
+  /** Number of peers omitted because they had no events. */
   quiet_peers: number;
-  /** A sample when not `detail`. */
+  /** Only a sample unless `detail` is set. */
   messages: MessageRow[];
-  /** Messages drawn, and all. */
+  /** Number of messages returned, and their total. */
   shown?: number;
   of?: number;
 }
 
-/** A span of a run as peers and messages: event by event, or as counts when there are too many. */
+/** A time range of a run: individual events, or counts per column if there are too many. */
 export type Spacetime =
   | (SpacetimeBase & { detail: true; events: Happening[] })
   | (SpacetimeBase & {
       detail: false;
       columns: number;
       rows: [number, number[]][];
-      /** What is rare is told one by one all the same. */
+      /** Rare events, which are listed individually even in this mode. */
       marks?: Happening[];
       marks_of?: number;
     });
 
-/** What the diagram is asked for. */
 export interface SpacetimeQuery {
   from?: number;
   to?: number;
-  /** Columns of counts, when there are too many events. */
+  /** Number of columns to use if events are aggregated into counts. */
   width: number;
   peers?: readonly number[] | null;
   rows: number;
@@ -64,44 +63,42 @@ export interface SpacetimeQuery {
   limit: number;
 }
 
-/** What a search found: single events, or pairs for a pattern of two. */
+/** Search results: single events, or pairs for a two-event pattern. */
 export interface Found {
   events: LogLine[];
   matches: [LogLine, LogLine | null][];
   more: boolean;
-  /** Where to go on: the `after` of the next search. */
+  /** The `after` value for the next page. */
   next: string | null;
   scanned: number;
 }
 
-/** What is searched for; what is left out matches everything. */
+/** An omitted filter matches everything. */
 export interface SearchQuery {
   kind?: string;
   text?: string;
-  /** An event, or two: "sent push then delivered digest within 500ms". */
+  /** A pattern of one or two events, such as "sent push then delivered digest within 500ms". */
   pattern?: string;
   after?: string;
   limit?: number;
 }
 
-/** One state of a chart, within its parent. */
 export interface ChartState {
   name: string;
   parent: string | null;
-  /** Peers in it at the moment asked for. */
+  /** Number of peers in this state at the requested time. */
   peers_now: number;
 }
 
-/** One way from a state to another. */
 export interface ChartTransition {
   from: string | null;
   to: string | null;
   count: number;
-  /** What it followed on and how many times: kinds of message, names of timers. */
+  /** The message kinds and timer names that triggered it, with counts. */
   triggers: [name: string, count: number][];
 }
 
-/** The states that peers of one community tell of. */
+/** The statechart reported by the peers of one community. */
 export interface Chart {
   name: string;
   initial: string | null;
@@ -109,10 +106,9 @@ export interface Chart {
   transitions: ChartTransition[];
 }
 
-/** The charts of a run, and each peer's states at the moment asked for. */
+/** A run's statecharts, and each peer's active states at the requested time. */
 export interface Charts {
   charts: Chart[];
-  /** The states of each, after the names of their charts. */
   peers: Record<string, [chart: string, state: string][]>;
 }
 

@@ -1,4 +1,4 @@
-// One run's WebSocket: hands on what it hears, and comes back by itself when the line breaks.
+// WebSocket connection to one run, with automatic reconnection.
 
 import type { ClientMessage, Word } from "./types";
 
@@ -7,24 +7,23 @@ export type Line = "connecting" | "open" | "lost" | "closed";
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 4000;
 
-/** Words as they came, for another thread: a text is handed on in no time, an object is not. */
+/** The raw JSON of each message. Posting a string to a worker is much cheaper than cloning an object. */
 export const textOf = new WeakMap<Word, string>();
 
-/** Who is told what. */
 export interface Listener {
   hear(word: Word): void;
   changed(line: Line): void;
-  /** Has everything been heard? Then a closed line is not a lost one. */
+  /** Whether all data has been received, in which case a closed connection is not an error. */
   complete(): boolean;
 }
 
-/** Listens to a run until closed. Each connection starts anew with a hello. */
+/** Streams a run's messages until closed. Every new connection starts with a hello. */
 export class LiveLine {
   private socket: WebSocket | null = null;
   private retry_ms = RETRY_MS_MIN;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private closed = false;
-  /** What was asked while there was no line; only the last of it, since each request replaces the one before. */
+  /** The last request made while disconnected. Each request supersedes the previous one. */
   private waiting: ClientMessage | null = null;
 
   constructor(
@@ -64,7 +63,7 @@ export class LiveLine {
     this.retry_ms = Math.min(this.retry_ms * 2, RETRY_MS_MAX);
   }
 
-  /** Asks something of the run; on a line that is not open, as soon as it is. */
+  /** Sends a request, or defers it until the connection is open. */
   say(request: ClientMessage): void {
     if (this.closed) return;
     if (this.socket?.readyState === WebSocket.OPEN) {
@@ -72,14 +71,14 @@ export class LiveLine {
       return;
     }
     this.waiting = request;
-    // The lab hung up when all was told; now there is something to ask.
+    // The lab closed the connection after its last frame, so reconnect to send the request.
     if (this.socket === null && this.listener.complete()) {
       clearTimeout(this.timer);
       this.connect();
     }
   }
 
-  /** Hangs up for good. */
+  /** Closes the connection and stops reconnecting. */
   close(): void {
     if (this.closed) return;
     this.closed = true;

@@ -1,18 +1,17 @@
-// Networks of statecharts elsewhere: what is heard there becomes a run.
+// API for joining a network of remote statecharts, whose events are recorded as a run.
 
 import { ask, post } from "./client";
 
-/** What to hear: which event led from which state to which, everything that states were asked, or both. */
+/** What to subscribe to: transitions ("trace"), every event offered to a state ("spy"), or both. */
 export type Hears = "trace" | "spy" | "both";
 
-/** A network to join. */
 export interface Wanted {
-  /** A broker's address, or what a program says for others to join by. */
+  /** A broker URL, or the join address that a program prints. */
   place: string;
   hears: Hears;
   key: string;
 }
 
-/** Joins a network; gives the run that it becomes. */
+/** Joins a network and returns the id of the new run. */
 export const joinNetwork = (wanted: Wanted) =>
   ask<{ run: string }>("/api/networks", post(wanted)).then((a) => a.run);

@@ -1,54 +1,53 @@
-// What the lab tells of a run's course and of single moments in it.
+// API for a run's timeline and for its state at a given time.
 
 import { ask } from "./client";
 import type { LogLine, Run } from "./types";
 
-/** What a mark on the timeline stands for. */
 export type MarkKind = "fault" | "crash" | "restart" | "target" | "note" | "violated" | "done";
 
-/** Something worth going to. */
+/** A notable event on the timeline. */
 export interface Mark {
   t: number;
   kind: MarkKind;
-  /** 0 for the run as a whole. */
+  /** 0 if the marker applies to the whole run. */
   peer: number;
   name: string;
   text: string;
   event: string | null;
 }
 
-/** The course of a run in columns of equal width. */
+/** A run's activity, in columns of equal duration. */
 export interface Timeline {
   from: number;
   to: number;
   live: boolean;
   recorded: boolean;
-  /** Events in all that is recorded. */
+  /** Total number of recorded events. */
   total: number;
-  /** Width of a column, seconds of the run. */
+  /** Column width, in seconds of run time. */
   dt: number;
-  /** Messages in each column. */
+  /** Message counts per column. */
   sent: number[];
   delivered: number[];
   dropped: number[];
-  /** Peers that are done, and targets met, by the end of each column. */
+  /** Number of finished peers and of met targets at the end of each column. */
   done: number[];
   met: number[];
   marks: Mark[];
-  /** Marks that were left out, for there are too many. */
+  /** Number of markers omitted because of the limit. */
   marks_hidden: number;
 }
 
-/** A value as the lab shows it, whatever its type was. */
+/** A generic tree representation of a value of any type. */
 export type Tree =
   | { type: "struct"; name: string; fields: [string, Tree][] }
   | { type: "map"; entries: [string, Tree][]; more: number }
   | { type: "list"; items: Tree[]; more: number }
   | { type: "leaf"; text: string };
 
-/** A message, timer or request that will reach a peer. */
+/** A message, timer or request that a peer has yet to handle. */
 export interface Pending {
-  /** Seconds of the run; null for what waits at the peer itself. */
+  /** Due time in seconds of run time, or null if it is already queued at the peer. */
   at: number | null;
   what: "message" | "timer" | "request";
   from: number | null;
@@ -57,7 +56,7 @@ export interface Pending {
   bytes: number;
 }
 
-/** A simulated peer at one moment. */
+/** The state of a simulated peer at one point in time. */
 export interface PeerState {
   peer: number;
   t: number;
@@ -66,16 +65,16 @@ export interface PeerState {
   status: string;
   clock: { offset_ns: number; drift_ppm: number };
   state: Tree;
-  /** Before the peer's last activation up to the moment. */
+  /** The state before the peer's most recent activation. */
   before: Tree | null;
-  /** Paths of the fields that this activation changed: "known.3". */
+  /** Paths of the fields that this activation changed, such as "known.3". */
   changed: string[];
   timers: Pending[];
   timers_more: number;
-  /** Messages under way to it. */
+  /** Messages in flight to the peer. */
   inbox: Pending[];
   inbox_more: number;
-  /** What waits while it is paused or slow. */
+  /** Inputs queued while the peer is paused or slow. */
   waiting: Pending[];
   waiting_more: number;
   disk: {
@@ -85,17 +84,16 @@ export interface PeerState {
   };
 }
 
-/** A message as it was sent. */
 export interface MessageBody {
   event: LogLine;
   text: string;
-  /** Hexadecimal digits. */
+  /** Hex-encoded. */
   bytes: string;
   length: number;
   source: "re-executed" | "recorded";
 }
 
-/** What led to an event and what it led to. */
+/** The causal past and future of an event. */
 export interface Cone {
   event: LogLine;
   past: { peers: [number, number][]; events: number };
@@ -112,23 +110,22 @@ export interface Explanation {
   html: string;
 }
 
-/** What became of the messages from one peer to another. */
+/** Delivery statistics for the messages from one peer to another. */
 export interface LinkTimes {
   sent: number;
   delivered: number;
   lost: number;
-  /** How long those took that arrived; of very many, the latest are measured. */
+  /** Latency of the delivered messages. If there are very many, only the most recent are measured. */
   took: { measured: number; least_s: number; median_s: number; most_s: number } | null;
 }
 
-/** What a search of the events is asked. */
 export interface SearchQuery {
   kind?: string;
   name?: string;
   text?: string;
   peer?: number;
   other?: number;
-  /** Only what this event led to at once. */
+  /** Matches only the direct effects of this event. */
   cause?: string;
   from?: number;
   to?: number;
@@ -174,7 +171,7 @@ export const past = {
     ),
 };
 
-/** The recording of a run in progress lags by about a second: waits for an event to be in it. */
+/** Fetches an event, with retries: the recording of a run in progress lags by about a second. */
 export async function recorded(run: Run, id: string, signal: AbortSignal) {
   for (let tries = run.state === "ended" ? 1 : 6; ; tries--) {
     const [line] = await past.events(run.id, [id], signal);

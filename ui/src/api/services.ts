@@ -1,22 +1,21 @@
-// Services on this machine, which are stores of real servers and trackers: which the lab knows, and how they answer.
+// API for the services (stores and trackers) that the lab knows on this machine.
 
 import { ask, post } from "./client";
 
 export type ServiceKind = "store" | "tracker";
 
-/** A service in the list of services. */
 export interface ServiceLine {
   kind: ServiceKind;
-  /** Its first address: host and port. */
+  /** The first address, as host:port. */
   address: string;
   addresses: string[];
-  /** What it says of itself; null of one that somebody named. */
+  /** Details reported by the service. Null if it was added manually by address. */
   pid: number | null;
   folder: string | null;
   about: string | null;
 }
 
-/** What a service tells at a moment; why nothing is known of it, when it does not answer. */
+/** A service's current status, or the reason why it is unreachable. */
 export interface Answer<Told> {
   address: string;
   answers: boolean;

@@ -1,13 +1,13 @@
-// Stores of real servers: how far their replicas are, and what one asks of them.
+// API for running stores: replica status and control.
 
 import { ask, post } from "./client";
 import type { Answer } from "./services";
 
 export type Service = "online" | "offline" | "overloaded";
 
-/** A line of updates: how many of it a replica holds, and how many it has executed. */
+/** A replica's position in one update stream: the number of updates received and executed. */
 export interface LineTold {
-  /** Whose line it is; null: the forced updates, or a replica that the store no longer names. */
+  /** The originating replica. Null for forced updates, or for a replica that the store no longer lists. */
   replica: number | null;
   forced: boolean;
   incarnation: number;
@@ -15,19 +15,19 @@ export interface LineTold {
   executed: number;
 }
 
-/** A replica as its store tells of it. Of one that is not reached nothing else is known. */
+/** A replica's status. The other fields are meaningless unless `reached` is set. */
 export interface ReplicaTold {
   replica: number;
   reached: boolean;
-  /** Is it a member, or a spare? Null: nobody could be asked. */
+  /** True for a member, false for a spare, null if no replica could be queried. */
   member: boolean | null;
-  /** It takes no calls: no member, or without its state. */
+  /** Rejects calls because it is not a member or has no state. */
   fenced: boolean;
-  /** It takes no calls: it may have been evicted. */
+  /** Rejects calls because it may have been evicted. */
   out_of_touch: boolean;
-  /** It takes no calls for a moment, while all replicas agree on something. */
+  /** Briefly rejects calls during a barrier across all replicas. */
   stopped: boolean;
-  /** How long after the question it answered. */
+  /** Response time. */
   after_ms: number | null;
   service: Service | null;
   lines: LineTold[];
@@ -44,7 +44,6 @@ export interface ReplicaTold {
 const at = (address: string) => `/api/stores/${encodeURIComponent(address)}`;
 
 export const stores = {
-  /** How far its replicas are. */
   status: async (address: string, signal: AbortSignal): Promise<Answer<ReplicaTold[]>> => {
     const answer = await ask<Answer<{ replicas: ReplicaTold[] }>>(at(address), { signal });
     return { ...answer, told: answer.told?.replicas ?? null };

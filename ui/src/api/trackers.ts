@@ -1,17 +1,17 @@
-// Trackers, where nodes of overlays meet: who is there, as the lab has gathered it.
+// API for the status of trackers, the membership services of overlay networks.
 
 import { ask } from "./client";
 import type { Answer } from "./services";
 
 export interface NodeTold {
-  /** Host and port. */
+  /** host:port */
   node: string;
   standing: "alive" | "suspect";
-  /** Seconds since its last sign of life. */
+  /** Seconds since the tracker last heard from the node. */
   silent_s: number;
-  /** How often it has registered. */
+  /** Number of times the node has registered. */
   incarnation: number;
-  /** Who reports that it is gone. */
+  /** The nodes that have reported it as failed. */
   reporters: string[];
 }
 
@@ -24,26 +24,26 @@ export type NodeEvent =
   | "LEAVE"
   | "GONE";
 
-/** Something that happened to a node. */
+/** An entry in the tracker's event log. */
 export interface HappenedTold {
   ago_s: number;
   node: string;
   event: NodeEvent;
-  /** Who reported it, if that was another one. */
+  /** The reporting node, if it was a different one. */
   by: string | null;
 }
 
-/** An overlay at a moment. Of a very large one only a part of the nodes and links. */
+/** A snapshot of an overlay. Nodes and links are truncated if it is very large. */
 export interface OverlayTold {
   totals: { nodes: number; suspects: number; links: number };
   nodes: NodeTold[];
-  /** From which node to which, by their places in the list, and the cost in milliseconds. */
+  /** [source index in `nodes`, destination index, cost in milliseconds] */
   links: [number, number, number][];
-  /** Who has gone of late, and how many seconds ago. */
+  /** Recently departed nodes, with the seconds since they left. */
   gone: [string, number][];
-  /** The latest first. */
+  /** Newest first. */
   log: HappenedTold[];
-  /** Who is silent for longer is suspected to be gone. */
+  /** A node that is silent for longer than this is suspected of having failed. */
   silence_s: number;
 }
 

@@ -1,12 +1,12 @@
-// What the lab says and hears: the shapes of its HTTP and WebSocket interface.
+// Types of the lab's HTTP and WebSocket API.
 
-/** How a run is run. */
+/** Whether a run is simulated or uses real processes. */
 export type Mode = "sim" | "processes";
 
-/** A value of a parameter, as the form sends it. */
+/** A parameter value, as sent by the form. */
 export type Value = number | boolean | string;
 
-/** One parameter of an experiment: the form has a field for each. */
+/** An experiment parameter. The form has one field for each. */
 export interface Param {
   name: string;
   kind: "count" | "number" | "flag" | "text" | "choice" | "span" | "expression";
@@ -18,7 +18,6 @@ export interface Param {
   variables?: string[] | null;
 }
 
-/** One experiment of the gallery. */
 export interface Experiment {
   name: string;
   title: string;
@@ -33,24 +32,24 @@ export interface Experiment {
   stop: string;
   /** The seed that its file names, if any. */
   seed?: number | null;
-  /** Properties that a run of it checks. */
+  /** The properties that its runs check. */
   checks?: string[];
   source: string;
-  /** Why the file cannot be used, if it cannot. */
+  /** The error, if the file failed to load. */
   broken: { message: string; line?: number | null; column?: number | null } | null;
 }
 
-/** What is wrong with one value, and where in it. */
+/** A validation error for one value, with its position. */
 export interface FieldError {
   field: string | null;
   message: string;
   line?: number | null;
   column?: number | null;
-  /** What to do about it, when the lab knows. */
+  /** Suggested remedy, if any. */
   next?: string | null;
 }
 
-/** The answer to a check of the form's values. */
+/** The result of validating the form. */
 export interface Check {
   ok: boolean;
   errors: FieldError[];
@@ -58,7 +57,7 @@ export interface Check {
   warnings?: { field: string | null; message: string }[];
 }
 
-/** What the form asks for. */
+/** A request to start a run. */
 export interface Order {
   experiment: string;
   values: Record<string, Value>;
@@ -72,7 +71,7 @@ export interface Order {
 
 export type Outcome = "completed" | "time-limit" | "stopped" | "violated" | "failed";
 
-/** Messages of a run so far. */
+/** Cumulative message counts of a run. */
 export interface Messages {
   sent: number;
   delivered: number;
@@ -80,13 +79,13 @@ export interface Messages {
   bytes: number;
 }
 
-/** How many peers of those that have a target have met it. */
+/** Number of peers that have met a target, and number that have that target. */
 export interface TargetCount {
   met: number;
   peers: number;
 }
 
-/** The part of a run that changes while it goes on. */
+/** The fields of a run that change while it is in progress. */
 export interface RunState {
   state: "starting" | "running" | "ended";
   outcome: Outcome | null;
@@ -104,7 +103,7 @@ export interface Run extends RunState {
   id: string;
   /** The name for links, which the page uses as the id. */
   link?: string;
-  /** Of a simulation that this lab runs: a factor, or "max". */
+  /** For a simulation that this lab is running: a speed factor, or "max". */
   speed?: string | null;
   name: string;
   experiment: string;
@@ -116,31 +115,30 @@ export interface Run extends RunState {
   folder: string | null;
   pids: number[];
   live: boolean;
-  /** What the protocol got. */
+  /** The resolved parameters passed to the protocol. */
   parameters?: Record<string, unknown> | null;
-  /** What the form said. */
+  /** The values entered in the form. */
   values?: Record<string, Value> | null;
   plan?: unknown;
-  /** The run that this one branched off. */
+  /** The run that this one was branched from. */
   parent?: { run: string; at_s: number } | null;
-  /** Properties that were checked, and those that did not hold. */
+  /** The checked properties and their violations. */
   checks?: string[];
   violations?: Violation[];
-  /** How many faults of the plan were made by hand. */
+  /** Number of faults in the plan that were injected manually. */
   by_hand?: number;
 }
 
-/** A property that did not hold. */
 export interface Violation {
   property: string;
   at_s: number;
   event: string | null;
-  /** 0 for the run as a whole. */
+  /** 0 if the violation applies to the whole run. */
   peer: number;
   text: string;
 }
 
-/** One line of the event log. Ids are text: they exceed what a number holds exactly. */
+/** One event of the log. Ids are strings because they exceed the safe integer range. */
 export interface LogLine {
   id: string;
   t: number;
@@ -156,13 +154,12 @@ export interface LogLine {
   cause: string | null;
 }
 
-/** A page of the event log. */
 export interface LogPage {
   events: LogLine[];
   more: boolean;
 }
 
-/** The first word on a run's WebSocket. */
+/** The first message on a run's WebSocket. */
 export interface Hello {
   type: "hello";
   run: Run;
@@ -171,11 +168,11 @@ export interface Hello {
   communities: string[];
   kinds: string[];
   targets: string[];
-  /** Names of what peers measure. */
+  /** Gauge names. */
   measures?: string[];
-  /** As which they know each other. */
+  /** Names of the neighbor relations between peers. */
   relations?: string[];
-  /** Is what follows the run's past, rather than its present? */
+  /** Whether the following frames replay the past instead of following the live run. */
   past?: boolean;
 }
 
@@ -184,8 +181,8 @@ export type TargetCell = [number, number, number];
 /** [peer, status, done, targets, communities, process id or 0] */
 export type PeerRow = [number, number, number, TargetCell[], number[], number];
 /**
- * [from, to, kind, community, count, bytes, lost] since the frame before, and when the latest of these messages
- * was sent or lost, in microseconds of the run: after a jump, that is any time before the frame's.
+ * [from, to, kind, community, count, bytes, lost] since the previous frame, then the run time in microseconds
+ * at which the last of these messages was sent or lost. After a seek, that can be any time before the frame's.
  */
 export type EdgeRow = [number, number, number, number, number, number, number, number?];
 /** [kind, sent, bytes] since the run began */
@@ -193,14 +190,14 @@ export type KindRow = [number, number, number];
 /** [group, peers, up, done, met, sum of current, sum of goals] */
 export type GroupRow = [number, number, number, number, number, number, number];
 
-/** [peer, measure, value]; no value of a peer that has booted anew */
+/** [peer, gauge, value]. The value is null after the peer restarts. */
 export type GaugeRow = [number, number, number | null];
 
-/** [peer, relation, all whom it knows so now] */
+/** [peer, relation, all its current neighbors in that relation] */
 export type RelatedRow = [number, number, number[]];
-/** Of a relation: how many peers know somebody so, and how many they know, added up. */
+/** Per relation: [peers with at least one neighbor, total number of neighbors] */
 export type RelatedTotal = [number, number];
-/** [peer, the parts of a circle that it answers for: from, to, each 0 to 1 clockwise from the top] */
+/** [peer, the ring ranges it owns as [from, to]]. Positions run from 0 to 1, clockwise from the top. */
 export type RangeRow = [number, [number, number][]];
 
 /** [peer, the note's name, its text] */
@@ -215,18 +212,18 @@ export type OperationRow = [
   result: string,
   failed: boolean,
 ];
-/** The peers reached after one number of hops, and when the first and the last were. */
+/** The peers reached at one hop count, with the times of the first and the last arrival. */
 export type HopRow = [peers: number, first: number, last: number];
 
-/** What changed since the frame before. */
+/** The changes since the previous frame. */
 export interface Frame {
   type: "frame";
   t: number;
   run?: Partial<RunState> & {
-    /** How many there are by now. */
+    /** Current number of peers. */
     peers?: number;
     trace_dropped?: number;
-    /** How much of a recording has been read, 0 to 1; absent when all is. */
+    /** Fraction of the recording loaded so far. Absent once loading is complete. */
     loading?: number;
   };
   dict?: {
@@ -239,7 +236,7 @@ export interface Frame {
   peers?: PeerRow[];
   labels?: Record<string, string>;
   edges?: EdgeRow[];
-  /** The messages that arrived, of all kinds together. */
+  /** Delivered messages, summed over all kinds. */
   deliveries?: EdgeRow[];
   published?: PublishedRow[];
   operations?: OperationRow[];
@@ -251,39 +248,36 @@ export interface Frame {
   log_skipped?: number;
   groups?: GroupRow[];
   cursor?: CursorRow;
-  /** Peers of the groups that the page looks into. */
+  /** The peers of the groups that the page has zoomed in on. */
   members?: PeerRow[];
-  /** Why the lab could not do what the page asked last. */
+  /** The error, if the page's last request failed. */
   problem?: string;
-  /** Where peers stand in the protocol's own picture: [peer, x, y], both 0 to 1. */
+  /** Positions reported by the protocol: [peer, x, y], with coordinates from 0 to 1. */
   positions?: [number, number, number][];
-  /** What peers have measured. */
   gauges?: GaugeRow[];
-  /** Measured values that are not followed, because there are too many. */
+  /** Number of gauge values dropped because of the limit. */
   gauges_left_out?: number;
-  /** Whom peers know. */
   related?: RelatedRow[];
   related_totals?: RelatedTotal[];
-  /** What peers answer for. */
   ranges?: RangeRow[];
 }
 
-/** Where in the run's time the page is. */
+/** The page's position in the run. */
 export interface CursorRow {
-  /** Seconds of the run. */
+  /** Run time in seconds. */
   t: number;
-  /** Events up to here, and in all that is recorded so far. */
+  /** Number of events up to the cursor, and total recorded so far. */
   n: number;
   of: number;
-  /** The last event up to here. */
+  /** The last event at or before the cursor. */
   event: LogLine | null;
-  /** Seconds of the run in a second of a person's; 0 when it stands still. */
+  /** Playback speed in run seconds per wall-clock second, or 0 when paused. */
   speed: number;
-  /** Does the page follow the run? Otherwise it looks at its past. */
+  /** Whether the page follows the live run instead of showing its past. */
   live: boolean;
 }
 
-/** What the page asks of the run's WebSocket. */
+/** A request from the page on a run's WebSocket. */
 export type ClientMessage =
   | { type: "seek"; t: number }
   | { type: "seek"; event: string }

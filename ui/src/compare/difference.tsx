@@ -1,4 +1,4 @@
-// The first event that differs: what both runs did up to there, and what each did then.
+// Shows where two runs first diverge: the preceding events, then each run's next event.
 
 import type { Comparison } from "../api/figures";
 import type { LogLine } from "../api/types";
@@ -14,7 +14,7 @@ const ALIGNED = {
     "Real processes have no global event order, so events are compared one peer at a time, ignoring timestamps.",
 };
 
-/** An event in a line. */
+/** Describes an event in one line. */
 export function eventWords(of: LogLine): string {
   const where = of.peer === 0 ? "network" : `peer ${of.peer}`;
   return `${where} ${of.kind} ${describe(of, (peer) => `peer ${peer}`)}`

@@ -1,13 +1,13 @@
-// The runs of a comparison, each at the same moment: a line to the lab for every run.
+// Keeps one connection per compared run and seeks them all to the same time.
 
 import { signal } from "@preact/signals";
 import { lab } from "../api/client";
 import { LiveLine } from "../api/live";
 import { Bench } from "../model/run";
 
-/** A run of a comparison as it was at the common moment. */
+/** The state of one compared run at the shared cursor time. */
 export class Compared {
-  /** Grows whenever there is news. */
+  /** Incremented on every update. */
   readonly tick = signal(0);
   readonly error = signal<string | null>(null);
   bench: Bench | null = null;
@@ -33,7 +33,7 @@ export class Compared {
         changed: (now) => {
           if (now === "open") this.ask();
         },
-        // The line is needed as long as somebody may move the cursor.
+        // Keep reconnecting, because the user can move the cursor at any time.
         complete: () => false,
       });
     } catch (error) {
@@ -41,7 +41,7 @@ export class Compared {
     }
   }
 
-  /** Shows the run as it was at this moment; null for its end, or its present. */
+  /** Seeks to `t`. Null means the end of the run, or its live state. */
   seek(t: number | null): void {
     this.wanted = t;
     this.ask();
@@ -52,7 +52,6 @@ export class Compared {
     else this.line?.say({ type: "live" });
   }
 
-  /** Lets go of the line. */
   close(): void {
     this.closed = true;
     this.line?.close();

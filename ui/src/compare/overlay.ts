@@ -1,13 +1,13 @@
-// The same measure of several runs in one plot, on one time axis.
+// Plots the same metric of several runs on a shared time axis.
 
 import type { Metrics, Series } from "../api/figures";
 import type { PlotData } from "../plot/model";
 import { runColor, runDash, runLetter } from "./looks";
 
-/** Places of the common time axis. */
+/** Number of sample intervals on the shared time axis. */
 const PLACES = 600;
 
-/** The measures that at least one of the runs has, in the order of the first that has them. */
+/** Returns the union of the runs' metrics, by priority and then in order of first appearance. */
 export function measures(all: readonly (Metrics | null)[]): Series[] {
   const known = new Map<string, Series>();
   for (const metrics of all)
@@ -16,13 +16,13 @@ export function measures(all: readonly (Metrics | null)[]): Series[] {
   return [...known.values()].sort((a, b) => weight(a) - weight(b));
 }
 
-/** What people compare first: totals and progress before kinds of message. */
+/** Sort key: totals and progress come before per-kind metrics. */
 function weight(series: Series): number {
   if (/^(sent|in_flight|latency|done)$|^target:.+:(median|met)$/.test(series.id)) return 0;
   return series.id.includes(":") ? 2 : 1;
 }
 
-/** The value of a series at a moment; null outside of the run's time. */
+/** Returns the value at time `t`, or null outside the run's time range. */
 export function valueAt(of: Metrics, series: Series, t: number): number | null {
   if (t < of.from || t > of.to) return null;
   const place = Math.min(series.values.length - 1, Math.floor((t - of.from) / of.dt));
@@ -35,7 +35,7 @@ function titleOf(measure: Series): string {
   return noun.charAt(0).toUpperCase() + noun.slice(1) + rate;
 }
 
-/** One measure of all the runs. */
+/** Builds the plot of one metric across all runs. */
 export function overlay(
   measure: Series,
   all: readonly (Metrics | null)[],

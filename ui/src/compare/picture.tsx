@@ -1,4 +1,4 @@
-// A small picture of a run at a moment: its peers on a ring, as far as they are, and who has talked.
+// Thumbnail of a run at one point in time: peers on a ring, coloured by progress, and their links.
 
 import { useEffect, useRef } from "preact/hooks";
 import { progressColor, readPalette } from "../graph/colors";
@@ -8,9 +8,9 @@ import { theme } from "../state/preferences";
 import { exact, plural, span } from "../words/format";
 import type { Compared } from "./lines";
 
-/** Links that are drawn, the busiest first; the words below count all. */
+/** Maximum number of links drawn, busiest first. The caption counts all of them. */
 const LINKS_MAX = 1200;
-/** Peers that are drawn one by one. */
+/** Maximum number of peers drawn. */
 const PEERS_MAX = 4000;
 
 function draw(canvas: HTMLCanvasElement, of: Bench, dark: boolean): number {

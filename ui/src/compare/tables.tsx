@@ -1,4 +1,4 @@
-// What runs amount to, and in which parameters they differ.
+// Tables of the compared runs' totals and of the parameters that differ.
 
 import type { Comparison, Total } from "../api/figures";
 import { inUnit } from "../plot/units";

@@ -1,4 +1,4 @@
-// Runs beside each other: on one timeline, at one moment, in one table.
+// The comparison view: several runs on a shared timeline, with thumbnails and tables.
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { figures, type Metrics } from "../api/figures";
@@ -76,7 +76,7 @@ function Comparing({ ids }: { ids: string[] }) {
   );
 }
 
-/** The runs that are compared: open one, let go of one, add one. */
+/** The list of compared runs, with controls to open, remove and add runs. */
 function Chosen({ runs }: { runs: string[] }) {
   const dark = theme.value === "dark";
   const known = allRuns.value ?? [];
@@ -145,7 +145,7 @@ interface AtProps {
   move: (t: number) => void;
 }
 
-/** The runs' pictures at one moment, and the scrubber that moves them together. */
+/** A thumbnail of each run, and one scrubber that seeks them all. */
 function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
   const lines = useMemo(() => ids.map((id) => new Compared(id)), []);
   useEffect(
@@ -155,7 +155,7 @@ function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
     [],
   );
   useEffect(() => {
-    // A dragged scrubber asks for many moments; the last of a tenth of a second counts.
+    // Debounce seeks while the scrubber is dragged.
     const soon = setTimeout(() => {
       for (const line of lines) line.seek(at);
     }, 100);
@@ -189,7 +189,7 @@ function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
   );
 }
 
-/** Measures of all runs in one plot each. */
+/** One plot per metric, with a curve for each run. */
 function Overlays({ all, ids, at, move }: AtProps & { all: (Metrics | null)[] }) {
   const dark = theme.value === "dark";
   const list = measures(all);

@@ -1,4 +1,4 @@
-// Many seeds: how each ended, and the first that failed, made as small as it gets.
+// The exploration view: the outcome of each seed, and the first failure after shrinking.
 
 import { useEffect, useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";

@@ -1,4 +1,4 @@
-// The wall of outcomes: a small mark for each seed, told apart by shape as well as by colour.
+// Grid of outcomes with one marker per seed. Outcomes differ in shape as well as colour.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { outcomeOf } from "../api/figures";
@@ -6,7 +6,7 @@ import { plural } from "../words/format";
 
 const SIZE = 12;
 
-/** The shape of an outcome within a square of 12 by 12. */
+/** The marker for each outcome, in a 12 by 12 box. */
 const SHAPES: Record<string, { path: string; color: string; hollow?: boolean }> = {
   c: { path: "M2 2h8v8H2Z", color: "var(--high)" },
   t: { path: "M6 1.5L11 10.5H1Z", color: "var(--middle)" },
@@ -24,12 +24,11 @@ const WORDS: Record<string, string> = {
   s: "stopped",
 };
 
-/** An outcome in words. */
 export function outcomeWords(letter: string): string {
   return WORDS[letter] ?? "unknown";
 }
 
-/** How many seeds had each outcome, the most frequent first. */
+/** Counts the seeds per outcome, most frequent first and pending seeds last. */
 export function tally(outcomes: string): [string, number][] {
   const counts = new Map<string, number>();
   for (const letter of outcomes) counts.set(letter, (counts.get(letter) ?? 0) + 1);
@@ -52,7 +51,7 @@ export function Mark({ letter }: { letter: string }) {
 interface Props {
   outcomes: string;
   first: number;
-  /** The seed that is pointed out. */
+  /** The seed to highlight. */
   found: number | null;
   pick: (seed: number) => void;
 }
@@ -92,7 +91,7 @@ export function Wall({ outcomes, first, found, pick }: Props) {
         aria-label={`Outcomes of ${plural(outcomes.length, "seed")}: ${tally(outcomes)
           .map(([one, n]) => `${n} ${outcomeWords(one)}`)
           .join(", ")}. Arrow keys select a seed; Enter runs it.`}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: the keys below go from seed to seed
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys move between seeds
         tabIndex={0}
         onMouseMove={(event) => setAt(under(event) ?? at)}
         onClick={(event) => {

@@ -1,4 +1,4 @@
-// Why a run failed: the lab's explanation of each violation, which is also the one in report.html.
+// The failure view: the lab's explanation of each violation, as in report.html.
 
 import { useEffect } from "preact/hooks";
 import { past } from "../api/past";

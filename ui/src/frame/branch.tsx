@@ -1,4 +1,4 @@
-// "Branch here": what will happen differently from the cursor on, before the new run begins.
+// The "Branch here" dialog: edits the faults and parameters that a branch applies from the cursor on.
 
 import { useState } from "preact/hooks";
 import type { Param, Run, Value } from "../api/types";
@@ -116,7 +116,7 @@ function Branch({ of }: { of: Bench }) {
   );
 }
 
-/** Parameters that may change while a run goes on: all but the number of peers. */
+/** Returns the parameters that can change mid-run: all except the number of peers. */
 function changeable(run: Run): Param[] {
   const of = experiments.value?.find((e) => e.name === run.experiment);
   return (of?.parameters ?? []).filter((param) => param.name !== "peers");

@@ -1,4 +1,4 @@
-// The middle of the page: the views of the open run, or the experiment that is about to run.
+// The centre panel: the views of the open run, or the selected experiment.
 
 import type { ComponentType } from "preact";
 import { CompareView } from "../compare/view";

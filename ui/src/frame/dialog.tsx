@@ -1,4 +1,4 @@
-// A dialog: over the page while it is open, closed by Esc, its button, or a press beside it.
+// A modal dialog that closes on Esc, with its close button, or on a click outside.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
@@ -20,7 +20,7 @@ export function Dialog({ open, close, title, testid, wide, children }: Props) {
     if (!open) dialog.current?.close();
   }, [open]);
   return (
-    // biome-ignore lint/a11y/useKeyWithClickEvents: Esc closes a dialog by itself
+    // biome-ignore lint/a11y/useKeyWithClickEvents: a dialog closes on Esc natively
     <dialog
       ref={dialog}
       class={wide ? "dialog wide" : "dialog"}

@@ -1,4 +1,4 @@
-// The button that folds a side panel away, or back.
+// The button that collapses or expands a side panel.
 
 import { leftFolded, rightFolded } from "../state/preferences";
 

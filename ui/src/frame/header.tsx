@@ -1,4 +1,4 @@
-// The header: what is on the bench, how it goes, and the page's own switches.
+// The header: title and progress of the open run, and the page-wide buttons.
 
 import { LabError, lab } from "../api/client";
 import type { Bench } from "../model/run";
@@ -66,7 +66,7 @@ export function Header() {
   );
 }
 
-/** The address says everything that can be seen: run, view, selection, moment. */
+/** Copies the URL, which encodes the run, view, selection and cursor time. */
 async function copyAddress(): Promise<void> {
   try {
     await navigator.clipboard.writeText(location.href);

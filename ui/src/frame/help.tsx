@@ -1,4 +1,4 @@
-// What things mean, and the keys.
+// The help dialog: a glossary and the keyboard shortcuts.
 
 import { signal } from "@preact/signals";
 import { go } from "../state/route";
@@ -7,7 +7,6 @@ import { Dialog } from "./dialog";
 
 export const helpOpen = signal(false);
 
-/** Keys in groups, so that one finds them. */
 const KEYS: [string, [string, string][]][] = [
   [
     "Time",

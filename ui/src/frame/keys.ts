@@ -1,4 +1,4 @@
-// The keys of the page, wherever the focus is, unless somebody is typing.
+// Global keyboard shortcuts. They are disabled while the user types in a field.
 
 import { fitAsked } from "../graph/settings";
 import { letGo } from "../inspector/selected";
@@ -13,10 +13,10 @@ import { isOffered } from "../state/views";
 import { shiftPlaySpeed, togglePlay } from "../strip/playing";
 import { helpOpen } from "./help";
 
-/** What a key does; false when it has nothing to do here. */
+/** Handles a key press. Returns false if the shortcut does not apply. */
 type Press = () => boolean;
 
-/** Is a key meant for the control that has the focus? */
+/** Returns whether the focused control should handle the key instead. */
 function taken(event: KeyboardEvent): boolean {
   const at = event.target;
   if (!(at instanceof HTMLElement)) return false;
@@ -25,11 +25,11 @@ function taken(event: KeyboardEvent): boolean {
     return !["checkbox", "radio"].includes(at.type) || /^( |Arrow.*)$/.test(event.key);
   if (at.closest("dialog[open]")) return event.key !== "?";
   if (at.closest(".rows") && /^(Home|End)$/.test(event.key)) return true;
-  // Space presses a button or opens a summary; that is what whoever is on it wants.
+  // Space activates a focused button or summary.
   return event.key === " " && at.closest("button, summary, a") !== null;
 }
 
-/** Moves the cursor by seconds of the run. */
+/** Moves the cursor by the given seconds of run time. */
 function seconds(by: number): boolean {
   const at = cursor.peek();
   if (!at) return false;
@@ -52,7 +52,7 @@ function toMark(back: boolean): boolean {
   return true;
 }
 
-/** The selected peer, or those in the lasso. */
+/** Returns the selected peer, or else the peers in the lasso. */
 function selectedPeers(): number[] {
   const at = route.peek();
   if (at.at !== "run") return [];
@@ -86,7 +86,7 @@ function cut(): boolean {
 function search(): boolean {
   const at = route.peek();
   if (at.at !== "run") return false;
-  // The space-time diagram searches by itself.
+  // The space-time diagram has its own search box.
   if (at.view === "spacetime") return false;
   adjust({ view: "log" });
   requestAnimationFrame(() => document.getElementById("log-filter")?.focus());
@@ -154,7 +154,7 @@ function press(event: KeyboardEvent): boolean {
   return of?.() ?? false;
 }
 
-/** Listens to the keyboard, after the view that has the focus. */
+/** Installs the shortcuts. The focused view sees each key first. */
 export function followKeys(): void {
   addEventListener("keydown", (event) => {
     if (!event.defaultPrevented && press(event)) event.preventDefault();

@@ -1,4 +1,4 @@
-// The left panel: what to run, and what has been run.
+// The left panel: experiments, runs and services.
 
 import { Services } from "../services/list";
 import { Form } from "../setup/form";

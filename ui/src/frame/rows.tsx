@@ -1,23 +1,23 @@
-// A list of which only the rows in sight exist, so that ten thousand cost no more than thirty.
+// A virtualized list that renders only the visible rows.
 
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-/** Rows beyond the edge that exist already, for smooth scrolling. */
+/** Extra rows rendered beyond each edge, for smooth scrolling. */
 const SPARE = 8;
 
 interface Props {
   count: number;
-  /** Height of each row, pixels. */
+  /** Row height in pixels. */
   height: number;
   row: (index: number) => ComponentChildren;
   label: string;
   testid?: string;
-  /** Keep the end in sight while rows are added, until somebody scrolls up. */
+  /** Scrolls to the end as rows are added, until the user scrolls up. */
   follow?: boolean;
-  /** Called when the first row comes into sight. */
+  /** Called when the first row becomes visible. */
   atTop?: (() => void) | undefined;
-  /** A number that changes when rows were put before the first: the view stays where it was. */
+  /** Running count of rows inserted at the top, used to preserve the scroll position. */
   prepended?: number;
 }
 

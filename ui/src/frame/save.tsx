@@ -1,4 +1,4 @@
-// "Save as experiment": the open run with all that was done to it by hand, as a file that repeats it.
+// The "Save as experiment" dialog: writes a file that reproduces the open run, including manual faults.
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";

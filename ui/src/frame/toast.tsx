@@ -1,4 +1,4 @@
-// A short word about what has just been done, or could not be; it goes by itself.
+// Toast notifications for success and failure, which disappear after a few seconds.
 
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
@@ -7,18 +7,15 @@ const STAYS_MS = 6000;
 
 interface Said {
   text: string;
-  /** Did something fail? */
   bad: boolean;
 }
 
 const said = signal<Said | null>(null);
 
-/** Says that something has been done. */
 export function tell(text: string): void {
   said.value = { text, bad: false };
 }
 
-/** Says why something could not be done. */
 export function complain(text: string): void {
   said.value = { text, bad: true };
 }

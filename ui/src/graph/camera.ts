@@ -1,10 +1,10 @@
-// From the picture's own coordinates to the screen's and back.
+// Converts between world coordinates and screen coordinates.
 
 export interface Camera {
-  /** The point of the picture in the middle of the screen. */
+  /** The world point at the centre of the screen. */
   x: number;
   y: number;
-  /** Pixels for one unit of the picture. */
+  /** Pixels per world unit. */
   scale: number;
 }
 
@@ -13,11 +13,10 @@ export interface Size {
   height: number;
 }
 
-/** Smallest and largest scale, as multiples of the one that fits. */
+/** Zoom limits, relative to the scale at which the whole graph fits. */
 const ZOOM_MIN = 0.2;
 const ZOOM_MAX = 80;
 
-/** Where a point of the picture is on the screen. */
 export function toScreen(camera: Camera, size: Size, x: number, y: number): [number, number] {
   return [
     (x - camera.x) * camera.scale + size.width / 2,
@@ -25,7 +24,6 @@ export function toScreen(camera: Camera, size: Size, x: number, y: number): [num
   ];
 }
 
-/** Which point of the picture is at a place on the screen. */
 export function toPicture(camera: Camera, size: Size, sx: number, sy: number): [number, number] {
   return [
     (sx - size.width / 2) / camera.scale + camera.x,
@@ -33,7 +31,7 @@ export function toPicture(camera: Camera, size: Size, sx: number, sy: number): [
   ];
 }
 
-/** Zooms so that the point under the pointer stays there. */
+/** Zooms while keeping the point under the pointer fixed. */
 export function zoomAt(
   camera: Camera,
   size: Size,
@@ -50,7 +48,7 @@ export function zoomAt(
   };
 }
 
-/** The camera that shows all points (x, y, x, y, ...) with a margin in pixels on each side. */
+/** Returns a camera that shows all points (x, y, x, y, ...), with a margin in pixels on each side. */
 export function fitAll(points: Float32Array, size: Size, margin: { x: number; y: number }): Camera {
   let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
   for (let i = 0; i + 1 < points.length; i += 2) {
@@ -64,7 +62,7 @@ export function fitAll(points: Float32Array, size: Size, margin: { x: number; y:
   if (!(right >= left)) return { x: 0, y: 0, scale: 100 };
   const wide = Math.max(40, size.width - 2 * margin.x);
   const high = Math.max(40, size.height - 2 * margin.y);
-  // A single peer has no extent: it is shown as if there were a few.
+  // Assume a minimum extent, so that a single peer does not give an infinite scale.
   const scale = Math.min(wide / Math.max(right - left, 0.5), high / Math.max(bottom - top, 0.5));
   return { x: (left + right) / 2, y: (top + bottom) / 2, scale };
 }

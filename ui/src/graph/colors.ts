@@ -1,4 +1,4 @@
-// Colours of the picture: kinds of message by Okabe and Ito, progress from red over amber to green.
+// Graph colours: the Okabe-Ito palette for message kinds, and red through amber to green for progress.
 
 /** Okabe and Ito's seven colours, then five of Paul Tol's. Further kinds are grey. */
 const OKABE_ITO = [
@@ -22,23 +22,22 @@ const OKABE_ITO_DARK = [
   ...["#9a8cf0", "#d9679d", "#7fd6c8", "#d080e0", "#6fbf5a"],
 ] as const;
 
-/** The colour at a place of the palette: see state/colors.ts. */
+/** Returns the colour of a palette slot. Slots are assigned in state/colors.ts. */
 export function kindColor(kind: number, dark: boolean): string {
   const colors = dark ? OKABE_ITO_DARK : OKABE_ITO;
   return colors[kind] ?? (dark ? "#8a9099" : "#8a857c");
 }
 
-/** Lines of the overlay are quiet, and unlike any kind of message. */
+/** Muted colours for neighbor relations, distinct from those of message kinds. */
 const RELATIONS = ["#47535f", "#a08a5c", "#8466b0", "#4f8f83", "#5f7fb8"] as const;
 const RELATIONS_DARK = ["#c3ced8", "#c2ab7a", "#b296e0", "#79b8ab", "#87a5dc"] as const;
 
-/** The colour of a relation between peers, by its number. */
 export function relationColor(name: number, dark: boolean): string {
   const colors = dark ? RELATIONS_DARK : RELATIONS;
   return colors[name % colors.length] ?? colors[0];
 }
 
-/** The colours that the canvas takes from the style sheet. */
+/** The style sheet's colours, for drawing on a canvas. */
 export interface Palette {
   dark: boolean;
   paper: string;
@@ -52,7 +51,7 @@ export interface Palette {
   high: string;
 }
 
-/** Reads the palette from the page's present theme. */
+/** Reads the palette of the current theme. */
 export function readPalette(dark: boolean): Palette {
   const style = getComputedStyle(document.documentElement);
   const of = (name: string) => style.getPropertyValue(`--${name}`).trim();
@@ -79,7 +78,7 @@ function channels(hex: string): [number, number, number] {
   return [(n >> 16) & 255, (n >> 8) & 255, n & 255];
 }
 
-/** A colour between two, both as #rrggbb. */
+/** Interpolates between two hex colours. */
 export function mix(from: string, to: string, share: number): string {
   const a = channels(from);
   const b = channels(to);
@@ -87,7 +86,7 @@ export function mix(from: string, to: string, share: number): string {
   return `rgb(${part(0)}, ${part(1)}, ${part(2)})`;
 }
 
-/** Red over amber to green, for a share from 0 to 1. */
+/** Maps a fraction from 0 to 1 to red through amber to green. */
 export function progressColor(share: number, of: Pick<Palette, "low" | "middle" | "high">): string {
   return share < 0.5 ? mix(of.low, of.middle, share * 2) : mix(of.middle, of.high, share * 2 - 1);
 }

@@ -1,21 +1,21 @@
-// What hands do to a picture: wheel zooms at the pointer, drag pans or moves a peer, shift and drag
-// draw a lasso, a click selects, a click with control asks for the path there.
+// Pointer input for the graph. The wheel zooms, dragging pans or moves a peer, Shift-drag draws a lasso, a click
+// selects, and Ctrl-click shows the path to a peer.
 
 import type { Stage } from "./stage";
 
-/** A press that moves less than this, pixels, is a click. */
+/** A press that moves no further than this is a click. */
 const CLICK_PX = 4;
-/** Points of a lasso are at least so far apart. */
+/** Minimum distance between the points of a lasso. */
 const LASSO_STEP_PX = 4;
 
 type Point = [number, number];
 
-/** Who hears of it. A disc's index is -1 when there is none. */
+/** Receives pointer gestures. The index is -1 if there is no disc under the pointer. */
 export interface HandsListener {
   hovered(index: number, at: Point): void;
   left(): void;
   clicked(index: number, at: Point, more: boolean): void;
-  /** A lasso as far as it is drawn; null when it is done or given up. */
+  /** Reports the lasso drawn so far, or null once it is finished or cancelled. */
   drawing(lasso: Point[] | null): void;
   lassoed(lasso: Point[]): void;
 }
@@ -28,7 +28,7 @@ interface Press {
   lasso: Point[] | null;
 }
 
-/** Listens on an element for one stage; the returned function ends it. */
+/** Attaches the pointer handlers to an element. Returns a function that removes them. */
 export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListener): () => void {
   let press: Press | null = null;
   const place = (event: MouseEvent): Point => {
@@ -95,7 +95,7 @@ export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListen
 
   const wheel = (event: WheelEvent) => {
     event.preventDefault();
-    // Lines and pages are told from pixels; one notch of a wheel is about a fifth.
+    // Normalize pixel and line deltas to wheel notches. One notch zooms by 20 %.
     const step = event.deltaMode === 0 ? event.deltaY / 100 : event.deltaY / 3;
     stage.zoom(place(event), 1.2 ** -Math.max(-4, Math.min(4, step)));
   };

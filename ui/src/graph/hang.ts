@@ -1,16 +1,15 @@
-// Puts a stage onto the page: its pictures go to a canvas that is as large as the element around it.
+// Mounts a viewport on the page: its frames go to a canvas that fills the host element.
 
 import type { Stage } from "./stage";
 import type { Report } from "./talk";
 
-/** Who hears of a stage that is on the page. */
 export interface HangListener {
-  /** The camera has moved, or the places have. */
+  /** Called when the camera or the layout changes. */
   moved(): void;
   report(report: Report): void;
 }
 
-/** Shows a stage until the returned function is called. */
+/** Displays a viewport until the returned function is called. */
 export function hang(
   stage: Stage,
   host: HTMLElement,

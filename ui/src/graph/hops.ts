@@ -1,24 +1,22 @@
-// The messages by which something came about: the hops of a lookup that found its key, of a request that
-// was answered, of a rumor that was heard.
+// Finds the chain of messages that led to an event, such as the hops of a lookup, a request or a rumor.
 
 import { useEffect, useState } from "preact/hooks";
 import { past, recorded } from "../api/past";
 import type { LogLine, Run } from "../api/types";
 
-/** Longer ways are shown from their end: the beginning is in the inspector. */
+/** Only the last hops of a longer chain are drawn. The inspector shows the rest. */
 const HOPS_MAX = 60;
 
-/** One message on the way. */
 export interface Hop {
   from: number;
   to: number;
-  /** Which station it leads to, from 1; null for an answer to the message before. */
+  /** 1-based hop number, or null for a reply to the previous message. */
   station: number | null;
 }
 
 const CARRIED: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** The messages at the end of a chain of causes, since a peer last acted by itself; of an operation, all. */
+/** Returns the messages of a causal chain since its last non-message event, or all of them for an operation. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1
@@ -37,14 +35,14 @@ export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
 
 const NONE: readonly Hop[] = [];
 
-/** The hops that led to an event of a run, once they are known. */
+/** Loads the hops that led to an event. Returns an empty list until they arrive. */
 export function useHops(run: Run, event: string | null, isOperation: boolean): readonly Hop[] {
   const [hops, setHops] = useState(NONE);
   useEffect(() => {
     setHops(NONE);
     if (event === null) return;
     const stop = new AbortController();
-    // Without them the picture is as it was; the inspector says why.
+    // On failure the graph simply shows no hops. The inspector reports the error.
     recorded(run, event, stop.signal)
       .then((line) => line && past.cone(run.id, event, stop.signal))
       .then((cone) => cone && setHops(hopsOf(cone.path, isOperation)))

@@ -1,6 +1,6 @@
-// What a lasso goes around.
+// Point-in-polygon test for lasso selection.
 
-/** Is a point inside a closed line? Counts how often a ray to the right crosses it. */
+/** Uses ray casting: counts the edges that a ray to the right crosses. */
 export function inPolygon([x, y]: [number, number], line: readonly [number, number][]): boolean {
   let inside = false;
   let [bx, by] = line.at(-1) ?? [0, 0];

@@ -1,5 +1,4 @@
-// The kinds of message and the relations between peers: their colours and counts. A click hides one or shows
-// it again.
+// Legend of message kinds and neighbor relations, with colours and counts. A click toggles an entry.
 
 import { useState } from "preact/hooks";
 import type { Bench } from "../model/run";
@@ -10,7 +9,7 @@ import { count, plural } from "../words/format";
 import { kindColor, relationColor } from "./colors";
 import { hiddenKinds, hiddenRelations, toggleKind, toggleRelation } from "./settings";
 
-/** So many entries fit into the legend's one line. */
+/** Number of entries that fit on the legend's single line. */
 const FEW = 3;
 
 export function Legend({ bench }: { bench: Bench }) {
@@ -55,7 +54,7 @@ export function Legend({ bench }: { bench: Bench }) {
 }
 
 function RelationList({ bench, dark }: { bench: Bench; dark: boolean }) {
-  // It reads a signal, so it is not drawn again with what is around it.
+  // A component that reads a signal is not re-rendered with its parent, so it must subscribe itself.
   watchRun();
   const { names, totals } = bench.relations;
   if (names.length === 0) return null;

@@ -1,4 +1,4 @@
-// The peers in words, for those who hear the page and for tests: the same as the picture says.
+// Text alternative to the graph, for screen readers and tests.
 
 import { useEffect, useState } from "preact/hooks";
 import { captionOf, roleWords } from "../model/caption";
@@ -6,9 +6,9 @@ import { statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 
-/** With more peers, the table of targets is the place to read them. */
+/** Maximum number of peers listed. The targets table shows all of them. */
 const LIST_MAX = 200;
-/** Lists longer than this are refreshed once a second only. */
+/** Lists longer than this are refreshed only once per second. */
 const EAGER_MAX = 60;
 
 export function PeerList({ bench }: { bench: Bench }) {

@@ -1,13 +1,13 @@
-// Which groups of a very large run are close enough that their peers are wanted one by one.
+// Decides which groups of a very large run are zoomed in far enough to show their individual peers.
 
 import type { Stage } from "./stage";
 
-/** A cell dissolves into its peers from this side on, pixels. */
+/** Minimum cell size at which a group shows its peers. */
 const DISSOLVE_PX = 110;
-/** The lab tells the peers of at most so many groups. */
+/** The lab sends the peers of at most this many groups. */
 const GROUPS_MAX = 16;
 
-/** The groups in sight that dissolve: none until the camera is close; the ones nearest to the middle. */
+/** Returns the visible groups to expand, preferring those nearest the centre. Empty when zoomed out. */
 export function cellsInSight(stage: Stage): number[] {
   const { cell, size, bench } = stage;
   if (cell < DISSOLVE_PX) return [];

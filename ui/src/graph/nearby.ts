@@ -1,8 +1,7 @@
-// Finds the disc under the pointer among ten thousand without a look at each: a grid of buckets.
+// Spatial index for hit testing: a uniform grid that finds the disc under the pointer without a full scan.
 
 import type { Placed } from "./talk";
 
-/** Discs by the bucket that they are in. */
 export class Places {
   private readonly starts: Uint32Array;
   private readonly order: Uint32Array;
@@ -23,7 +22,7 @@ export class Places {
       bottom = Math.max(bottom, places[i + 1] ?? 0);
     }
     const [wide, high] = count > 0 ? [right - left, bottom - top] : [0, 0];
-    // About one disc a bucket.
+    // Aim for about one disc per bucket.
     this.side = Math.max(Math.sqrt((wide * high) / Math.max(1, count)), Math.max(wide, high) / 512);
     this.side = this.side > 0 ? this.side : 1;
     this.left = count > 0 ? left : 0;
@@ -63,7 +62,7 @@ export class Places {
     return Math.min(this.rows - 1, Math.max(0, Math.floor((y - this.top) / this.side)));
   }
 
-  /** Calls `found` for all discs in the buckets within `reach` of a point, and maybe some more. */
+  /** Calls `found` for every disc within `reach` of a point, and possibly for others nearby. */
   near([x, y]: [number, number], reach: number, found: (index: number) => void): void {
     for (let row = this.row(y - reach); row <= this.row(y + reach); row++) {
       const first = row * this.columns;
@@ -74,7 +73,7 @@ export class Places {
   }
 }
 
-/** The disc whose middle is nearest to a point within its own reach; single peers before groups. */
+/** Returns the nearest disc whose hit radius contains the point, or -1. Peers take precedence over groups. */
 export function nearest(
   places: Places,
   point: [number, number],
@@ -83,7 +82,7 @@ export function nearest(
   const { placed } = places;
   const { units } = placed;
   let reach = 0;
-  // Groups, which may be large, come first, then peers, which are all of one size.
+  // Groups come first and vary in size. The peers after them all have the same size.
   const firstPeer = units.findIndex((unit) => unit > 0);
   const groups = firstPeer < 0 ? units.length : firstPeer;
   for (let i = 0; i < groups; i++) reach = Math.max(reach, reachOf(i));

@@ -1,15 +1,13 @@
-// What answers a hand at once, over the painted picture: rings around what is pointed at and what is
-// selected, and the lasso while it is drawn.
+// SVG overlay for immediate pointer feedback: the hover and selection rings, and the lasso.
 
 import type { Stage } from "./stage";
 import type { Unit } from "./talk";
 
-/** Space between a disc and its ring, pixels. */
+/** Gap between a disc and its ring. */
 const GAP_PX = 4;
-/** Corners of the ring around a cell. */
+/** Corner radius of the ring around a cell. */
 const CORNER_PX = 3;
 
-/** The overlay of one picture: shapes in an SVG element. */
 export class Overlay {
   hover: Unit | null = null;
   selected: Unit | null = null;
@@ -34,7 +32,7 @@ export class Overlay {
     };
   }
 
-  /** Puts the rings where their discs are now. */
+  /** Moves the rings to the current positions of their discs. */
   follow(): void {
     for (const name of ["hover", "selected", "goal"] as const) this.ring(name);
   }
@@ -47,7 +45,7 @@ export class Overlay {
     if (index < 0) return;
     const [x, y] = this.stage.at(index);
     const reach = this.stage.radius(index) + GAP_PX;
-    // Around a disc it is a circle, around a cell a square.
+    // The ring is a circle around a disc and a rounded square around a cell.
     const isCell = this.stage.cell > 0 && (this.stage.placed.units[index] ?? 0) < 0;
     const values = {
       ...{ x: x - reach, y: y - reach, width: 2 * reach, height: 2 * reach },
@@ -60,12 +58,11 @@ export class Overlay {
     return this.stage.placed.units.indexOf(unit);
   }
 
-  /** Shows a lasso as far as it is drawn. */
+  /** Draws the lasso in progress, or clears it. */
   draw(line: readonly [number, number][] | null): void {
     this.lasso.setAttribute("points", (line ?? []).map((point) => point.join(",")).join(" "));
   }
 
-  /** Takes its shapes away. */
   end(): void {
     for (const ring of Object.values(this.rings)) ring.remove();
     this.lasso.remove();

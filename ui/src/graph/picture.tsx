@@ -1,4 +1,4 @@
-// One community's picture: the painted canvas, rings and lasso over it, and a tooltip.
+// The graph of one community: the rendered canvas, the SVG overlay and a tooltip.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Bench } from "../model/run";
@@ -41,14 +41,14 @@ interface Props {
   layout: Layout;
   /** The tree of first deliveries, when it is shown. */
   branches: readonly Branch[];
-  /** The first picture carries the name that tests look for. */
+  /** The canvas's test id. */
   name: string;
 }
 
-/** Tests that set this in the browser's storage can ask where discs are. */
+/** If this key is set in localStorage, the viewport is exposed on `window` so that tests can locate discs. */
 const DEBUG_KEY = "rumormill-debug";
 
-/** What is looked into is told to the lab once the camera has rested so long. */
+/** How long the camera must be still before the zoomed-in groups are sent to the lab. */
 const LOOK_MS = 150;
 
 export function Picture({ bench, community, layout, branches, name }: Props) {
@@ -91,7 +91,7 @@ export function Picture({ bench, community, layout, branches, name }: Props) {
   useEffect(() => stage?.style({ bar: bar.value }), [stage, bar.value]);
   const slots = { kinds: kindSlots(bench), roles: roleSlots(bench) };
   useEffect(() => stage?.style({ slots }), [stage, JSON.stringify(slots)]);
-  // Captions need room.
+  // Refit when captions appear, because they need space.
   const captions = `${bench.targets.length} ${bench.published.roles.size > 0}`;
   useEffect(() => stage?.refit(), [stage, captions]);
   useEffect(
@@ -143,7 +143,6 @@ export function Picture({ bench, community, layout, branches, name }: Props) {
   );
 }
 
-/** A picture that is on the page. */
 interface Parts {
   studio: Studio;
   stage: Stage;
@@ -169,7 +168,7 @@ function styleNow(layout: Layout): Style {
   };
 }
 
-/** Puts a picture onto the page: painter, rings, hands. */
+/** Mounts a graph: connects the render worker, the overlays and the pointer handlers. */
 function assemble(
   bench: Bench,
   community: number | null,
@@ -214,7 +213,7 @@ function assemble(
   };
 }
 
-/** Tells the lab which groups of a very large run are looked into, once the camera rests. */
+/** Returns a debounced function that tells the lab which groups of a very large run are zoomed in on. */
 function looker(bench: Bench, studio: Studio, stage: Stage): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   let told = "";
@@ -273,7 +272,7 @@ function choose(stage: Stage, unit: number, more: boolean): void {
     toggleGroup(groupOfUnit(unit));
     return;
   }
-  // A cell is looked at through its first peer's number.
+  // Clicking a cell selects its first peer.
   const peer = unit > 0 ? unit : stage.bench.groups.range(groupOfUnit(unit))[0];
   if (more && selectedPeer.peek() !== null) goal.value = peer;
   else {

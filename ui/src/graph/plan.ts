@@ -1,12 +1,12 @@
-// Keeps a run's plan fresh: what is done by hand becomes a part of it while the run goes on.
+// Keeps a run's plan up to date, because manual faults are added to it while the run is in progress.
 
 import { lab } from "../api/client";
 import type { Bench } from "../model/run";
 
-/** After a fault, the plan is read again so much later: several may come together. */
+/** Delay before reloading the plan, so that a burst of faults causes one request. */
 const READ_AFTER_MS = 300;
 
-/** Reads the plan again whenever a fault has happened, until the returned function is called. */
+/** Reloads the plan after every fault, until the returned function is called. */
 export function followPlan(bench: Bench): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const read = async () => {

@@ -1,25 +1,24 @@
-// How large discs are and whether they have captions: the page and the thread that paints them must agree.
+// Disc sizes and caption visibility, on which the main thread and the render worker must agree.
 
 const RADIUS_MIN = 1.6;
 export const RADIUS_MAX = 17;
-/** A disc's radius, of the distance to its neighbors. */
+/** Disc radius, as a fraction of the spacing between discs. */
 const SHARE = 0.3;
-/** Of the distance between groups in a grid, how much a cell fills. */
+/** Cell size, as a fraction of the grid spacing. */
 export const CELL_SHARE = 0.9;
 
-/** Radius of a peer's disc, from the distance between neighbors in pixels. */
 export function radiusFor(spacing_px: number): number {
   return Math.min(RADIUS_MAX, Math.max(RADIUS_MIN, spacing_px * SHARE));
 }
 
-/** With up to so many discs, captions are there before somebody zooms in. */
+/** Maximum number of discs for which captions are shown without zooming in. */
 const CAPTIONS_MAX = 60;
-/** In a narrower picture, captions would leave no room for what they are about, pixels. */
+/** Minimum graph width for captions, in pixels. In less, they would crowd out the discs. */
 const CAPTIONS_WIDTH_MIN = 460;
-/** More discs than this need a wider picture. */
+/** Captions for more discs than this need a wider graph. */
 const FEW = 12;
 
-/** Are captions written before somebody zooms in? */
+/** Returns whether captions are shown without zooming in. */
 export function captioned(discs: number, width: number): boolean {
   return discs <= CAPTIONS_MAX && width >= CAPTIONS_WIDTH_MIN + (discs > FEW ? 100 : 0);
 }

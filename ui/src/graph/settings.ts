@@ -1,4 +1,4 @@
-// What a person has set for all pictures: layout, gathering, hidden kinds of message, "fit".
+// User settings shared by all graphs: layout, grouping, hidden message kinds and zoom requests.
 
 import { computed, type Signal, signal } from "@preact/signals";
 import { COLLAPSES, type Collapse } from "../model/grouping";
@@ -8,36 +8,34 @@ import { LAYOUTS, type Layout, type Measure } from "./talk";
 const look = (key: "layout" | "collapse" | "by" | "bar") =>
   route.value.at === "run" ? route.value[key] : null;
 
-/** The layout in the address; null for the default. */
+/** The layout in the URL, or null for the default. */
 export const layout = computed<Layout | null>(
   () => LAYOUTS.find((name) => name === look("layout")) ?? null,
 );
-/** What peers are gathered by. */
+/** How peers are grouped. */
 export const collapse = computed<Collapse>(
   () => COLLAPSES.find((name) => name === look("collapse")) ?? "none",
 );
-/** What makes links wide. */
+/** The quantity that determines link width. */
 export const by = computed<Measure>(() => (look("by") === "bytes" ? "bytes" : "count"));
 
-/** What peers measure that is drawn as a bar at each; null for no bars. */
+/** The gauge drawn as a bar at each peer, or null for no bars. */
 export const bar = computed<string | null>(() => look("bar"));
 
-/** Relations between peers that are not drawn, by their number in the run. */
+/** Indices of the hidden neighbor relations. */
 export const hiddenRelations = signal<ReadonlySet<number>>(new Set());
-/** Groups whose peers are shown one by one. */
+/** The expanded groups. */
 export const opened = signal<number[]>([]);
-/** The peer to which a path from the selected one is drawn. */
+/** The destination of the path drawn from the selected peer. */
 export const goal = signal<number | null>(null);
-/** Kinds of message that are not drawn, by their index in the run. */
+/** Indices of the hidden message kinds. */
 export const hiddenKinds = signal<ReadonlySet<number>>(new Set());
-/** Grows when "fit" is asked for. */
+/** Incremented to request zoom to fit. */
 export const fitAsked = signal(0);
-/** The peer to bring into sight; a new object each time. */
+/** The peer to bring into view. Each request is a new object. */
 export const sought = signal<{ peer: number } | null>(null);
 
-/** Shows or hides a kind. */
 export const toggleKind = (kind: number) => toggle(hiddenKinds, kind);
-/** Shows or hides a relation. */
 export const toggleRelation = (name: number) => toggle(hiddenRelations, name);
 
 function toggle(hidden: Signal<ReadonlySet<number>>, one: number): void {
@@ -46,7 +44,7 @@ function toggle(hidden: Signal<ReadonlySet<number>>, one: number): void {
   hidden.value = next;
 }
 
-/** Shows a group's peers one by one, or gathers them again. */
+/** Expands or collapses a group. */
 export function toggleGroup(group: number): void {
   const now = opened.peek();
   opened.value = now.includes(group) ? now.filter((g) => g !== group) : [...now, group];

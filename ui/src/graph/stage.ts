@@ -1,5 +1,5 @@
-// One picture, on the page's side: where things are, where the camera looks, what is under the pointer.
-// What is seen is painted by another thread; here a hand is answered at once.
+// The main thread's side of one graph: positions, camera and hit testing. The worker renders the frames, while this
+// class responds to input immediately.
 
 import { captionOf } from "../model/caption";
 import type { Bench } from "../model/run";
@@ -9,18 +9,18 @@ import { nearest, Places } from "./nearby";
 import { CELL_SHARE, captioned, RADIUS_MAX, radiusFor } from "./radius";
 import type { LinkCard, Placed, Report, Style, ToStudio, Unit } from "./talk";
 
-/** About the width of a caption's character. */
+/** Approximate width of one caption character. */
 const CAPTION_CHARACTER_PX = 5.8;
-/** A narrower picture is one of several, without tools over it. */
+/** A graph narrower than this is one of several tiles, with no toolbar over it. */
 const TILE_PX = 460;
-/** Bars at the peers take so much, with the space before them. */
+/** Space for the gauge bars, including the gap before them. */
 const BARS_PX = 44;
 const TOOLS_PX = 32;
-/** What the tree of first deliveries says of itself takes so much. */
+/** Space for the summary of the tree of first deliveries. */
 const WORDS_PX = 44;
-/** A disc is hit from this close, however small it is, pixels. */
+/** Minimum hit radius, however small the disc. */
 const REACH_PX = 7;
-/** A picture has at most so many pixels; a finer screen gets them a little larger. */
+/** Maximum number of pixels per frame. Denser screens get an upscaled image. */
 const PIXELS_MAX = 6e6;
 
 const NOTHING: Placed = {
@@ -28,7 +28,7 @@ const NOTHING: Placed = {
   ...{ gap: 1, inner: null, anew: true },
 };
 
-/** Two corners of the square around the middle in which a circle with all places fits. */
+/** Returns two corners of the square around the smallest origin-centred circle that contains all positions. */
 function cornersAround(places: Float32Array): Float32Array {
   let far = 0;
   for (let i = 0; i < places.length; i += 2)
@@ -36,15 +36,15 @@ function cornersAround(places: Float32Array): Float32Array {
   return Float32Array.of(-far, -far, far, far);
 }
 
-/** Who shows a stage. */
+/** Displays a viewport's frames. */
 export interface Viewer {
   show(bitmap: ImageBitmap, transform: string): void;
-  /** The camera has moved, or the places have. */
+  /** Called when the camera or the layout changes. */
   moved(transform: string): void;
   report(report: Report): void;
 }
 
-/** A stage without what the studio adds to its words. */
+/** A message to the worker without the graph id, which the render client adds. */
 type ToPicture = { [W in ToStudio as W["type"]]: Omit<W, "picture"> }[ToStudio["type"]];
 
 export class Stage {
@@ -52,21 +52,21 @@ export class Stage {
   camera: Camera = { x: 0, y: 0, scale: 100 };
   size: Size = { width: 0, height: 0 };
   report: Report | null = null;
-  /** Pictures taken so far. */
+  /** Number of frames received. */
   painted_count = 0;
   private index = new Places(NOTHING);
   private painted: Camera = this.camera;
   private viewer: Viewer | null = null;
-  /** Has a hand moved the camera? Then it stays where it is. */
+  /** Whether the user has moved the camera, which disables automatic fitting. */
   private byHand = false;
   private fitScale = 100;
-  /** The peer to go to once it is shown. */
+  /** The peer to centre on as soon as it is shown. */
   private awaited: number | null = null;
-  /** Room for words below the picture, pixels. */
+  /** Space reserved for text below the graph, in pixels. */
   private below = 0;
-  /** Room for bars around the picture, pixels. */
+  /** Space reserved for bars around the graph, in pixels. */
   private bars = 0;
-  /** Are there no captions? */
+  /** Whether captions are disabled. */
   private plain = false;
   private asked = 0;
   private readonly answers = new Map<number, (link: LinkCard | null) => void>();
@@ -76,19 +76,18 @@ export class Stage {
     private readonly say: (word: ToPicture) => void,
   ) {}
 
-  /** Begins to be seen. */
   attach(viewer: Viewer): void {
     this.viewer = viewer;
   }
 
-  /** Is no longer seen; places and camera stay. */
+  /** Stops displaying frames, but keeps the positions and the camera. */
   detach(): void {
     this.viewer = null;
     this.size = { width: 0, height: 0 };
     this.look();
   }
 
-  /** Takes where the painter has put everything. */
+  /** Receives new positions from the worker. */
   place(placed: Placed): void {
     this.placed = placed;
     this.index = new Places(placed);
@@ -98,7 +97,7 @@ export class Stage {
     this.viewer?.moved(this.transform());
   }
 
-  /** Takes a picture; says when it has been seen, so that the next is painted. */
+  /** Displays a frame, then acknowledges it so that the worker can render the next. */
   draw(bitmap: ImageBitmap, camera: Camera, report: Report): void {
     this.painted = camera;
     this.painted_count += 1;
@@ -110,7 +109,7 @@ export class Stage {
     requestAnimationFrame(() => this.say({ type: "shown" }));
   }
 
-  /** Where the last picture belongs while the camera has gone on. */
+  /** Returns the CSS transform that aligns the last frame with the current camera. */
   private transform(): string {
     const [was, is] = [this.painted, this.camera];
     const k = is.scale / was.scale;
@@ -127,18 +126,18 @@ export class Stage {
     this.viewer?.moved(this.transform());
   }
 
-  /** Takes the canvas's new size in CSS pixels. */
+  /** Sets the canvas size in CSS pixels. */
   resize(width: number, height: number): void {
     this.size = { width, height };
     if (this.byHand) this.look();
     else this.fit();
   }
 
-  /** Shows everything. */
+  /** Zooms to fit the whole graph. */
   fit(): void {
     this.byHand = false;
     const { x, y } = this.margin();
-    // Above are the tools; bars would lie under them.
+    // Shift the graph down so that the toolbar does not cover the bars.
     const below = this.bars > 0 ? -TOOLS_PX : this.below;
     const { places } = this.placed;
     const shown = this.bars > 0 ? cornersAround(places) : places;
@@ -148,24 +147,24 @@ export class Stage {
     this.look();
   }
 
-  /** Shows everything again when there is another room for it, unless somebody has moved the picture. */
+  /** Fits again after the available space has changed, unless the user has moved the camera. */
   refit(): void {
     if (!this.byHand && this.size.width > 0) this.fit();
   }
 
-  /** Room for captions and tools around the discs, pixels. */
+  /** Returns the margin for captions and tools, in pixels. */
   private margin(): { x: number; y: number } {
     const { units } = this.placed;
     const groups = this.report?.groups ?? [];
     if (this.bench.aggregated) return { x: 40, y: 84 };
-    // They stand where captions would.
+    // The bars take the place of the captions.
     if (this.bars > 0) return { x: this.bars + 24, y: this.bars + 44 };
     if (this.size.width < TILE_PX || this.plain) return { x: 26, y: 30 };
     if (!captioned(units.length, this.size.width)) return { x: 36, y: 58 };
     let longest = groups.reduce((most, card) => Math.max(most, card.name.length + 6), 8);
     for (const unit of units)
       if (unit > 0) longest = Math.max(longest, captionOf(this.bench, unit).length);
-    // Groups are larger than peers, the more so the more they hold.
+    // Leave room for the largest group disc.
     const wide = RADIUS_MAX * (Math.max(1, ...(this.placed.sizes ?? [])) - 1);
     const x = 30 + longest * CAPTION_CHARACTER_PX + wide;
     return { x: Math.min(x, this.size.width * 0.36), y: 74 + wide };
@@ -180,15 +179,15 @@ export class Stage {
     this.go({ scale, x: x - dx / scale, y: y - dy / scale });
   }
 
-  /** Brings a place on the screen to the middle. */
+  /** Centres the camera on a screen position. */
   centre(at: [number, number]): void {
     this.pan(this.size.width / 2 - at[0], this.size.height / 2 - at[1]);
   }
 
-  /** Brings a peer to the middle, close enough to be told apart. */
+  /** Centres on a peer and zooms in far enough to distinguish it. */
   goTo(peer: number): void {
     const at = this.indexOf(peer);
-    // A peer of a group that is being opened is shown in a moment.
+    // If the peer's group is still being expanded, retry when the new positions arrive.
     this.awaited = at < 0 ? peer : null;
     if (at < 0) return;
     const [x, y] = [this.placed.places[2 * at] ?? 0, this.placed.places[2 * at + 1] ?? 0];
@@ -210,12 +209,12 @@ export class Stage {
     if (style.bar !== undefined) this.refit();
   }
 
-  /** Tells through whom each peer first heard something. */
+  /** Sends the tree of first deliveries to the worker. */
   grow(parents: Float64Array): void {
     this.say({ type: "tree", parents });
   }
 
-  /** Drags a disc; `held` is false when it is let go. */
+  /** Drags a disc. `held` is false on release. */
   drag(index: number, at: [number, number], held: boolean): void {
     const [x, y] = toPicture(this.camera, this.size, ...at);
     this.byHand = true;
@@ -225,20 +224,20 @@ export class Stage {
     this.viewer?.moved(this.transform());
   }
 
-  /** The disc of a peer, or of the group it is in; -1 when it is not shown. */
+  /** Returns the index of a peer's disc or of its group's cell, or -1 if it is not shown. */
   indexOf(peer: number): number {
     const { units } = this.placed;
     const at = units.indexOf(peer);
     return at >= 0 || !this.bench.aggregated ? at : this.bench.groups.of(peer);
   }
 
-  /** Where a disc is on the screen. */
+  /** Returns the screen position of a disc. */
   at(index: number): [number, number] {
     const { places } = this.placed;
     return toScreen(this.camera, this.size, places[2 * index] ?? 0, places[2 * index + 1] ?? 0);
   }
 
-  /** How large a disc is on the screen; half the side of a cell. */
+  /** Returns the radius of a disc, or half the side of a cell, in pixels. */
   radius(index: number): number {
     const { units, gap, inner, sizes } = this.placed;
     const { scale } = this.camera;
@@ -248,27 +247,27 @@ export class Stage {
       : radiusFor((inner ?? 0) * scale);
   }
 
-  /** The side of a cell on the screen, pixels; 0 when there are none. */
+  /** The side of a cell in pixels, or 0 if there are no cells. */
   get cell(): number {
     return this.bench.aggregated ? this.placed.gap * this.camera.scale : 0;
   }
 
-  /** The disc or cell at a place on the screen; -1 when there is none. */
+  /** Returns the disc or cell at a screen position, or -1. */
   hit(at: [number, number]): number {
     const point = toPicture(this.camera, this.size, ...at);
     return nearest(this.index, point, (index) => {
       const isCell = this.bench.aggregated && (this.placed.units[index] ?? 0) < 0;
-      // A cell is hit in its corners, too; its neighbors are nearer beyond.
+      // Extend a cell's hit radius to its corners. Outside the cell, a neighbor is nearer and wins.
       const reach = isCell ? this.radius(index) * Math.SQRT2 : this.radius(index) + 3;
       return Math.max(REACH_PX, reach) / this.camera.scale;
     });
   }
 
-  /** Asks which link is at a place on the screen. */
+  /** Asks the worker which link is at a screen position. */
   probe(at: [number, number]): Promise<LinkCard | null> {
     this.asked += 1;
     const ask = this.asked;
-    // Only the last question matters: a pointer moves faster than anybody reads.
+    // Only the latest query matters, so resolve earlier ones with null.
     for (const [other, answer] of this.answers) {
       this.answers.delete(other);
       answer(null);
@@ -277,13 +276,13 @@ export class Stage {
     return new Promise((answer) => this.answers.set(ask, answer));
   }
 
-  /** Takes the answer. */
+  /** Resolves a query with the worker's reply. */
   probed(ask: number, link: LinkCard | null): void {
     this.answers.get(ask)?.(link);
     this.answers.delete(ask);
   }
 
-  /** The units inside a lasso, drawn in pixels of the screen. */
+  /** Returns the units inside a lasso given in screen coordinates. */
   within(lasso: readonly [number, number][]): Unit[] {
     const out: Unit[] = [];
     this.placed.units.forEach((unit, i) => {

@@ -1,5 +1,5 @@
-// The page's end of the painting thread: one for each open run, kept while the run is on the bench, so
-// that its graph is as it was when somebody comes back from another view.
+// Client of the render worker. Each open run has one, which lives as long as the run is open, so that its graph is
+// preserved when the user switches views.
 
 import { textOf } from "../api/live";
 import type { Bench } from "../model/run";
@@ -8,7 +8,6 @@ import { bench as open } from "../state/bench";
 import { Stage } from "./stage";
 import type { FromStudio, Style, ToStudio } from "./talk";
 
-/** One run's painting thread and its pictures. */
 export class Studio {
   private readonly worker: Worker;
   private readonly stages = new Map<number | null, Stage>();
@@ -39,7 +38,7 @@ export class Studio {
     else stage.probed(word.ask, word.link);
   }
 
-  /** The picture of a community; null is for all peers. */
+  /** Returns the viewport of a community, or of all peers if `community` is null. */
   stage(community: number | null, style: Style): Stage {
     let stage = this.stages.get(community);
     if (!stage) {
@@ -52,12 +51,12 @@ export class Studio {
     return stage;
   }
 
-  /** The plan has become another. */
+  /** Sends an updated plan to the worker. */
   replan(plan: unknown): void {
     this.say({ type: "plan", plan });
   }
 
-  /** Tells whose peers are wanted one by one. */
+  /** Sets the groups whose peers are shown individually. */
   focus(groups: number[]): void {
     this.bench.focus(groups);
     this.say({ type: "focus", groups });
@@ -69,10 +68,10 @@ export class Studio {
   }
 }
 
-/** Views that show a run's graph now. */
+/** Reference counts of the render clients. */
 const users = new Map<Studio, number>();
 
-/** The studio of a run, until `leave`. */
+/** Acquires the render client of a run. Release it with `leave`. */
 export function enter(bench: Bench): Studio {
   for (const [studio, count] of users)
     if (studio.bench === bench) {
@@ -84,7 +83,7 @@ export function enter(bench: Bench): Studio {
   return studio;
 }
 
-/** A view shows it no longer; it ends when its run is not on the bench either. */
+/** Releases a render client. It terminates once it is unused and its run is closed. */
 export function leave(studio: Studio): void {
   users.set(studio, (users.get(studio) ?? 1) - 1);
   prune();

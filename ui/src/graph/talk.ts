@@ -1,4 +1,4 @@
-// What the page and the thread that paints its graphs tell each other.
+// Messages between the main thread and the render worker.
 
 import type { Conditions } from "../api/faults";
 import type { Word } from "../api/types";
@@ -10,50 +10,45 @@ import type { Palette } from "./colors";
 export const LAYOUTS = ["ring", "grid", "force", "places", "tree", "own"] as const;
 export type Layout = (typeof LAYOUTS)[number];
 
-/** What makes a link wide. */
+/** The quantity that determines link width. */
 export type Measure = "count" | "bytes";
 
-/** Something with a place of its own: a peer's number, or minus one minus a group's number. */
+/** A node of the graph: a peer number, or `-1 - group` for a group. */
 export type Unit = number;
 
 export const unitOfGroup = (group: number): Unit => -1 - group;
 export const groupOfUnit = (unit: Unit): number => -1 - unit;
 
-/** How a picture is drawn. */
 export interface Style {
   palette: Palette;
   layout: Layout;
   collapse: Collapse;
-  /** Groups whose peers are shown one by one. */
+  /** The expanded groups. */
   opened: number[];
-  /** Kinds of message that are not drawn. */
   hiddenKinds: number[];
-  /** Places in the palette: of each kind of message, and of roles. */
+  /** Palette slots of the message kinds and of the roles. */
   slots?: { kinds: number[]; roles: [string, number][] };
   by: Measure;
-  /** Relations between peers that are not drawn. */
   hiddenRelations: number[];
-  /** What peers measure that is drawn as a bar at each; null for no bars. */
+  /** The gauge drawn as a bar at each peer, or null for no bars. */
   bar: string | null;
-  /** What the pointer is on. */
   hover: Unit | null;
   selected: number | null;
-  /** The peer to which a path from the selected one is drawn. */
+  /** The destination of the path drawn from the selected peer. */
   goal: number | null;
   /** The selected link. */
   link: [number, number] | null;
   lassoed: number[];
-  /** Nothing moves that need not. */
+  /** Whether to reduce motion. */
   still: boolean;
-  /** Are discs without captions, however much room there is? */
+  /** Hides captions even if there is room for them. */
   plain?: boolean;
 }
 
-/** What the page says. */
 export type ToStudio =
   | { type: "known"; snapshot: Snapshot }
   | { type: "word"; word: Word }
-  /** A word as it came from the lab. */
+  /** A server message as raw JSON. */
   | { type: "text"; text: string }
   | { type: "plan"; plan: unknown }
   | { type: "focus"; groups: number[] }
@@ -61,14 +56,13 @@ export type ToStudio =
   | { type: "close"; picture: number }
   | { type: "look"; picture: number; size: Size; ratio: number; camera: Camera }
   | { type: "style"; picture: number; style: Partial<Style> }
-  /** Through whom each peer first heard something: peer, from whom, when (s), ... */
+  /** The tree of first deliveries, packed as (peer, parent, time in seconds, ...). */
   | { type: "tree"; picture: number; parents: Float64Array }
   | { type: "drag"; picture: number; unit: Unit; x: number; y: number; held: boolean }
   | { type: "probe"; picture: number; ask: number; at: [number, number] }
-  /** The picture has been shown: the next one may come. */
+  /** Acknowledges a frame, allowing the worker to send the next. */
   | { type: "shown"; picture: number };
 
-/** A group of peers in a picture. */
 export interface GroupCard {
   group: number;
   name: string;
@@ -76,22 +70,21 @@ export interface GroupCard {
   done: number;
 }
 
-/** Where everything is. */
+/** The computed layout of a graph. */
 export interface Placed {
   units: Int32Array;
-  /** x, y, x, y, ... in the picture's own coordinates. */
+  /** x, y, x, y, ... in world coordinates. */
   places: Float32Array;
-  /** How many times larger than a peer's disc each is; null when all are peers. */
+  /** The size of each disc relative to a peer's, or null if there are no groups. */
   sizes: Float32Array | null;
-  /** A typical distance between neighbors. */
+  /** Typical spacing between discs. */
   gap: number;
-  /** The distance between the peers inside a cell; null when none are looked at. */
+  /** Spacing of the peers inside a cell, or null if no cell is expanded. */
   inner: number | null;
-  /** Is this another picture than before, to be seen as a whole? */
+  /** Whether the layout is new, in which case the camera zooms to fit. */
   anew: boolean;
 }
 
-/** A link as the page is told of it. */
 export interface LinkCard {
   from: Unit;
   to: Unit;
@@ -102,47 +95,46 @@ export interface LinkCard {
   kinds: [number, number, number][];
 }
 
-/** What is wrong with the links that were seen, one way each. */
+/** Faults on the observed links. Each direction counts separately. */
 export interface NetworkReport {
-  /** Is any cut in force, or any link with conditions of its own, seen or not? */
+  /** Whether any link, observed or not, is cut or has its own conditions. */
   isBroken: boolean;
   cut: number;
   worse: number;
-  /** Conditions of those that are worse, when all have the same. */
+  /** The conditions of the degraded links, if they are all the same. */
   conditions: Conditions | null;
-  /** Conditions of all other links, when a fault made them so. */
+  /** The conditions of all other links, if a fault has changed them. */
   everywhere: Conditions | null;
 }
 
-/** Lines of the overlay that are drawn, and that there are. */
+/** Number of relation lines drawn, and their total. */
 export interface RelationReport {
   drawn: number;
   known: number;
 }
 
-/** What a picture shows. */
+/** Statistics of a rendered frame. */
 export interface Report {
   related: RelationReport;
-  /** What the longest bar stands for; 0 without bars. */
+  /** The value of the longest bar, or 0 without bars. */
   longest: number;
   units: number;
-  /** Links that are drawn, and links that are known to be. */
+  /** Number of links drawn, and their total. */
   edges: number;
   known: number;
-  /** The shortest path between the two selected peers over the links seen; null when there is none. */
+  /** The shortest path between the two selected peers over the observed links, or null. */
   path: number[] | null;
-  /** Do its links all go the way of the messages? */
+  /** Whether every link of the path points in the direction of its messages. */
   forward: boolean;
-  /** Peers on each side of the partition in force; empty when there is none. */
+  /** Number of peers on each side of the active partition. Empty if there is none. */
   sides: number[];
   networkState: NetworkReport;
-  /** The groups that peers are gathered in, if any. */
+  /** The collapsed groups, if any. */
   groups: GroupCard[];
-  /** A moment of painting, milliseconds. */
+  /** Rendering time of the frame. */
   paint_ms: number;
 }
 
-/** What the studio says. */
 export type FromStudio =
   | { type: "placed"; picture: number; placed: Placed }
   | { type: "drawn"; picture: number; bitmap: ImageBitmap; camera: Camera; report: Report }

@@ -1,4 +1,4 @@
-// What is written beside the pointer.
+// Tooltips of the graph.
 
 import { roleWords } from "../model/caption";
 import type { Bench } from "../model/run";
@@ -9,7 +9,7 @@ import { bar } from "./settings";
 import type { Stage } from "./stage";
 import { groupOfUnit, type LinkCard, type Unit } from "./talk";
 
-/** About the height of a line, pixels; long ones take two. */
+/** Estimated height per line, allowing for long lines that wrap. */
 const LINE_PX = 28;
 
 export interface Tip {
@@ -19,7 +19,7 @@ export interface Tip {
 }
 
 export function Tooltip({ title, lines, at, size }: Tip & { size: Size }) {
-  // At the right edge there is room only on the other side of the pointer.
+  // Near the right edge, flip the tooltip to the other side of the pointer.
   const flip = at[0] > size.width - 240 ? "translateX(-100%) translateX(-28px)" : "";
   const high = 44 + LINE_PX * lines.length;
   const rise = at[1] > size.height - high ? "translateY(-100%) translateY(-28px)" : "";
@@ -37,7 +37,6 @@ export function Tooltip({ title, lines, at, size }: Tip & { size: Size }) {
   );
 }
 
-/** What a disc or cell is called. */
 export function unitName(bench: Bench, stage: Stage, unit: Unit): string {
   if (unit > 0) return `Peer ${bench.peers.label(unit)}`;
   const group = groupOfUnit(unit);
@@ -47,7 +46,7 @@ export function unitName(bench: Bench, stage: Stage, unit: Unit): string {
   return `Peers ${exact(first)} to ${exact(last)}`;
 }
 
-/** What is said of a disc or cell. */
+/** Builds the tooltip of a disc or cell. */
 export function tipOfUnit(
   stage: Stage,
   unit: Unit,
@@ -76,7 +75,7 @@ export function tipOfUnit(
   return { title, at, lines };
 }
 
-/** How many others it knows, and what the bar at it stands for. */
+/** Returns the lines for the value of a peer's bar and for its neighbor counts. */
 function known({ relations, gauges }: Bench, unit: Unit): string[] {
   const all = relations.names.map((name, i) => [name, relations.of(unit, i).length] as const);
   const some = all.filter(([, others]) => others > 0).map(([name, others]) => `${name}: ${others}`);
@@ -91,7 +90,6 @@ function heard(bench: Bench, unit: Unit, branches: readonly Branch[]): string[] 
   return [`First message from peer ${bench.peers.label(branch.parent)} at ${span(branch.t)}`];
 }
 
-/** What is said of a link. */
 export function tipOfLink(stage: Stage, link: LinkCard, at: [number, number]): Tip {
   const { bench } = stage;
   const [from, to] = [unitName(bench, stage, link.from), unitName(bench, stage, link.to)];

@@ -1,4 +1,4 @@
-// What can be set about a picture: layout, what gathers peers, what makes links wide; and finding a peer.
+// The graph's toolbar: peer search, grouping, link width and layout.
 
 import { useState } from "preact/hooks";
 import { type Collapse, collapses, grouping } from "../model/grouping";
@@ -29,20 +29,20 @@ const COLLAPSE_NAMES: Record<Collapse, string> = {
   connected: "By component",
 };
 
-/** The layouts that a run offers. */
+/** Returns the layouts available for a run, the default first. */
 export function layouts(bench: Bench): Layout[] {
   if (bench.aggregated) return ["grid", "ring", "force"];
-  // A protocol that says where its peers are has a picture of its own.
+  // If the protocol reports positions, they are the default layout.
   const out: Layout[] = bench.positions.size > 0 ? ["own", "ring", "force"] : ["ring", "force"];
   if (sitesOf(bench.run.plan)) out.push("places");
   if (bench.run.folder) out.push("tree");
   return out;
 }
 
-/** The layout that is shown: the chosen one, if the run offers it. */
+/** Returns the chosen layout if it is available, otherwise the default. */
 export function layoutOf(bench: Bench, chosen: Layout | null): Layout {
   const offered = layouts(bench);
-  // What is asked for by address may be offered only once its news has come.
+  // A URL can request the protocol's layout before any positions have arrived.
   if (chosen === "own" && !bench.aggregated) return chosen;
   return chosen && offered.includes(chosen) ? chosen : (offered[0] ?? "ring");
 }
@@ -54,7 +54,7 @@ export function showsSpread(bench: Bench): boolean {
 
 export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
   watchRun();
-  // On a circle of keys peers are seen one by one, whatever else they have in common.
+  // On a key ring, peers are shown individually, so hide the grouping control unless it is in use.
   const isCircle = now === "own" && bench.isCircle;
   return (
     <>
@@ -110,7 +110,7 @@ export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
   );
 }
 
-/** Chooses what peers measure that is drawn as a bar at each. */
+/** Selects the gauge to draw as a bar at each peer. */
 function Bars({ bench }: { bench: Bench }) {
   watchRun();
   if (bench.measures.length === 0) return null;
@@ -173,13 +173,13 @@ function Gather({ bench }: { bench: Bench }) {
   );
 }
 
-/** Opens the group that a peer is gathered in, if it is. */
+/** Expands the group that contains a peer, if any. */
 function openGroupOf(bench: Bench, peer: number): void {
   const group = grouping(bench, collapse.peek())?.of[peer] ?? -1;
   if (group >= 0 && !opened.peek().includes(group)) opened.value = [...opened.peek(), group];
 }
 
-/** Finds a peer by its number or its name; Enter selects it and brings it into sight. */
+/** Finds a peer by number or name. Enter selects it and brings it into view. */
 function Find({ bench }: { bench: Bench }) {
   const [problem, setProblem] = useState<string | null>(null);
   const find = (text: string) => {
@@ -194,7 +194,7 @@ function Find({ bench }: { bench: Bench }) {
     adjust({ peer });
     openGroupOf(bench, peer);
     sought.value = { peer };
-    // The keys of the page work again.
+    // Release the focus so that the global shortcuts work again.
     if (document.activeElement instanceof HTMLElement) document.activeElement.blur();
   };
   return (

@@ -1,11 +1,10 @@
-// The tree of first deliveries, as the lab tells it: asked for while it is shown, again while the run goes on.
+// Fetches the tree of first deliveries while it is shown, and polls it while the run is in progress.
 
 import { useEffect, useState } from "preact/hooks";
 import { ask, LabError } from "../api/client";
 import type { Bench } from "../model/run";
 import { type Branch, forest } from "./layout/tree";
 
-/** While a run goes on, it is asked for so often. */
 const ASK_EVERY_MS = 1500;
 
 interface Answer {
@@ -14,7 +13,7 @@ interface Answer {
   last: number | null;
 }
 
-/** The tree, and why there is none. */
+/** The tree, or the error that prevented loading it. */
 export interface Tree {
   branches: readonly Branch[];
   problem: string | null;
@@ -22,7 +21,7 @@ export interface Tree {
 
 const NONE: Tree = { branches: [], problem: null };
 
-/** Follows the tree of a run while `wanted`. */
+/** Loads and refreshes a run's tree while `wanted` is true. */
 export function useTree(bench: Bench, community: string | null, wanted: boolean): Tree {
   const [tree, setTree] = useState<Tree>(NONE);
   const { id, state } = bench.run;
@@ -60,7 +59,7 @@ function same(a: Tree, b: Tree): boolean {
   return a.problem === b.problem && a.branches.length === b.branches.length;
 }
 
-/** Branches as they travel to the painter. */
+/** Packs tree edges for transfer to the render worker. */
 export function packed(branches: readonly Branch[]): Float64Array {
   return Float64Array.from(branches.flatMap(({ peer, parent, t }) => [peer, parent, t]));
 }

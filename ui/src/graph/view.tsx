@@ -1,4 +1,4 @@
-// The graph: one picture for each community, the legend of kinds, and the peers as text.
+// The graph view: one graph per community, the legend, and a text list of the peers.
 
 import { useEffect } from "preact/hooks";
 import type { Bench } from "../model/run";
@@ -17,7 +17,7 @@ import type { Layout } from "./talk";
 import { layoutOf, showsSpread, Tools } from "./tools";
 import { useTree } from "./tree";
 
-/** Pictures side by side; more are chosen one at a time. */
+/** Maximum number of graphs side by side. Further communities are viewed one at a time. */
 const TILES_MAX = 4;
 
 export function GraphView({ bench }: { bench: Bench }) {
@@ -29,7 +29,7 @@ export function GraphView({ bench }: { bench: Bench }) {
     goal.value = null;
     return followPlan(bench);
   }, [bench]);
-  // A path goes from the selected peer; without one there is none.
+  // A path starts at the selected peer, so clear it along with the selection.
   useEffect(() => {
     if (selectedPeer.value === null) goal.value = null;
   }, [selectedPeer.value]);
@@ -102,7 +102,7 @@ function Tile({ bench, community, layout: now, first }: TileProps) {
   );
 }
 
-/** Which communities get a picture; null stands for all peers together. */
+/** Returns the communities that get a graph. Null stands for all peers together. */
 function pictures(count: number, one: number): (number | null)[] {
   if (one >= 0) return [one];
   if (count < 2) return [null];

@@ -1,4 +1,4 @@
-// Draws hops over the picture: one lights up after the other, with the number of the station it leads to.
+// Draws numbered hops over the graph, animated in sequence.
 
 import { pointAt } from "../model/circle";
 import { toScreen } from "./camera";
@@ -8,7 +8,6 @@ import type { Stage } from "./stage";
 
 const SVG = "http://www.w3.org/2000/svg";
 
-/** The hops on the picture: shapes in an SVG element. */
 export class Way {
   private readonly group = document.createElementNS(SVG, "g");
   private hops: readonly Hop[] = [];
@@ -23,7 +22,7 @@ export class Way {
     svg.append(this.group);
   }
 
-  /** Shows these hops from now on, and their key on the circle if they have one. */
+  /** Shows the given hops and, if there is one, their key on the ring. */
   show(hops: readonly Hop[], key: number | null): void {
     this.hops = hops;
     this.key = key;
@@ -52,7 +51,7 @@ export class Way {
     this.follow();
   }
 
-  /** Puts the hops where their discs are now. */
+  /** Moves the hops to the current positions of their discs. */
   follow(): void {
     const shapes = this.group.children;
     for (const [i, hop] of this.hops.entries()) {
@@ -74,7 +73,7 @@ export class Way {
     name?.setAttribute("y", at(44)[1].toFixed(1));
   }
 
-  /** From rim to rim, bowed as links are, so that the way back runs apart. */
+  /** Returns a path from rim to rim, curved like a link so that the two directions are separate. */
   private curve(from: number, to: number): string {
     const { stage } = this;
     const [a, b] = [stage.at(from), stage.at(to)];
@@ -95,7 +94,7 @@ export class Way {
   }
 }
 
-/** The point so far from one on the way to another. */
+/** Returns the point at distance `far` from `a` toward `b`, at most 90 % of the way. */
 function towards(a: [number, number], b: [number, number], far: number): [number, number] {
   const length = Math.max(1, Math.hypot(b[0] - a[0], b[1] - a[1]));
   const share = Math.min(0.9, far / length);

@@ -1,4 +1,4 @@
-// What a picture shows, in true counts: how much of it is drawn, the path, the sides, who was reached last.
+// Text summary of a graph: exact counts, the selected path, the active partition and the last peer reached.
 
 import { Heal } from "../inspector/breaking";
 import { sideName } from "../model/grouping";
@@ -21,7 +21,7 @@ interface Props {
   branches: readonly Branch[];
 }
 
-/** Stations of a way that are named; longer ways are shortened in the middle. */
+/** Maximum number of peers listed for a path. Longer paths are elided in the middle. */
 const STATIONS_MAX = 8;
 
 export function Words({ bench, report, layout, branches }: Props) {
@@ -38,7 +38,7 @@ export function Words({ bench, report, layout, branches }: Props) {
   );
 }
 
-/** True counts, when not everything is drawn. */
+/** Shows the exact counts when not everything is drawn. */
 function Drawn({ bench, report }: { bench: Bench; report: Report }) {
   const { edges, known } = report;
   if (!bench.aggregated && edges >= known) return null;
@@ -51,7 +51,7 @@ function Drawn({ bench, report }: { bench: Bench; report: Report }) {
   );
 }
 
-/** Whom peers know, when not all of it is drawn; and what the longest bar stands for. */
+/** Shows the neighbor link counts when not all are drawn, and the value of the longest bar. */
 function OverlayWords({ bench, report }: { bench: Bench; report: Report }) {
   const { names, totals } = bench.relations;
   const { drawn, known } = report.related;
@@ -141,7 +141,7 @@ function SideWords({ sides }: { sides: readonly number[] }) {
   );
 }
 
-/** The signs on links, and how many of the links seen so far bear them. */
+/** Legend of the link fault markers, with counts over the observed links. */
 function NetworkSummary({ networkState }: { networkState: NetworkReport }) {
   const { isBroken, cut, worse, conditions, everywhere } = networkState;
   if (!isBroken && !everywhere) return null;

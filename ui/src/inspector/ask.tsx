@@ -1,25 +1,24 @@
-// A small form under a button: how slow, which request, what delay.
+// An inline form for an action's arguments, such as a delay or a request.
 
 import { useState } from "preact/hooks";
 import type { Request } from "../model/published";
 
-/** One field of it. */
 export interface AskField {
   name: string;
   label: string;
   value: string;
-  /** An example, for an empty field. */
+  /** Placeholder text. */
   hint?: string;
 }
 
 interface Props {
-  /** What the button says. */
+  /** Label of the submit button. */
   verb: string;
   testid: string;
   fields: AskField[];
   /** Texts to choose from for the first field. */
   examples?: readonly Request[];
-  /** Does it with what was typed; gives a sentence when that is not right. */
+  /** Applies the entered values. Returns an error message if they are invalid. */
   apply: (values: Record<string, string>) => string | null;
   close: () => void;
 }

@@ -1,4 +1,4 @@
-// The buttons that break peers and links by hand. In the past they gather what a branch will do.
+// Fault injection buttons for peers and links. With the cursor in the past, they add faults to a branch.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -13,7 +13,7 @@ import { span } from "../words/format";
 import { type AskField, AskForm } from "./ask";
 import { asked, clockOff, linkFaults, linkHolds, type Parsed, slowBy } from "./forms";
 
-/** The heading, which says when what is done happens. */
+/** The section around the buttons. Its heading says when the fault will take effect. */
 function Breaking({ title, children }: { title: string; children: ComponentChildren }) {
   const now = hands.value;
   const at = cursor.value;
@@ -76,7 +76,7 @@ export function Heal() {
   );
 }
 
-/** Does what a form asks, or gives back what is wrong with it. */
+/** Injects the parsed faults, or returns the validation error. */
 function injectParsed(of: Parsed): string | null {
   if ("wrong" in of) return of.wrong;
   void act(...of.faults);
@@ -85,7 +85,7 @@ function injectParsed(of: Parsed): string | null {
 
 type PeerForm = "slow" | "clock" | "request" | null;
 
-/** What can be done to one peer or to several. */
+/** The fault buttons for one or more peers. */
 export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
   watchRun();
   const [form, setForm] = useState<PeerForm>(null);
@@ -224,7 +224,7 @@ function PeerAsk({ form, numbers, examples, close }: AskProps) {
   );
 }
 
-/** What can be done to a link. */
+/** The fault buttons for a link. */
 export function LinkHands({ link }: { link: [number, number] }) {
   const [form, setForm] = useState(false);
   const [both, setBoth] = useState(true);

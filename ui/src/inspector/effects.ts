@@ -1,21 +1,20 @@
-// What an event led to at once: the events that name it as their cause.
+// Finds the direct effects of an event: the events that name it as their cause.
 
 import { past } from "../api/past";
 import type { LogLine, Run } from "../api/types";
 
-/** Events that are listed, at most; the lab looks through the recording until it has as many. */
+/** Maximum number of effects. The lab scans the recording until it has found this many. */
 export const EFFECTS_MAX = 500;
-/** Clocks of real processes may differ by so much, seconds: an effect may seem to come before its cause. */
+/** Allowance for clock skew between real processes, which can make an effect appear before its cause. */
 const SKEW_S = 1;
 
-/** The direct effects of an event. */
 export interface Effects {
   lines: LogLine[];
-  /** Are there more than are listed, or may there be, in a recording too long to be looked through? */
+  /** Whether there may be more, because the result limit or the scan limit was reached. */
   more: boolean;
 }
 
-/** Asks for all that an event led to at once, in the order of time. */
+/** Fetches the direct effects of an event, in time order. */
 export async function effectsOf(run: Run, of: LogLine, signal: AbortSignal): Promise<Effects> {
   const from = run.mode === "sim" ? of.t : Math.max(0, of.t - SKEW_S);
   const query = { cause: of.id, from, limit: EFFECTS_MAX };

@@ -1,4 +1,4 @@
-// A selected event: what it is, its message in text and bytes, why it happened and what it led to.
+// Inspector panel for an event: its fields, message body, causal chain and direct effects.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
@@ -16,17 +16,15 @@ import { rendered } from "../words/values";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
 import { hexRows } from "./hex";
 
-/** Steps of the path that are shown at once; a long chain is in the space-time diagram. */
+/** Maximum number of steps listed. The space-time diagram shows longer chains in full. */
 const PATH_SHOWN = 12;
 
 interface Known {
   line: LogLine | null;
   cone: Cone | null;
   effects: Effects | null;
-  /** Why nobody knows what it led to. */
   effectsError: string | null;
   body: MessageBody | null;
-  /** Why the body cannot be shown. */
   bodyError: string | null;
   error: string | null;
 }

@@ -1,4 +1,4 @@
-// With whom a peer exchanged most.
+// Lists the peers with which the selected peer exchanged the most messages.
 
 import type { Bench } from "../model/run";
 import { adjust } from "../state/route";
@@ -11,7 +11,7 @@ interface Props {
   title: string;
   list: Partner[];
   bench: Bench;
-  /** The address of the link with a partner. */
+  /** Returns the link to select for a partner, as [from, to]. */
   link: (partner: number) => [number, number];
 }
 

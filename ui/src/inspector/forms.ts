@@ -1,21 +1,20 @@
-// From what was typed into a small form to the fault it stands for, or a sentence on what is wrong.
+// Parses the fault injection forms into faults or validation errors.
 
 import type { Conditions, Fault, Peers } from "../api/faults";
 import { spanOf, typedSpan } from "../words/faults";
 
-/** What becomes of a form: faults, or what is wrong with it. */
 export type Parsed = { faults: Fault[] } | { wrong: string };
 
 const SPAN_HINT = "a number with a unit, for example 50ms or 1.5s";
 
-/** These peers take so long for each message or timer. */
+/** Parses a processing delay per message or timer. */
 export function slowBy(peers: Peers, by: string): Parsed {
   const seconds = typedSpan(by);
   if (seconds === null || seconds < 0) return { wrong: `delay: expected ${SPAN_HINT}` };
   return { faults: [{ slow: { peers, by: spanOf(seconds) } }] };
 }
 
-/** These peers' clocks show something else from now on. */
+/** Parses a clock offset and drift. */
 export function clockOff(peers: Peers, offset: string, drift: string): Parsed {
   const seconds = typedSpan(offset.trim().replace(/^\+/, "") || "0");
   if (seconds === null)
@@ -26,19 +25,19 @@ export function clockOff(peers: Peers, offset: string, drift: string): Parsed {
   return { faults: [{ clock: { peers, offset_ns: Math.round(seconds * 1e9), drift_ppm: ppm } }] };
 }
 
-/** These peers are asked something. */
+/** Parses an application request. */
 export function asked(peers: Peers, text: string): Parsed {
   if (!text.trim()) return { wrong: "request: enter a request that the protocol accepts" };
   return { faults: [{ request: { peers, text: text.trim() } }] };
 }
 
-/** Nothing special holds on a link. */
+/** The conditions of a healthy link. */
 export const GOOD: Conditions = {
   ...{ loss: 0, duplication: 0, reordering: 0, reordering_by: { secs: 0, nanos: 0 } },
   ...{ delay: { secs: 0, nanos: 0 }, bandwidth: null },
 };
 
-/** A link that delays and loses; both ways when asked. */
+/** Parses delay and loss for a link, optionally in both directions. */
 export function linkHolds(
   [from, to]: [number, number],
   delay: string,
@@ -53,7 +52,7 @@ export function linkHolds(
   return { faults: linkFaults([from, to], conditions, both) };
 }
 
-/** The faults that put conditions on a link, or end them. */
+/** Returns the faults that set a link's conditions, or reset them if `conditions` is null. */
 export function linkFaults(
   [from, to]: [number, number],
   conditions: Conditions | null,

@@ -1,4 +1,4 @@
-// A selected group of peers, when there are too many for one disc each.
+// Inspector panel for a group of peers in a run that is too large to show them individually.
 
 import { groupProgress } from "../model/groups";
 import type { Bench } from "../model/run";

@@ -1,13 +1,12 @@
-// Raw bytes as people read them: offset, bytes, and the letters among them.
+// Formats a hex dump: offset, bytes and ASCII characters.
 
-/** One row of a dump. */
 export interface HexRow {
   offset: string;
   bytes: string;
   letters: string;
 }
 
-/** A dump of hexadecimal digits, eight bytes a row: what fits beside the picture. */
+/** Splits a hex string into rows. Eight bytes per row fit into the inspector. */
 export function hexRows(digits: string, each = 8): HexRow[] {
   const bytes = digits.match(/[0-9a-f]{2}/gi) ?? [];
   const rows: HexRow[] = [];

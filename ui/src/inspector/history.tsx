@@ -1,4 +1,4 @@
-// Where a run came from and what was done to it: its parent, its plan's faults, what did not hold.
+// Inspector sections for a run's parent, violations and fault plan.
 
 import type { Timed } from "../api/faults";
 import type { Run } from "../api/types";
@@ -11,7 +11,7 @@ import { faultWords, secondsOf } from "../words/faults";
 import { exact, span } from "../words/format";
 import { Heal } from "./breaking";
 
-/** Faults that are listed; the timeline marks all. */
+/** Maximum number of faults listed. The timeline also marks the rest. */
 const SHOWN = 40;
 
 export function Parent({ run }: { run: Run }) {

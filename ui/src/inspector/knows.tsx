@@ -1,10 +1,10 @@
-// Whom a peer knows, by its own account, and which part of a circle of keys it answers for.
+// Shows the neighbors that a peer reports and its share of the key ring.
 
 import type { Bench } from "../model/run";
 import { adjust } from "../state/route";
 import { exact, plural } from "../words/format";
 
-/** Peers that are named; of more, the rest are counted. */
+/** Maximum number of peers listed per relation. The rest are counted. */
 const SHOWN = 12;
 
 export function Knows({ bench, id }: { bench: Bench; id: number }) {
@@ -56,5 +56,5 @@ function Row({ name, others, bench }: { name: string; others: readonly number[];
   );
 }
 
-/** How much of the circle lies between two places, clockwise. */
+/** Returns the fraction of the ring between two positions, clockwise. */
 const part = (from: number, to: number) => (to > from ? to - from : to - from + 1);

@@ -1,4 +1,4 @@
-// What happened last at a peer or on a link, up to the cursor.
+// The most recent events of a peer or link, up to the cursor.
 
 import { useEffect, useState } from "preact/hooks";
 import { lab } from "../api/client";
@@ -16,9 +16,8 @@ const AGAIN_MS = 1000;
 
 interface Props {
   bench: Bench;
-  /** The peer whose lines are shown. */
   peer: number;
-  /** Only those that are also about this peer. */
+  /** If set, only events that also involve this peer are shown. */
   other?: number;
 }
 
@@ -40,11 +39,11 @@ export function Latest({ bench, peer, other }: Props) {
         .log(run, { peer: String(peer), limit, ...before }, stop.signal)
         .then((page) => {
           const found = page.events.filter(about);
-          // "Before" leaves out the event at the cursor itself.
+          // `before` excludes the event at the cursor itself.
           const all = at && about(at) ? [...found, at] : found;
           setLines(all.slice(-LINES));
         })
-        // The header says when the lab is gone; what is here stays.
+        // The header reports connection errors. Keep the previous data.
         .catch(() => undefined);
     const first = setTimeout(() => void ask(), rests ? ASK_AFTER_MS : 0);
     const timer = rests ? undefined : setInterval(ask, AGAIN_MS);

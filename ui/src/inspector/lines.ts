@@ -1,30 +1,27 @@
-// A peer's state as lines: what is open, what the last event changed, and what it was before.
+// Flattens a peer's state tree into lines, marking the values that the last event changed.
 
 import type { Tree } from "../api/past";
 
-/** One line of the tree. */
 export interface TreeLine {
   path: string;
   depth: number;
   name: string;
-  /** The value, or how much is inside. */
+  /** The value, or a summary of the children. */
   text: string;
-  /** Can it be opened? */
+  /** Whether the node can be expanded. */
   inner: boolean;
   open: boolean;
-  /** Did the last event change it, or something in it? */
+  /** Whether the last event changed this node or a descendant. */
   changed: boolean;
-  /** What it was before, for a changed value. */
+  /** The previous value, if it changed. */
   before: string | null;
 }
 
-/** Lines that are shown at most; a person reads no more. */
 export const LINES_MAX = 400;
 
-/** Characters of a closed struct's fields. */
+/** Maximum length of a collapsed struct's summary. */
 const BRIEF_MAX = 48;
 
-/** Children by name. */
 function children(of: Tree): [string, Tree][] {
   if (of.type === "struct") return of.fields;
   if (of.type === "map") return of.entries;
@@ -36,13 +33,13 @@ function hidden(of: Tree): number {
   return of.type === "map" || of.type === "list" ? of.more : 0;
 }
 
-/** Is it a list so short that its items are written beside its name? */
+/** Returns whether a list is short enough to show on its parent's line. */
 function isInline(of: Tree): boolean {
   if (of.type !== "list" || of.items.length + of.more > 6) return false;
   return of.items.every((item) => item.type === "leaf");
 }
 
-/** A value in a few words. */
+/** Summarizes a value in one line. */
 export function brief(of: Tree): string {
   if (of.type === "leaf") return of.text;
   const inside = children(of);
@@ -72,14 +69,14 @@ function has(changed: ReadonlySet<string>, path: string): boolean {
   return false;
 }
 
-/** Is a node open? By a hand's choice, else when small, or when something in it changed. */
+/** A node is expanded by the user's choice, or by default if it is small or contains a change. */
 function isOpen(of: Tree, path: string, depth: number, choice: boolean | undefined, hot: boolean) {
   if (choice !== undefined) return choice;
   if (hot && path) return true;
   return depth < 2 && !isInline(of) && children(of).length <= 8;
 }
 
-/** The lines of a state; `choices` are the nodes that a hand opened or closed. */
+/** `choices` holds the paths that the user has expanded or collapsed. */
 export function treeLines(
   state: Tree,
   before: Tree | null,

@@ -1,4 +1,4 @@
-// A selected link: what went over it, by kind and direction, and what can be done to it.
+// Inspector panel for a link: traffic by kind and direction, and fault injection.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
@@ -59,7 +59,7 @@ interface DirectionProps {
   from: number;
   to: number;
   edges: Edge[];
-  /** What holds on it, and how long its messages took. */
+  /** The link's conditions and latency in this direction. */
   children: ComponentChildren;
 }
 

@@ -1,4 +1,4 @@
-// How long messages took on a link up to the cursor: asked a moment after the cursor rests.
+// Fetches a link's latency statistics up to the cursor, once the cursor stops moving.
 
 import { useEffect, useState } from "preact/hooks";
 import { type LinkTimes, past } from "../api/past";
@@ -6,11 +6,11 @@ import type { Bench } from "../model/run";
 import { cursor, inPast } from "../state/cursor";
 
 const ASK_AFTER_MS = 120;
-/** While the run goes on it is asked again this often, or less often when answers take long. */
+/** Polling interval for a run in progress. It grows if responses are slow. */
 const AGAIN_MS = 1500;
 const ANSWER_SHARE = 5;
 
-/** Both directions; null until the lab has told, and of a run that is not recorded. */
+/** Returns both directions, or null while loading or if the run is not recorded. */
 export function useLinkTimes(
   bench: Bench,
   from: number,
@@ -31,7 +31,7 @@ export function useLinkTimes(
       const at = { from, to, ...(t === undefined ? {} : { t }) };
       const told = await past.link(run, at, stop.signal).catch(() => null);
       if (stop.signal.aborted) return;
-      // The header says when the lab is gone; what is here stays.
+      // The header reports connection errors. Keep the previous data.
       if (told) setKnown(told);
       const took = performance.now() - began;
       if (!rests) timer = setTimeout(() => void ask(), Math.max(AGAIN_MS, ANSWER_SHARE * took));

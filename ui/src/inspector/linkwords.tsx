@@ -1,4 +1,4 @@
-// What holds on a link at the cursor, and how long its messages took, in words.
+// Text for a link's conditions and latency at the cursor.
 
 import type { LinkTimes } from "../api/past";
 import { linkStateOf, type NetworkState } from "../model/networkstate";
@@ -10,7 +10,7 @@ interface Ends {
   to: number;
 }
 
-/** The faults in force on one direction of a link. */
+/** The active faults on one direction of a link. */
 export function Now({ networkState, from, to }: Ends & { networkState: NetworkState }) {
   const { apart, cut, own } = linkStateOf(networkState, from, to);
   const { everywhere } = networkState;
@@ -34,7 +34,7 @@ export function Now({ networkState, from, to }: Ends & { networkState: NetworkSt
   );
 }
 
-/** How long messages took in one direction, up to the cursor. */
+/** The latency in one direction, up to the cursor. */
 export function Took({ times, from, to }: Ends & { times: LinkTimes | null }) {
   const took = times?.took;
   if (!took) return null;
@@ -57,7 +57,7 @@ export function Took({ times, from, to }: Ends & { times: LinkTimes | null }) {
   );
 }
 
-/** Two spans of time, with the unit once when it is the same. */
+/** Formats a range of durations, omitting the first unit if both are the same. */
 function range(least_s: number, most_s: number): string {
   const [least, most] = [span(least_s), span(most_s)];
   const [number, unit] = least.split(" ");

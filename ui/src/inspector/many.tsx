@@ -1,4 +1,4 @@
-// Several peers, as a lasso selected them.
+// Inspector panel for several peers selected with the lasso.
 
 import { statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
@@ -7,7 +7,6 @@ import { adjust } from "../state/route";
 import { exact } from "../words/format";
 import { PeerHands } from "./breaking";
 
-/** Peers named one by one, at most. */
 const SHOWN = 60;
 
 export function ManyPanel({ bench, peers }: { bench: Bench; peers: number[] }) {

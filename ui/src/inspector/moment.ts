@@ -1,34 +1,32 @@
-// A simulated peer's state at the cursor: asked a moment after the cursor rests, the old one kept meanwhile.
+// Fetches a simulated peer's state at the cursor, and keeps the previous state while loading.
 
 import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { type PeerState, past } from "../api/past";
 import type { CursorRow } from "../api/types";
 
-/** A cursor that rests for so long is asked for. */
+/** Debounce delay after the cursor moves. */
 const ASK_AFTER_MS = 90;
-/** While the run goes on, or is played, the state is asked again this often. */
+/** Polling interval while the run is live or playing. */
 const AGAIN_MS = 500;
 
 export interface Moment {
   state: PeerState | null;
-  /** Why there is none, in a sentence. */
   error: string | null;
-  /** Is a newer one on its way? */
+  /** Whether a request is in flight. */
   asking: boolean;
 }
 
-/** Where to ask: at the event that the cursor stands behind, else at its time. */
+/** Returns the query position: the cursor's event if the cursor is exactly at it, otherwise its time. */
 export function momentOf(at: CursorRow): { event?: string; t?: number } {
   return at.event && !at.live && at.event.t === at.t ? { event: at.event.id } : { t: at.t };
 }
 
-/** The state of a peer at the cursor. */
 export function useMoment(run: string, peer: number, at: CursorRow | null): Moment {
   const [known, setKnown] = useState<Moment>({ state: null, error: null, asking: true });
   const moves = at !== null && (at.live || at.speed > 0);
   const place = at ? momentOf(at) : null;
-  // What moves is asked on a clock of its own, not with each of its frames.
+  // A moving cursor is polled on a timer, not once per frame.
   const key = place === null ? "" : moves ? "moves" : `${place.event ?? ""} ${place.t ?? ""}`;
   const [beat, setBeat] = useState(0);
   useEffect(() => {

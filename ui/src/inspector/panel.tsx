@@ -1,4 +1,4 @@
-// The right panel: the selected event, link, peer or peers; else the run as a whole.
+// The right panel: the selected event, link or peers, or the run if nothing is selected.
 
 import { Fold } from "../frame/fold";
 import type { Bench } from "../model/run";

@@ -1,4 +1,4 @@
-// With whom a peer exchanged how much, from the links seen.
+// Sums a peer's traffic per partner from the observed links.
 
 import type { Edge } from "../model/edges";
 

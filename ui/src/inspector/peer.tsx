@@ -1,4 +1,4 @@
-// A selected peer: its targets, what can be done to it, what it holds, and with whom it speaks.
+// Inspector panel for a peer: targets, fault injection, state and traffic.
 
 import { roleWords } from "../model/caption";
 import { statusWord } from "../model/peers";

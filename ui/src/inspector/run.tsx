@@ -1,4 +1,4 @@
-// The run as a whole: what was asked, and what came of it.
+// Inspector panel for the whole run: its parameters and results.
 
 import type { Run } from "../api/types";
 import type { Bench } from "../model/run";
@@ -96,7 +96,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
   );
 }
 
-/** Fills the form, and shows it. */
+/** Copies the run's parameters to the form and shows the form. */
 function again(run: Run): void {
   adopt(run);
   leftTab.value = "experiments";

@@ -1,9 +1,8 @@
-// What is selected: in the address, or inside the lasso.
+// The current selection, taken from the URL or the lasso.
 
 import { adjust, route } from "../state/route";
 import { lassoed, setLasso } from "../state/selection";
 
-/** What is selected: one thing at a time. */
 export type Selected =
   | { kind: "event"; event: string }
   | { kind: "link"; link: [number, number] }
@@ -11,7 +10,6 @@ export type Selected =
   | { kind: "many"; peers: number[] }
   | { kind: "run" };
 
-/** What is selected now. */
 export function selected(): Selected {
   const at = route.value;
   if (at.at !== "run") return { kind: "run" };
@@ -22,7 +20,6 @@ export function selected(): Selected {
   return { kind: "run" };
 }
 
-/** Lets go of whatever is selected. */
 export function letGo(): void {
   setLasso([]);
   adjust({ peer: null, link: null, event: null });

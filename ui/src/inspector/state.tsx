@@ -1,4 +1,4 @@
-// What a peer holds at the cursor: its state, open timers, messages under way to it, disk and clock.
+// A peer's state at the cursor: fields, pending timers, incoming messages, disk and clock.
 
 import type { ComponentChildren } from "preact";
 import type { PeerState, Pending } from "../api/past";
@@ -11,7 +11,7 @@ import { bytes, exact, span } from "../words/format";
 import { useMoment } from "./moment";
 import { StateTree } from "./tree";
 
-/** Entries of a list that are shown; the rest is counted. */
+/** Maximum number of entries listed. The rest are counted. */
 const SHOWN = 8;
 
 export function StateSection({ bench, id }: { bench: Bench; id: number }) {
@@ -19,7 +19,7 @@ export function StateSection({ bench, id }: { bench: Bench; id: number }) {
   return <Simulated bench={bench} id={id} />;
 }
 
-/** Real peers keep their state to themselves. */
+/** Shown for real processes and external programs, whose state cannot be inspected. */
 function NoState({ bench }: { bench: Bench }) {
   return (
     <section class="holding" data-testid="no-state">
@@ -119,7 +119,7 @@ function Timers({ of }: { of: PeerState }) {
   );
 }
 
-/** How long until it reaches the peer. */
+/** The time until an input reaches the peer. */
 function When({ at, now }: { at: number | null; now: number }) {
   return (
     <span class="number quiet">{at === null ? "queued" : `in ${span(Math.max(0, at - now))}`}</span>

@@ -1,4 +1,4 @@
-// A peer's state, field by field; what the last event changed is marked, with what it was before.
+// A peer's state as a tree. Fields that the last event changed are highlighted with their previous values.
 
 import { useState } from "preact/hooks";
 import type { Tree } from "../api/past";

@@ -1,4 +1,4 @@
-// Why a peer has a link, in its own words: the last note up to the cursor that begins with "link to N:".
+// Shows a peer's reason for a link: its last note up to the cursor that begins with "link to N:".
 
 import { useEffect, useState } from "preact/hooks";
 import { past } from "../api/past";
@@ -6,7 +6,7 @@ import type { Bench } from "../model/run";
 import { cursor, inPast } from "../state/cursor";
 
 const ASK_AFTER_MS = 200;
-/** So many notes on one link are looked through. */
+/** Maximum number of notes searched per link. */
 const NOTES_MAX = 500;
 
 export function Why({ bench, from, to }: { bench: Bench; from: number; to: number }) {
@@ -25,7 +25,7 @@ export function Why({ bench, from, to }: { bench: Bench; from: number; to: numbe
       past
         .search(run, wanted, stop.signal)
         .then(({ events }) => setWords(events.at(-1)?.text.slice(text.length) ?? null))
-        // The header says when the lab is gone; what is here stays.
+        // The header reports connection errors. Keep the previous data.
         .catch(() => undefined);
     }, ASK_AFTER_MS);
     return () => {

@@ -1,4 +1,4 @@
-// The lines that the log view shows: those heard live, or those that the lab finds for a filter.
+// The data of the log view: events received live, merged with the lab's results for the filter.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
@@ -14,25 +14,25 @@ export interface Filter {
 
 const PAGE = 200;
 const ASK_AFTER_MS = 120;
-/** While a filtered run goes on, the lab is asked again this often. */
+/** Polling interval for a filtered log while the run is in progress. */
 const AGAIN_MS = 1000;
 
 export interface Lines {
   entries: readonly Entry[];
-  /** Lines put before the first since the filter was set. */
+  /** Number of lines prepended since the filter was set. */
   prepended: number;
-  /** Are there older ones to ask for? */
+  /** Whether older lines can be loaded. */
   more: boolean;
   error: string | null;
   older: () => void;
 }
 
-/** Is nothing filtered? Then frames alone keep the log fresh. */
+/** Without a filter, live frames keep the log current and no polling is needed. */
 export function isEmpty(filter: Filter): boolean {
   return !filter.kind && !filter.text && !filter.peer;
 }
 
-/** The lines for a filter, kept fresh while the run goes on. */
+/** Returns the lines that match a filter, updated while the run is in progress. */
 export function useLines(bench: Bench, filter: Filter): Lines {
   const [found, setFound] = useState<{ events: LogLine[]; more: boolean }>({
     events: [],
@@ -99,7 +99,7 @@ export function useLines(bench: Bench, filter: Filter): Lines {
   return { entries, prepended, more: found.more, error, older };
 }
 
-/** Adds the newest page behind what is known. */
+/** Appends the newest page, skipping events that are already known. */
 export function append(known: LogLine[], page: LogLine[]): LogLine[] {
   if (known.length === 0) return page;
   const ids = new Set(known.map((e) => e.id));
@@ -107,12 +107,12 @@ export function append(known: LogLine[], page: LogLine[]): LogLine[] {
   return fresh.length === 0 ? known : [...known, ...fresh];
 }
 
-/** Joins what the lab found with what was heard live after it. */
+/** Merges the lab's results with the events received live after them. */
 export function join(found: readonly LogLine[], heard: readonly Entry[]): readonly Entry[] {
   if (found.length === 0) return heard;
   const ids = new Set(found.map((e) => e.id));
   let from = 0;
-  // Behind the last line that both know, everything heard is newer.
+  // All live events after the last one in both lists are newer.
   for (let i = heard.length - 1; i >= 0; i--) {
     const entry = heard[i];
     if (entry && !isGap(entry) && ids.has(entry.id)) {

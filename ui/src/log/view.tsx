@@ -1,4 +1,4 @@
-// The event log: what happened to whom, with a filter by kind, peer and words.
+// The event log view, with filters by kind, peer and text.
 
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
@@ -19,10 +19,10 @@ const ROW_PX = 22;
 
 const NO_FILTER: Filter = { kind: "", text: "", peer: "" };
 
-/** The filter stays while views change, and goes with its run. */
+/** The filter persists across views and is reset when the run changes. */
 const chosen = signal<{ run: string; filter: Filter }>({ run: "", filter: NO_FILTER });
 
-/** Is the search for patterns open? */
+/** Whether the pattern search is open. */
 const searching = signal(false);
 
 function filterOf(run: string): Filter {

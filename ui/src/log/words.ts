@@ -1,15 +1,15 @@
-// What happened, in words, for one line of the log.
+// Formats events for the log.
 
 import type { LogLine } from "../api/types";
 import { bytes, exact, startsWithName } from "../words/format";
 import { rendered } from "../words/values";
 
-/** An event's kind for a reader. In the trace a request is a fault, because the plan has both. */
+/** Returns the displayed kind. The trace records requests as faults, because the plan holds both. */
 export function kindWord({ kind, name }: Pick<LogLine, "kind" | "name">): string {
   return kind === "fault" && name === "request" ? "request" : kind;
 }
 
-/** An event's text for a reader. */
+/** Returns an event's text, formatted for display. */
 export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "text">): string {
   const fields = text.split("\t");
   if (kind !== "note") return rendered(text);
@@ -20,11 +20,11 @@ export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "te
   return `from ${first}: ${entries || "empty"}; committed ${committed}`;
 }
 
-/** The rest of a line behind its time, peer and kind. */
+/** Returns the part of a log line after its time, peer and kind. */
 export function describe(line: LogLine, label: (peer: number) => string = String): string {
   const other = line.other ? label(line.other) : "";
   const size = line.bytes > 0 ? bytes(line.bytes) : "";
-  // A text that only repeats the name says nothing more.
+  // Omit text that only repeats the name.
   const parts = (...all: string[]) => [...new Set(all.filter(Boolean))].join(" · ");
   const message = line.name || "message";
   const text = textOf(line);

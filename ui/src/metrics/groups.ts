@@ -1,4 +1,4 @@
-// Which measures are drawn together, and in which colours.
+// Groups metrics into plots and assigns their colours.
 
 import type { Metrics, Series } from "../api/figures";
 import { kindColor } from "../graph/colors";
@@ -6,19 +6,19 @@ import type { Curve, PlotData } from "../plot/model";
 
 const DASHES = ["", "6 3", "2 3", "8 3 2 3"];
 
-/** Which way messages are counted when they are told apart by kind. */
+/** Which messages the per-kind plots count. */
 export type Direction = "sent" | "delivered" | "lost";
 
-/** Measures that belong into one plot. */
+/** The series of one plot. */
 export interface Group {
   id: string;
   title: string;
   series: Series[];
-  /** Least and most around a middle: drawn as one curve with its spread. */
+  /** Minimum, median and maximum, drawn as one curve with a band. */
   spread?: { low: Series; middle: Series; high: Series };
 }
 
-/** The places of a run's columns on the time axis. */
+/** Returns the start time of each column. */
 export function columns(of: Metrics): number[] {
   const many = Math.max(0, ...of.series.map((s) => s.values.length));
   return Array.from({ length: many }, (_, i) => of.from + i * of.dt);
@@ -32,7 +32,7 @@ const TITLES: Record<string, string> = {
   indications: "Indications per second",
 };
 
-/** The kind of message that a series is about; none for all kinds together. */
+/** Returns the message kind of a series, or null if it covers all kinds. */
 export function kindOf(series: Series): string | null {
   const [measure, ...kind] = series.id.split(":");
   const byKind = /^(sent|delivered|lost)(_bytes)?$|^latency$/.test(measure ?? "");
@@ -65,7 +65,7 @@ function progress(all: readonly Series[]): Group[] {
   });
 }
 
-/** All plots of a run's measures, in the order in which people ask for them. */
+/** Returns all plots of a run, the most commonly used first. */
 export function groupsOf(of: Metrics, direction: Direction): Group[] {
   const all = of.series.filter((series) => series.values.length > 0);
   const total = (group: string, test: (series: Series) => boolean): Group => ({
@@ -100,8 +100,8 @@ export function groupsOf(of: Metrics, direction: Direction): Group[] {
 }
 
 /**
- * The plot of a group. A series of one kind of message has that kind's colour in every view; the others
- * take the colours in order. From the eighth curve on, dashes tell them apart.
+ * Builds the plot of a group. A per-kind series has that kind's colour, as in every view. Other series take
+ * the colours in order, with dashes to distinguish them from the eighth on.
  */
 export function plotOf(
   group: Group,

@@ -1,4 +1,4 @@
-// Metrics: what the run measured, over its time, with the cursor that all views share.
+// The metrics view: a run's time series, with the cursor that all views share.
 
 import { signal } from "@preact/signals";
 import { figures, type Metrics } from "../api/figures";
@@ -14,14 +14,13 @@ import { columns, type Direction, groupsOf, plotOf } from "./groups";
 import "./metrics.css";
 import { outOf } from "../words/format";
 
-/** Columns that a run's time is divided into. */
+/** Number of columns that the run is divided into. */
 const WIDTH = 600;
 const EVERY_MS = 1000;
 
-/** Groups that a person has put away. */
+/** The plots that the user has hidden. */
 const hidden = signal<ReadonlySet<string>>(new Set());
 
-/** Which way messages are counted by kind. */
 const direction = signal<Direction>("sent");
 const DIRECTIONS: readonly Direction[] = ["sent", "delivered", "lost"];
 

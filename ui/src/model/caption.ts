@@ -4,7 +4,7 @@ import { Status, statusWord } from "./peers";
 import { siteName } from "./places";
 import type { Bench } from "./run";
 
-/** Does a peer call itself something that is no number? */
+/** Returns whether a peer's label is a name rather than a number. */
 export function isName(label: string): boolean {
   return !/^\d+$/.test(label);
 }

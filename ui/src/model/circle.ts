@@ -1,11 +1,11 @@
-// Does a protocol put its peers on a circle, such as that of a hash ring?
+// Geometry for protocols that place their peers on a circle, such as a hash ring.
 
-/** So far from the circle's line a peer may stand, of the circle's radius. */
+/** Tolerance for being on the circle, as a fraction of its radius. */
 const NEAR = 0.01;
 
 type Point = readonly [number, number];
 
-/** Do all peers stand on the circle that fills the picture? A single one may stand there by chance. */
+/** Returns whether all peers lie on the unit square's inscribed circle. One peer alone could do so by chance. */
 export function areOnCircle(positions: ReadonlyMap<number, Point>): boolean {
   if (positions.size < 2) return false;
   for (const [x, y] of positions.values())
@@ -13,13 +13,13 @@ export function areOnCircle(positions: ReadonlyMap<number, Point>): boolean {
   return true;
 }
 
-/** How far around the circle a place is, clockwise from the top: 0 to 1. */
+/** Returns a point's angle in turns (0 to 1), clockwise from the top. */
 export function turnOf([x, y]: Point): number {
   const turn = Math.atan2(x - 0.5, 0.5 - y) / (2 * Math.PI);
   return turn < 0 ? turn + 1 : turn;
 }
 
-/** The point so far around the circle of radius 1 in the middle of a picture. */
+/** Returns the point at an angle in turns on a circle around the origin. */
 export function pointAt(turn: number, radius = 1): [number, number] {
   const angle = 2 * Math.PI * turn;
   return [radius * Math.sin(angle), -radius * Math.cos(angle)];

@@ -1,14 +1,14 @@
-// Who sent how much to whom: directed links, one for each pair of peers and community.
+// Traffic counters for directed links, one per ordered pair of peers and community.
 
 import type { EdgeRow } from "../api/types";
 
-/** Links that the page keeps; those beyond are counted as hidden. */
+/** Maximum number of links stored. Further links are counted as hidden. */
 export const EDGES_MAX = 150_000;
 
-/** Numbers that peers who join unannounced may have. */
+/** Highest peer number allowed for in runs whose peers join dynamically. */
 const GROWTH_MAX = 0xffff;
 
-/** One kind of message on one link. */
+/** The counters of one message kind on one link. */
 export interface EdgeKind {
   kind: number;
   count: number;
@@ -24,24 +24,23 @@ export interface Edge {
   count: number;
   bytes: number;
   lost: number;
-  /** Run time of its latest message, seconds. */
+  /** Run time of the last message, in seconds. */
   last: number;
   kinds: EdgeKind[];
-  /** The messages that arrived, and when the latest did. */
+  /** The delivered messages, and the time of the last delivery. */
   delivered: { count: number; bytes: number; last: number };
 }
 
-/** All links seen. */
 export class Edges {
   readonly list: Edge[] = [];
-  /** Links that the lab or the page left out. */
+  /** Number of links omitted by the lab or the page. */
   hidden = 0;
   private refused = 0;
   private readonly byPair = new Map<number, Edge>();
   private readonly span: number;
 
   constructor(peers: number) {
-    // Runs of reporting programs begin without peers and grow.
+    // Runs of external programs start with no peers and grow.
     this.span = Math.max(peers, GROWTH_MAX) + 1;
   }
 
@@ -49,14 +48,13 @@ export class Edges {
     return (community * this.span + from) * this.span + to;
   }
 
-  /** The link between two peers in a community. */
   get(from: number, to: number, community: number): Edge | undefined {
     return this.byPair.get(this.key(from, to, community));
   }
 
   /**
-   * Adds what a frame of this time says of one kind on one link; undefined when there is no room for it.
-   * A row that does not say when the latest message passed is as new as its frame.
+   * Adds a row from the frame at time `t`, which is also the default time of its last message. Returns
+   * undefined if the link limit has been reached.
    */
   take(row: EdgeRow, t: number): Edge | undefined {
     const [from, to, kind, community, count, bytes, lost, last_us] = row;
@@ -81,7 +79,7 @@ export class Edges {
     return edge;
   }
 
-  /** Adds messages that arrived. */
+  /** Adds delivered messages. */
   deliver([from, to, , community, count, bytes, , last_us = 0]: EdgeRow): void {
     const delivered = this.edge(from, to, community)?.delivered;
     if (!delivered) return;
@@ -102,7 +100,7 @@ export class Edges {
     return edge;
   }
 
-  /** Notes how many links the lab itself has left out. */
+  /** Sets the number of links that the lab has omitted. */
   setHidden(byLab: number): void {
     this.hidden = byLab + this.refused;
   }

@@ -1,18 +1,17 @@
-// What peers measure of themselves: the latest value of each name, at the moment that is looked at.
+// The latest value of each gauge that peers report, as of the cursor.
 
 import type { GaugeRow } from "../api/types";
 
 const NONE: ReadonlyMap<string, number> = new Map();
 
-/** The latest measured values, by peer and name. */
 export class Gauges {
-  /** Values that the lab does not follow, because there are too many of them. */
+  /** Number of values that the lab dropped because of its limit. */
   leftOut = 0;
   private readonly values = new Map<number, Map<string, number>>();
-  /** Who has ever measured what, at any moment: a page that goes back keeps its rows. */
+  /** Every gauge that each peer has ever reported, so that rows do not disappear on a backward seek. */
   private readonly ever = new Map<number, Set<string>>();
 
-  /** Takes rows of changed values; one without a value is of a peer that booted anew. */
+  /** Applies changed values. A null value means that the peer has restarted. */
   take(rows: readonly GaugeRow[], names: readonly string[]): void {
     for (const [peer, index, value] of rows) {
       const name = names[index];
@@ -23,13 +22,13 @@ export class Gauges {
     }
   }
 
-  /** What is told from now on is of another moment, and will be told in full. */
+  /** Clears the values before a seek, after which the lab resends all of them. */
   forget(): void {
     this.values.clear();
     this.leftOut = 0;
   }
 
-  /** All of it, as a frame would tell it. */
+  /** Returns all values as frame rows. */
   told(names: readonly string[]): GaugeRow[] {
     const rows = [...this.values].map(([peer, values]) =>
       [...values].map(([name, value]): GaugeRow => [peer, names.indexOf(name), value]),
@@ -37,12 +36,12 @@ export class Gauges {
     return rows.flat();
   }
 
-  /** What a peer has measured last, by name. */
+  /** Returns a peer's latest values by name. */
   of(peer: number): ReadonlyMap<string, number> {
     return this.values.get(peer) ?? NONE;
   }
 
-  /** The peers that have ever measured something, ascending, and what. */
+  /** Returns the peers that have ever reported a gauge, in ascending order, with the gauge names. */
   sources(): [peer: number, names: ReadonlySet<string>][] {
     return [...this.ever].sort(([a], [b]) => a - b);
   }

@@ -1,4 +1,4 @@
-// Gathers peers: by community, by place, by side of a partition, or by who is connected at all.
+// Groups peers by community, site, side of a partition or connected component.
 
 import type { Edges } from "./edges";
 import { partitionAt, sidesOf } from "./partition";
@@ -6,21 +6,19 @@ import { sitesOf } from "./places";
 import type { Bench } from "./run";
 
 export const COLLAPSES = ["none", "community", "place", "side", "connected"] as const;
-/** What peers are gathered by into one disc. */
+/** The criterion by which peers are collapsed into one disc. */
 export type Collapse = (typeof COLLAPSES)[number];
 
-/** Peers in groups. */
 export interface Grouping {
-  /** The group of each peer, by its number; -1 for a peer in none. */
+  /** The group of each peer, indexed by peer number, or -1 for none. */
   of: Int32Array;
   names: string[];
   counts: number[];
 }
 
-/** The letter of a side of a partition. */
 export const sideName = (side: number) => `Side ${String.fromCharCode(65 + (side % 26))}`;
 
-/** What a run's peers can be gathered by now. */
+/** Returns the groupings that are currently available for a run. */
 export function collapses(bench: Bench): Collapse[] {
   const out: Collapse[] = ["none"];
   if (bench.aggregated) return out;
@@ -31,7 +29,7 @@ export function collapses(bench: Bench): Collapse[] {
   return out;
 }
 
-/** The groups; null when there are none of this sort. */
+/** Returns null if the run has no groups of this kind. */
 export function grouping(bench: Bench, by: Collapse): Grouping | null {
   const { size } = bench.peers;
   if (by === "none") return null;
@@ -66,7 +64,7 @@ function counted(of: Int32Array, names: readonly string[]): Grouping {
   return { of, names: [...names], counts };
 }
 
-/** Peers between whom messages found a way, whatever the direction (union and find). */
+/** Finds the weakly connected components with union-find. Links that lost all their messages are ignored. */
 export function connected(edges: Edges, size: number): Grouping {
   const root = Int32Array.from({ length: size + 1 }, (_, peer) => peer);
   const find = (peer: number): number => {
@@ -80,7 +78,7 @@ export function connected(edges: Edges, size: number): Grouping {
   for (const { from, to, count, lost } of edges.list)
     if (from <= size && to <= size && count > lost) {
       const [a, b] = [find(from), find(to)];
-      // The smallest number leads, so that a group keeps its place as it grows.
+      // The lowest peer number is the root, so that a component keeps its position as it grows.
       if (a < b) root[b] = a;
       else root[a] = b;
     }

@@ -1,18 +1,17 @@
-// The newest lines of a run's event log that this page has heard, with the gaps between them.
+// Buffer of the most recent log events that the page has received, with markers for gaps.
 
 import type { LogLine } from "../api/types";
 
-/** Lines kept; older ones can be asked for from the lab. */
+/** Number of events retained. Older ones can be fetched from the lab. */
 export const JOURNAL_LINES_MAX = 3000;
 
-/** So many events went by that were not sent to the page. */
+/** A number of consecutive events that the lab did not send. */
 export interface Gap {
   gap: number;
 }
 
 export type Entry = LogLine | Gap;
 
-/** Tells a gap from a line. */
 export function isGap(entry: Entry): entry is Gap {
   return "gap" in entry;
 }
@@ -22,7 +21,7 @@ export class Journal {
   entries: Entry[] = [];
   private seen = new Set<string>();
 
-  /** Appends a frame's lines, after the number that it skipped. */
+  /** Appends a frame's events, preceded by a gap if it skipped any. */
   take(lines: readonly LogLine[], skipped: number): void {
     const fresh = lines.filter((line) => !this.seen.has(line.id));
     if (skipped > 0) this.skip(skipped);
@@ -31,7 +30,7 @@ export class Journal {
       this.entries.push(line);
     }
     const excess = this.entries.length - JOURNAL_LINES_MAX;
-    // Cut in slabs, so that a busy run does not copy the list with every frame.
+    // Trim in batches, so that a busy run does not copy the list on every frame.
     if (excess > JOURNAL_LINES_MAX / 4) {
       for (const gone of this.entries.splice(0, excess))
         if (!isGap(gone)) this.seen.delete(gone.id);
@@ -45,7 +44,7 @@ export class Journal {
   }
 }
 
-/** Does a line pass the filter? The same rule as the lab's. */
+/** Returns whether an event matches the filter, by the same rule as in the lab. */
 export function matches(
   line: LogLine,
   filter: { kind: string; text: string; peer: string },

@@ -1,39 +1,39 @@
-// What is wrong with the network at a moment, from the run's plan: who is apart from whom, which links are
-// cut or worse. The same rules as the simulator's and the real link layer's.
+// Derives the partitions, cuts and link conditions at a given time from the run's plan, by the same rules as the
+// simulator and the real link layer.
 
 import type { Conditions, Fault, Peers, Timed } from "../api/faults";
 import { secondsOf } from "../words/faults";
 import { resolve, type Sides, sidesOf } from "./partition";
 
-/** Is a peer, by its number, one of those that are meant? */
+/** A predicate on peer numbers. */
 export type Among = (peer: number) => boolean;
 
-/** The network's faults in force. */
+/** The active network faults. */
 export interface NetworkState {
-  /** The partition; null when there is none. */
+  /** The partition, or null if there is none. */
   sides: Sides | null;
-  /** Links on which everything is lost, one way. */
+  /** Directed links that drop all messages. */
   cuts: { from: Among; to: Among }[];
-  /** Links with conditions of their own, or with the network's again; the last that means a link holds. */
+  /** Per-link conditions, where null restores the defaults. The last matching entry wins. */
   links: { from: Among; to: Among; conditions: Conditions | null }[];
-  /** What holds on all other links; null when the plan does not say. */
+  /** The conditions of all other links, or null if the plan does not specify them. */
   everywhere: Conditions | null;
-  /** Has a fault made it other than it was at the beginning? */
+  /** Whether a fault has changed `everywhere` from its initial value. */
   isOther: boolean;
 }
 
-/** What holds on one link, one way. */
+/** The state of one direction of a link. */
 export interface LinkState {
-  /** Are its ends on different sides of a partition? */
+  /** Whether its ends are on different sides of a partition. */
   apart: boolean;
   cut: boolean;
-  /** Conditions of its own. */
+  /** The link's own conditions, if any. */
   own: Conditions | null;
 }
 
 const CALM: NetworkState = { sides: null, cuts: [], links: [], everywhere: null, isOther: false };
 
-/** Some peers as a question; `size` is the number of the run's peers. */
+/** Converts a peer selector to a predicate. `size` is the number of peers in the run. */
 function among(peers: Peers, size: number): Among {
   if (peers === "all") return () => true;
   const numbers = new Set(resolve(peers, size) ?? []);
@@ -60,7 +60,6 @@ function after(networkState: NetworkState, fault: Fault, size: number): NetworkS
   return networkState;
 }
 
-/** What holds from one peer to another. */
 export function linkStateOf(networkState: NetworkState, from: number, to: number): LinkState {
   const { sides, cuts, links } = networkState;
   const on = (link: { from: Among; to: Among }) => link.from(from) && link.to(to);
@@ -71,20 +70,20 @@ export function linkStateOf(networkState: NetworkState, from: number, to: number
   };
 }
 
-/** Knows the network state at the moment that is looked at. */
+/** Caches the network state at the cursor. */
 export class NetworkHistory {
   networkState = CALM;
   private plan: unknown;
   private size = -1;
   private faults: Timed[] = [];
-  /** How many faults lie before the moment. */
+  /** Number of faults at or before the cursor. */
   private past = -1;
 
-  /** Looks at a moment of a run of so many peers (0: nobody asks for single ones); true when it is other. */
+  /** Moves to time `t` and returns whether the state changed. A `size` of 0 skips the per-peer data. */
   look(plan: unknown, t: number, size: number): boolean {
     if (plan !== this.plan || size !== this.size) {
       const faults = (plan as { faults?: Timed[] } | null | undefined)?.faults ?? [];
-      // The sort is stable: those of one moment stay as they stand in the plan.
+      // The sort is stable, so simultaneous faults keep their order in the plan.
       this.faults = [...faults].sort((a, b) => secondsOf(a.at) - secondsOf(b.at));
       [this.plan, this.size, this.past] = [plan, size, -1];
     }

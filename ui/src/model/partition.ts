@@ -1,17 +1,16 @@
-// Which side of a partition each peer is on at a moment, from the run's plan.
+// Derives each peer's side of the active partition from the run's plan.
 
 import type { Fault, Peers, Timed } from "../api/faults";
 import { secondsOf } from "../words/faults";
 
-/** The partition in force. */
 export interface Sides {
-  /** The side of each peer, by its number; peers in no group form the last side. */
+  /** The side of each peer, indexed by peer number. Peers in no group form the last side. */
   of: Int16Array;
-  /** Peers on each side that has any. */
+  /** Number of peers on each side. The last side is omitted if it is empty. */
   counts: number[];
 }
 
-/** The groups of the partition that is in force at `t`, seconds; null when there is none. */
+/** Returns the groups of the partition that is active at `t` seconds, or null. */
 export function partitionAt(plan: unknown, t: number): Peers[] | null {
   const faults = (plan as { faults?: Timed[] } | null)?.faults ?? [];
   let groups: Peers[] | null = null;
@@ -26,13 +25,13 @@ function after(groups: Peers[] | null, fault: Fault): Peers[] | null {
   return typeof fault !== "string" && "partition" in fault ? fault.partition.groups : groups;
 }
 
-/** Who is on which side; null when that was drawn, and the lab did not say who. */
+/** Assigns peers to sides. Returns null if a group is random and the lab did not list its peers. */
 export function sidesOf(groups: readonly Peers[], peers: number): Sides | null {
   const of = new Int16Array(peers + 1).fill(-1);
   for (const [side, group] of groups.entries()) {
     const numbers = resolve(group, peers);
     if (!numbers) return null;
-    // A peer in several groups belongs to the first.
+    // A peer in several groups belongs to the first of them.
     for (const peer of numbers) if (of[peer] === -1) of[peer] = side;
   }
   const counts = new Array<number>(groups.length + 1).fill(0);
@@ -45,7 +44,7 @@ export function sidesOf(groups: readonly Peers[], peers: number): Sides | null {
   return { of, counts };
 }
 
-/** The numbers of these peers, as `Peers::resolve` of the lab has them; null when only the lab knows. */
+/** Resolves a selector like the lab's `Peers::resolve`. Returns null for a random one with unlisted peers. */
 export function resolve(group: Peers, peers: number): number[] | null {
   const span = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from + 1) }, (_, i) => from + i);

@@ -1,18 +1,17 @@
-// The peers of a run as the page knows them: flat arrays, since there may be 20,000.
+// The state of a run's peers, in flat arrays because there can be 20,000 of them.
 
 import type { PeerRow, TargetCell } from "../api/types";
 
-/** What a peer is up to. The numbers are the lab's. */
+/** Peer status codes, as defined by the lab. */
 export const Status = { Waiting: 0, Up: 1, Crashed: 2, Paused: 3, Stopped: 4 } as const;
 
 const STATUS_WORDS = ["waiting", "up", "crashed", "paused", "stopped"] as const;
 
-/** The word for a peer's status. */
 export function statusWord(status: number): string {
   return STATUS_WORDS[status] ?? "unknown";
 }
 
-/** How far a peer is with all its targets, 0 to 1; -1 when it has none. */
+/** Returns a peer's mean progress over its targets from 0 to 1, or -1 if it has none. */
 export function progressOf(targets: readonly TargetCell[]): number {
   if (targets.length === 0) return -1;
   let sum = 0;
@@ -22,15 +21,15 @@ export function progressOf(targets: readonly TargetCell[]): number {
 
 const NONE: readonly never[] = [];
 
-/** All peers, by their number in the experiment (1 to `size`). */
+/** All peers, indexed by peer number (1 to `size`). */
 export class Peers {
   size: number;
   status: Uint8Array;
   done: Uint8Array;
-  /** 0 to 1, or -1 for a peer without targets. */
+  /** From 0 to 1, or -1 for a peer without targets. */
   progress: Float32Array;
   pid: Uint32Array;
-  /** Peers of each status, in the order of `Status`. */
+  /** Number of peers with each status, indexed by `Status`. */
   readonly statusCount: number[];
   doneCount = 0;
   private readonly targetCells: (readonly TargetCell[])[] = [];
@@ -46,7 +45,7 @@ export class Peers {
     this.statusCount = [size, 0, 0, 0, 0];
   }
 
-  /** Makes room for peers that nobody announced. */
+  /** Grows the arrays for peers that join dynamically. */
   grow(size: number): void {
     if (size <= this.size) return;
     const wider = new Peers(size);
@@ -56,7 +55,7 @@ export class Peers {
     Object.assign(this, { size, status, done, progress, pid });
   }
 
-  /** Takes a peer's new row; rows of unknown peers are ignored. */
+  /** Updates a peer. Rows for unknown peers are ignored. */
   take([id, status, done, targets, communities, pid]: PeerRow): void {
     if (!(id >= 1 && id <= this.size)) return;
     this.bump(this.status[id] ?? 0, -1);
@@ -74,33 +73,30 @@ export class Peers {
     this.statusCount[status] = (this.statusCount[status] ?? 0) + by;
   }
 
-  /** A peer's targets: [target, current, goal] each. */
   targets(id: number): readonly TargetCell[] {
     return this.targetCells[id] ?? NONE;
   }
 
-  /** The communities that a peer has joined. */
   communities(id: number): readonly number[] {
     return this.communityLists[id] ?? NONE;
   }
 
-  /** Gives a peer another name than its number (a legacy reporter's port). */
+  /** Sets a label to show instead of a peer's number, such as a legacy reporter's port. */
   setLabel(id: number, label: string): void {
     this.labels.set(id, label);
   }
 
-  /** All other names, by number. */
   allLabels(): Record<string, string> {
     return Object.fromEntries(this.labels);
   }
 
-  /** The peer of this name, if there is one. */
+  /** Returns the peer with this label, or null. */
   named(label: string): number | null {
     for (const [id, name] of this.labels) if (name === label) return id;
     return null;
   }
 
-  /** What to call a peer. */
+  /** Returns a peer's label, which defaults to its number. */
   label(id: number): string {
     return this.labels.get(id) ?? String(id);
   }

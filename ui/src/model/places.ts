@@ -1,14 +1,14 @@
-// The places of a network, when its plan has some: regions, or the sites of a latency matrix.
+// Reads the network's sites from a run's plan: regions, or the sites of a latency matrix.
 
 import type { Span } from "../api/faults";
 
-/** Sites beyond are too many to be told apart in a picture, or to place within a second. */
+/** More sites could not be distinguished in the graph, or laid out within a second. */
 const SITES_MAX = 400;
 
-/** Where peers are: number p at site (p - 1) % sites. */
+/** Peer p is at site (p - 1) % sites. */
 export interface Sites {
   names: string[];
-  /** One-way latency between each two, seconds, row after row. */
+  /** Row-major matrix of one-way latencies, in seconds. */
   latency: Float64Array;
 }
 
@@ -30,7 +30,7 @@ interface Latency {
 
 const seconds = (span: Span) => span.secs + span.nanos / 1e9;
 
-/** The sites of a run's plan; null when its network has none, or too many. */
+/** Returns the sites of a plan, or null if its network has none or too many. */
 export function sitesOf(plan: unknown): Sites | null {
   const latency = (plan as { network?: { latency?: Latency } } | null)?.network?.latency;
   if (latency?.regions) {
@@ -46,7 +46,6 @@ export function sitesOf(plan: unknown): Sites | null {
   };
 }
 
-/** The site of a peer. */
 export function siteOf(sites: Sites, peer: number): number {
   return (peer - 1) % sites.names.length;
 }

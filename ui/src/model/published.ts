@@ -109,13 +109,13 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Only the first peers publish their requests; the others are taken to accept the same as the last of those. */
+  /** Only the first peers publish their requests. The rest are assumed to accept the same as the last of those. */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];
   }
 
-  /** The roles as rows of a frame, for the thread that paints. */
+  /** Returns the roles as frame rows, for the render worker. */
   roleRows(): PublishedRow[] {
     return [...this.roles].map(([peer, { name, detail }]) => [peer, "role", `${name}\t${detail}`]);
   }

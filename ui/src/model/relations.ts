@@ -1,25 +1,24 @@
-// Whom peers know, by relation, and which parts of a circle of keys they answer for: as they say themselves.
+// The neighbors that peers report, by relation, and the ranges of the key ring that they own.
 
 import type { Frame, RangeRow, RelatedTotal } from "../api/types";
 
 const NOBODY: readonly number[] = [];
 const NOTHING: readonly Range[] = [];
 
-/** A part of a circle, from where to where, each 0 to 1 clockwise from the top. */
+/** A ring range as [from, to]. Positions run from 0 to 1, clockwise from the top. */
 export type Range = RangeRow[1][number];
 
-/** What a relation's holders know, at the moment that is looked at. */
+/** The neighbor relations as of the cursor. */
 export class Relations {
-  /** By number; the first ones are those that were said first. */
+  /** Relation names by index, in order of first appearance. */
   names: string[] = [];
-  /** How many peers know somebody so, and how many they know, added up. */
+  /** Per relation: the number of peers with neighbors, and the total number of neighbors. */
   totals: readonly RelatedTotal[] = [];
-  /** Links that are known one by one: fewer than in the totals when there are too many. */
+  /** Number of links received individually. In large runs this is less than the totals. */
   links = 0;
   private readonly known = new Map<number, Map<number, readonly number[]>>();
   private readonly ranges = new Map<number, readonly Range[]>();
 
-  /** Takes what a frame says of them. */
   take(frame: Frame): void {
     if (frame.dict?.relations) this.names = frame.dict.relations;
     this.totals = frame.related_totals ?? this.totals;
@@ -32,7 +31,7 @@ export class Relations {
     for (const [peer, ranges] of frame.ranges ?? []) this.ranges.set(peer, ranges);
   }
 
-  /** What is told from now on is of another moment, and will be told in full. */
+  /** Clears the state before a seek, after which the lab resends all of it. */
   forget(names: string[]): void {
     this.names = names;
     this.totals = [];
@@ -41,32 +40,32 @@ export class Relations {
     this.ranges.clear();
   }
 
-  /** Whom a peer knows so, the one that matters most first. */
+  /** Returns a peer's neighbors in a relation, the most important first. */
   of(peer: number, name: number): readonly number[] {
     return this.known.get(peer)?.get(name) ?? NOBODY;
   }
 
-  /** Calls `found` for everybody whom a peer knows. */
+  /** Calls `found` with a peer's neighbors in each relation. */
   each(peer: number, found: (name: number, others: readonly number[]) => void): void {
     for (const [name, others] of this.known.get(peer) ?? []) found(name, others);
   }
 
-  /** The peers that have ever said whom they know. */
+  /** Returns the peers that have reported neighbors. */
   peers(): Iterable<number> {
     return this.known.keys();
   }
 
-  /** The number of a relation; -1 when nobody has it. */
+  /** Returns the index of a relation, or -1. */
   named(name: string): number {
     return this.names.indexOf(name);
   }
 
-  /** What a peer answers for. */
+  /** Returns the ranges that a peer owns. */
   rangesOf(peer: number): readonly Range[] {
     return this.ranges.get(peer) ?? NOTHING;
   }
 
-  /** All of it, as a frame would tell it. */
+  /** Returns the whole state as frame fields. */
   told(): Pick<Frame, "related" | "related_totals" | "ranges"> {
     const related = [...this.known].flatMap(([peer, known]) =>
       [...known].map(([name, others]): [number, number, number[]] => [peer, name, [...others]]),

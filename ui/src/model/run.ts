@@ -1,4 +1,4 @@
-// One run on the bench: applies what the lab's frames say. The page knows nothing else of it.
+// The page's model of one run, built from the messages on its WebSocket.
 
 import type { CursorRow, EdgeRow, Frame, Hello, HopRow, PeerRow, Run, Word } from "../api/types";
 import { areOnCircle } from "./circle";
@@ -10,25 +10,25 @@ import { Peers, Status } from "./peers";
 import { Published } from "./published";
 import { Relations } from "./relations";
 
-/** Messages of one kind since the run began. */
+/** Cumulative traffic of one message kind. */
 export interface KindCount {
   sent: number;
   bytes: number;
 }
 
-/** Hears every word, after it has been applied; `news` are the messages on links to animate. */
+/** Called after each server message has been applied. The first argument holds the traffic to animate. */
 export type FrameListener = (news: readonly EdgeRow[], word: Word) => void;
 
-/** Faster than this, run seconds in a second, messages are not followed one by one. */
+/** Maximum playback speed at which individual messages are animated. */
 const ANIMATED_SPEED_MAX = 4;
 
 /** The state of a run, kept up to date by `take`. */
 export class Bench {
-  /** The run as it is at the cursor. */
+  /** The run's state at the cursor. */
   run: Run;
-  /** The run as it is at its present or end, wherever the cursor is. */
+  /** The run's latest or final state, regardless of the cursor. */
   present: Run;
-  /** Run time of the latest frame, seconds. */
+  /** Run time of the latest frame, in seconds. */
   t = 0;
   aggregated = false;
   communities: string[] = [];
@@ -38,33 +38,31 @@ export class Bench {
   peers: Peers;
   edges: Edges;
   groups: Groups;
-  /** Peers of the groups that the page looks into, by their number. */
+  /** The peers of the zoomed-in groups, by peer number. */
   members = new Map<number, PeerRow>();
-  /** Where peers stand in the protocol's own picture, 0 to 1, by their number. */
+  /** Positions reported by the protocol (0 to 1), by peer number. */
   positions = new Map<number, [number, number]>();
   kindCounts: KindCount[] = [];
-  /** What peers have measured. */
   readonly gauges = new Gauges();
-  /** Whom they know. */
   readonly relations = new Relations();
   published = new Published();
-  /** Of a very large run: the peers reached after each number of hops. */
+  /** For a very large run: the peers reached at each hop count. */
   spread: HopRow[] = [];
-  /** Do they stand on a circle? */
+  /** Whether the reported positions form a circle. */
   isCircle = false;
   journal = new Journal();
-  /** Frames applied since the page opened this run. */
+  /** Number of frames applied since the page opened this run. */
   frames = 0;
-  /** Events that peers could not report in time. */
+  /** Number of events dropped from the trace because peers could not report them in time. */
   traceDropped = 0;
-  /** Where in the run's time the page is, as the lab told last. */
+  /** The cursor, as last reported by the lab. */
   cursor: CursorRow | null = null;
-  /** How much of a recording the lab has read, 0 to 1; null when all is. */
+  /** Fraction of the recording that the lab has loaded, or null once it is complete. */
   loading: number | null = null;
-  /** Has the lab said what run this is? Before, nobody knows how large it is. */
+  /** Whether the hello has arrived. Until then, the run's size is unknown. */
   greeted = false;
   private catchingUp = true;
-  /** Was the last hello one of the past? */
+  /** Whether the last hello started a replay of the past. */
   private past = false;
   private readonly listeners = new Set<FrameListener>();
 
@@ -76,13 +74,13 @@ export class Bench {
     this.groups = new Groups(0);
   }
 
-  /** Applies one word from the lab. */
+  /** Applies one server message. */
   take(word: Word): void {
     if (word.type === "hello") this.greet(word);
     else if (word.type === "frame") this.advance(word);
   }
 
-  /** Starts anew: the line to the lab is fresh, and all that follows rebuilds the state. */
+  /** Resets the model. The frames that follow a hello rebuild the whole state. */
   private greet(hello: Hello): void {
     this.greeted = true;
     this.run = { ...this.run, ...hello.run, id: this.run.id };
@@ -119,14 +117,14 @@ export class Bench {
     if (frame.run) {
       const { trace_dropped, loading, ...state } = frame.run;
       Object.assign(this.run, state);
-      // A frame of the past tells the counts of its moment.
+      // A replayed frame has the counts of its own time, not the latest ones.
       if (!this.isPast(frame)) Object.assign(this.present, state);
       this.loading = loading ?? null;
       this.traceDropped = trace_dropped ?? this.traceDropped;
     }
     this.follow(frame);
     this.learnNames(frame);
-    // Programs that report, and charts of a network, come one after the other.
+    // External programs and remote statecharts join one at a time.
     if (!this.aggregated) this.peers.grow(frame.run?.peers ?? 0);
     for (const row of frame.peers ?? []) this.peers.take(row);
     for (const [id, label] of Object.entries(frame.labels ?? {}))
@@ -155,7 +153,7 @@ export class Bench {
     return at ? !at.live : this.past;
   }
 
-  /** The lab tells where the page is when that changes; the present moves with every event. */
+  /** Updates the cursor. The lab sends only explicit changes, so a live cursor is advanced from the frame's events. */
   private follow(frame: Frame): void {
     if (frame.cursor) this.cursor = frame.cursor;
     else if (this.cursor?.live) {
@@ -165,19 +163,19 @@ export class Bench {
     }
   }
 
-  /** Does time pass for the page? What a recording or a jump brings happened long ago. */
+  /** Whether traffic should be animated. It is not while loading a recording or after a seek. */
   private get moving(): boolean {
     const { cursor } = this;
     if (cursor && !cursor.live) return cursor.speed > 0 && cursor.speed <= ANIMATED_SPEED_MAX;
     return this.loading === null && this.run.live;
   }
 
-  /** The moment that is looked at, seconds of the run. */
+  /** The displayed run time, in seconds. */
   get now(): number {
     return this.cursor && !this.cursor.live ? this.cursor.t : this.t;
   }
 
-  /** Looks into these groups of a very large run: only their peers are kept one by one. */
+  /** Sets the zoomed-in groups of a very large run, and discards the peers of all other groups. */
   focus(groups: readonly number[]): void {
     for (const peer of this.members.keys())
       if (!groups.includes(this.groups.of(peer))) this.members.delete(peer);
@@ -196,32 +194,32 @@ export class Bench {
     return () => this.listeners.delete(listener);
   }
 
-  /** What a peer is up to, as far as the page was told of it: also within a group. */
+  /** Returns a peer's last known status, including for members of zoomed-in groups. */
   statusOf(id: number): number {
     return this.members.get(id)?.[1] ?? this.peers.status[id] ?? Status.Waiting;
   }
 
-  /** Is this one peer known, and not only the group that it belongs to? */
+  /** Returns whether there is data for this individual peer, not just for its group. */
   knows(id: number): boolean {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
-  /** Are arrivals counted for each link? Programs that report do not tell of them. */
+  /** Whether deliveries are counted per link. External programs do not report them. */
   get knowsDeliveries(): boolean {
     return !this.aggregated && this.run.messages.delivered > 0;
   }
 
-  /** Peers that have declared themselves done, and have met their targets. */
+  /** Number of peers that have declared themselves done and have met their targets. */
   get done(): number {
     return this.aggregated ? this.groups.done : this.peers.doneCount;
   }
 
-  /** Peers in the run. */
+  /** Number of peers in the run. */
   get size(): number {
     return this.aggregated ? this.run.peers : this.peers.size;
   }
 
-  /** What is written on a peer: its targets and its number. */
+  /** Returns a text description of a peer: its targets and its label. */
   caption(id: number): string {
     const targets = this.peers
       .targets(id)

@@ -1,25 +1,24 @@
-// A run as the page knows it, in a form that another thread takes over and follows from there.
+// Serializes the run model, so that the render worker can restore it and apply later frames itself.
 
 import type { CursorRow, Frame, Hello, PeerRow, Run } from "../api/types";
 import type { Edge } from "./edges";
 import { Bench } from "./run";
 
-/** Numbers of one kind on one link: from, to, kind, community, count, bytes, lost, last. */
+/** Values per link and kind: from, to, kind, community, count, bytes, lost, last. */
 const PER_CELL = 8;
 
-/** Everything that a picture needs to know of a run. */
+/** The part of the run model that the graph needs. */
 export interface Snapshot {
   hello: Hello;
   frame: Frame;
-  /** All links, packed: copying a hundred thousand small lists would hold up the page. */
+  /** All links, packed because cloning 100,000 small arrays would block the main thread. */
   links: Float64Array;
-  /** The same for deliveries: from, to, community, time of the latest. */
+  /** Packed deliveries: from, to, community, time of the last delivery. */
   deliveries: Float64Array;
   cursor: CursorRow | null;
   run: Run;
 }
 
-/** What the page knows now. */
 export function snapshot(bench: Bench): Snapshot {
   const { aggregated, communities, kinds, targets, measures, peers, groups, t } = bench;
   const hello: Hello = {
@@ -79,7 +78,7 @@ function pack(edges: readonly Edge[]): Float64Array {
   return out;
 }
 
-/** The same run, on this thread. */
+/** Restores a run model from a snapshot. */
 export function revive({ hello, frame, links, deliveries, cursor, run }: Snapshot): Bench {
   const bench = new Bench(run);
   bench.take(hello);

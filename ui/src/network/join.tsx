@@ -1,4 +1,4 @@
-// Joining a network of statecharts: where it is, what to hear, and its key, which nobody keeps.
+// Dialog for joining a network of statecharts: address, subscription and key. The key is not stored.
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
@@ -9,7 +9,7 @@ import { loadRuns } from "../state/gallery";
 import { go, runRoute } from "../state/route";
 
 const isOpen = signal(false);
-/** Where somebody was last: charts are often started again. */
+/** The last address is remembered, because charts are often restarted. */
 const place = signal("");
 
 const HEARS: [Hears, string, string][] = [
@@ -18,7 +18,7 @@ const HEARS: [Hears, string, string][] = [
   ["spy", "spy", "Every call to a state handler"],
 ];
 
-/** A quiet word under the experiments. */
+/** The button in the gallery that opens the dialog. */
 export function JoinButton() {
   return (
     <p class="join-network">

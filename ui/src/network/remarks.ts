@@ -1,20 +1,20 @@
-// What the lab remarks of a network that it hears: that a broker is away, or that a key is another one.
+// Helpers for runs that record a statechart network, including problems such as a lost broker or a wrong key.
 
 import type { LogLine } from "../api/types";
 import { isGap } from "../model/journal";
 import type { Bench } from "../model/run";
 
-/** Is a run a network of statecharts that was joined? Its communities are charts, and its peers have names. */
+/** Returns whether a run records a statechart network. Its communities are charts, and its peers have names. */
 export function isNetwork({ mode, experiment }: { mode: string; experiment: string }): boolean {
   return mode === "reporter" && experiment === "snoop";
 }
 
-/** The communities that can have a picture each. Those of a network are its charts, and messages go from one to the other. */
+/** Returns the communities that get separate graphs. A network has none, because messages cross between charts. */
 export function pictured({ run, communities }: Pick<Bench, "run" | "communities">): string[] {
   return isNetwork(run) ? [] : communities;
 }
 
-/** What is wrong with the network now, if anything. A message that was refused matters as long as there is no other. */
+/** Returns the network's current problem, if any. A rejected message counts only while no peer has appeared. */
 export function troubleOf(bench: Bench): string | null {
   if (!isNetwork(bench.run)) return null;
   const last = (...names: string[]) =>

@@ -1,4 +1,4 @@
-// The axes of a plot: few ticks, quiet lines, units once.
+// The axes and grid lines of a plot.
 
 import type { Frame, Scale } from "./model";
 import { onAxis } from "./units";
@@ -10,12 +10,12 @@ interface Props {
   xUnit: string;
   yUnit: string;
   xName: string;
-  /** Names in place of numbers, at 1, 2, 3 and so on. */
+  /** Category labels for the positions 1, 2, 3 and so on. */
   xNames?: readonly string[] | undefined;
   yName: string;
 }
 
-/** A logarithmic scale names too many ticks; these are the ones that fit. */
+/** Returns about `about` ticks, thinning out the excess that a logarithmic scale produces. */
 function ticks(scale: Scale, about: number): number[] {
   const all = scale.ticks(about);
   if (all.length <= about * 1.6) return all;
@@ -24,7 +24,7 @@ function ticks(scale: Scale, about: number): number[] {
   return decades.length > 1 ? decades : all.filter((_, i) => i % every === 0);
 }
 
-/** Names at the ends of an axis stay within the picture. */
+/** Aligns the first and last category labels inward, so that they stay inside the plot. */
 function anchor(place: number, names: number | undefined): "start" | "middle" | "end" {
   if (names === undefined || names < 2) return "middle";
   return place === 1 ? "start" : place === names ? "end" : "middle";

@@ -1,4 +1,4 @@
-// A histogram on the page: bars, and the percentiles that people ask for.
+// Draws a histogram with its p50, p90 and p99 markers.
 
 import { scaleLinear, scaleLog } from "d3-scale";
 import type { RefObject } from "preact";
@@ -21,7 +21,7 @@ function across(of: Histogram, frame: Frame): Scale {
   const low = of.buckets[0]?.[0] ?? 0;
   const high = of.buckets.at(-1)?.[1] ?? 1;
   const range = [frame.left, frame.left + frame.width];
-  // Latencies that span decades are read on a logarithmic axis.
+  // Use a logarithmic axis if the latencies span orders of magnitude.
   return low > 0 && high / low > 30
     ? scaleLog().domain([low, high]).range(range)
     : scaleLinear().domain([low, high]).range(range);

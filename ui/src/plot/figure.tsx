@@ -1,4 +1,4 @@
-// The frame of a plot: its title, its key, the table behind it, and the files it can become.
+// The frame around a plot: title, legend, data table and export buttons.
 
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -9,7 +9,7 @@ import { Plot } from "./plot";
 import { download, fileName, raster, standalone } from "./save";
 import { inUnit } from "./units";
 
-/** Rows of a table that is read aloud; a plot of more places shows every so many. */
+/** Maximum number of rows in the data table. Longer series are sampled. */
 const ROWS_MAX = 60;
 
 interface FrameProps {
@@ -21,7 +21,7 @@ interface FrameProps {
   children: (width: number, picture: RefObject<SVGSVGElement | null>) => ComponentChildren;
 }
 
-/** Measures the room there is. */
+/** Tracks the width of the host element. */
 function useWidth(): [RefObject<HTMLElement | null>, number] {
   const host = useRef<HTMLElement>(null);
   const [width, setWidth] = useState(560);
@@ -101,7 +101,6 @@ interface PlotFigureProps {
   actions?: ComponentChildren;
 }
 
-/** A plot of curves with everything around it. */
 export function PlotFigure({ id, data, height = 180, cursor, onPick, actions }: PlotFigureProps) {
   return (
     <FigureFrame
@@ -194,7 +193,6 @@ function Table({ data }: { data: PlotData }) {
   );
 }
 
-/** A histogram with everything around it. */
 export function HistogramFigure({
   of,
   color,

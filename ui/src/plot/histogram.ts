@@ -1,6 +1,6 @@
-// A histogram as data, and the same as a table.
+// Histogram data and its CSV export.
 
-/** Values sorted into buckets: [from, to, how many]. */
+/** Each bucket is [from, to, count]. */
 export interface Histogram {
   id: string;
   name: string;

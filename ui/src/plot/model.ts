@@ -1,4 +1,4 @@
-// A plot as data: what is drawn, on which scales, and the same as a table.
+// Plot data, scales and CSV export.
 
 import { type ScaleContinuousNumeric, scaleLinear, scaleLog } from "d3-scale";
 
@@ -8,31 +8,31 @@ export interface Curve {
   name: string;
   values: readonly (number | null)[];
   color: string;
-  /** A dash pattern, so that curves differ without their colours. */
+  /** A dash pattern, so that curves can be distinguished without colour. */
   dash?: string;
-  /** The spread around the values: lower and upper. */
+  /** Lower and upper bounds of a band around the values. */
   band?: readonly (readonly [number, number] | null)[];
-  /** Single measurements, drawn as dots: [x, value]. */
+  /** Individual measurements, drawn as dots: [x, value]. */
   dots?: readonly (readonly [number, number])[];
 }
 
-/** A plot: curves over common places on the x axis. */
+/** Curves that share their x values. */
 export interface PlotData {
   title: string;
   unit: string;
   xName: string;
   xUnit: string;
   x: readonly number[];
-  /** What stands at the places of x, when these are no numbers but an order. */
+  /** Labels for the x values, if the axis is categorical. */
   xNames?: readonly string[];
   curves: readonly Curve[];
-  /** A value holds from its place to the next, as rates over a column do. */
+  /** Draws a step function: each value holds until the next x, as for a rate over an interval. */
   steps?: boolean;
   logX?: boolean;
   logY?: boolean;
 }
 
-/** The room inside the axes, in pixels. */
+/** The area inside the axes, in pixels. */
 export interface Frame {
   left: number;
   top: number;
@@ -42,7 +42,7 @@ export interface Frame {
 
 export type Scale = ScaleContinuousNumeric<number, number>;
 
-/** The smallest and largest of the finite numbers; null when there are none. */
+/** Returns the minimum and maximum of the finite values, or null if there are none. */
 export function extent(values: Iterable<number>): [number, number] | null {
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;
@@ -63,13 +63,13 @@ function* heights(of: PlotData): Iterable<number> {
 }
 
 function scale(domain: [number, number], range: [number, number], log: boolean): Scale {
-  // A logarithm has no place for zero.
+  // A logarithmic scale cannot include zero.
   if (log && domain[0] > 0) return scaleLog().domain(domain).range(range);
   const [low, high] = domain[0] === domain[1] ? [domain[0], domain[0] + 1] : domain;
   return scaleLinear().domain([low, high]).range(range);
 }
 
-/** The x and y scales of a plot within a frame. The y axis begins at zero unless it is logarithmic. */
+/** Returns the x and y scales. The y axis includes zero unless it is logarithmic. */
 export function scales(of: PlotData, frame: Frame): { x: Scale; y: Scale } {
   const across = extent(of.x) ?? [0, 1];
   const up = extent(heights(of)) ?? [0, 1];
@@ -79,7 +79,7 @@ export function scales(of: PlotData, frame: Frame): { x: Scale; y: Scale } {
   return { x, y: y.nice(4) };
 }
 
-/** The place whose x is nearest. */
+/** Returns the index of the nearest x value. */
 export function nearest(x: readonly number[], at: number): number {
   let low = 0;
   let high = x.length - 1;
@@ -92,7 +92,7 @@ export function nearest(x: readonly number[], at: number): number {
   return before !== undefined && at - before < (x[low] ?? 0) - at ? low - 1 : low;
 }
 
-/** The column that holds at `at`, for values that hold from their place to the next. */
+/** Returns the index of the step that contains `at`. */
 export function column(x: readonly number[], at: number): number {
   const near = nearest(x, at);
   return near > 0 && (x[near] ?? 0) > at ? near - 1 : near;
@@ -104,7 +104,7 @@ function cell(raw: string): string {
   return /[",;\t\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-/** The plot as CSV (RFC 4180): a row for each place, a column for each curve, units in the header. */
+/** Returns the plot as CSV (RFC 4180), with a row per x value, a column per curve and units in the header. */
 export function csv(of: PlotData): string {
   const named = (name: string, unit: string) => cell(unit ? `${name} [${unit}]` : name);
   const head = [named(of.xName, of.xUnit)];

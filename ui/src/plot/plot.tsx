@@ -1,4 +1,4 @@
-// A plot on the page: curves, axes, the value under the pointer, and the run's cursor.
+// Draws a line plot with axes, a hover readout and the run's cursor.
 
 import { curveLinear, curveStepAfter, area as pathArea, line as pathLine } from "d3-shape";
 import type { RefObject } from "preact";
@@ -19,9 +19,9 @@ interface Props {
   data: PlotData;
   width: number;
   height: number;
-  /** Where the run's cursor is on the x axis; null when it is elsewhere. */
+  /** The cursor's position on the x axis, or null for none. */
   cursor?: number | null;
-  /** A click at a place on the x axis. */
+  /** Called with the x value of a click. */
   onPick?: ((x: number) => void) | undefined;
   picture: RefObject<SVGSVGElement | null>;
 }
@@ -58,7 +58,7 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
         const to = inside(event);
         if (to !== null) onPick?.(to);
       }}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: the keys below read it out
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys step through the values
       tabIndex={0}
       onKeyDown={(event) => {
         const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
@@ -99,7 +99,7 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
   );
 }
 
-/** What a screen reader says of the plot. */
+/** Returns the plot's description for screen readers. */
 export function summary(data: PlotData): string {
   const last = data.curves.map((curve) => {
     const value = curve.values.findLast((v) => v !== null);

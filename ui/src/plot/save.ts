@@ -1,6 +1,6 @@
-// Plots as files: what is on the page, to put into a paper.
+// Exports plots as SVG and PNG files.
 
-/** The light theme's colours: files are for paper, whatever the page looks like. */
+/** Exports are meant for print, so they always use the light theme's colours. */
 const LIGHT: Record<string, string> = {
   paper: "#fbfaf7",
   surface: "#ffffff",
@@ -16,7 +16,7 @@ const LIGHT: Record<string, string> = {
 
 const FONT = "system-ui, -apple-system, 'Segoe UI', 'Noto Sans', sans-serif";
 
-/** The picture as a file of its own: no style sheet, no page around it. */
+/** Serializes a plot as a standalone SVG that needs no style sheet. */
 export function standalone(picture: SVGSVGElement, title: string): string {
   const copy = picture.cloneNode(true) as SVGSVGElement;
   const { width, height } = picture.viewBox.baseVal;
@@ -41,7 +41,7 @@ export function standalone(picture: SVGSVGElement, title: string): string {
   return text.replace(/var\(--([a-z-]+)\)/g, (whole, token: string) => LIGHT[token] ?? whole);
 }
 
-/** The picture drawn at twice its size. */
+/** Renders an SVG to a PNG at twice its size. */
 export async function raster(svg: string, width: number, height: number): Promise<Blob> {
   const address = URL.createObjectURL(new Blob([svg], { type: "image/svg+xml" }));
   try {
@@ -58,7 +58,7 @@ export async function raster(svg: string, width: number, height: number): Promis
   }
 }
 
-/** A file's name from a title: letters, digits and hyphens. */
+/** Derives a file name of letters, digits and hyphens from a title. */
 export function fileName(title: string, extension: string): string {
   const plain = title
     .toLowerCase()
@@ -67,13 +67,12 @@ export function fileName(title: string, extension: string): string {
   return `${plain || "plot"}.${extension}`;
 }
 
-/** Hands a file to the person. */
 export function download(content: Blob, name: string): void {
   const address = URL.createObjectURL(content);
   const link = document.createElement("a");
   link.href = address;
   link.download = name;
   link.click();
-  // The browser has taken it over by the next turn.
+  // Give the browser time to start the download.
   setTimeout(() => URL.revokeObjectURL(address), 1000);
 }

@@ -1,8 +1,8 @@
-// What a value of a plot means, in words: one place for units, so that axes, legends and files agree.
+// Formats plot values with their units, consistently across axes, legends and exports.
 
 import { bytes, count, percent, rate, significant, span } from "../words/format";
 
-/** Writes a value with its unit. Units that have no words of their own follow the number. */
+/** Formats a value with its unit. An unrecognized unit is appended to the number. */
 export function inUnit(value: number, unit: string): string {
   switch (unit) {
     case "s":
@@ -25,12 +25,12 @@ export function inUnit(value: number, unit: string): string {
   }
 }
 
-/** 0.200 s as 0.2 s, 15.0 k as 15 k. */
+/** Strips trailing zeros: "0.200 s" becomes "0.2 s", and "15.0 k" becomes "15 k". */
 function short(text: string): string {
   return text.replace(/(\.\d*?)0+(?=\s|$)/, "$1").replace(/\.(?=\s|$)/, "");
 }
 
-/** Writes a value for an axis whose title names the unit. */
+/** Formats a tick label. Units not handled here appear in the axis title. */
 export function onAxis(value: number, unit: string): string {
   if (value === 0) return "0";
   if (unit === "s") return short(span(value));
@@ -39,10 +39,9 @@ export function onAxis(value: number, unit: string): string {
   return short(count(value));
 }
 
-/** Units that an axis' values or the plot's title say already. */
+/** Units that are already evident from the tick labels or the plot's title. */
 const SAID = new Set(["s", "bytes", "B", "B/s", "1/s", "share", "%", ""]);
 
-/** The title of an axis. */
 export function axisTitle(unit: string): string {
   return SAID.has(unit) ? "" : unit;
 }

@@ -1,5 +1,5 @@
-// Lays logs out side by side. A stretch in which no log changes becomes one column, so the point
-// where they diverge stays in sight however long they grow.
+// Lays out logs side by side. A stretch in which no log changes becomes one column, so the point where they diverge
+// stays visible however long they grow.
 
 import type { Log } from "../model/published";
 

@@ -1,12 +1,12 @@
-// How far something has spread through a very large run: one ring for each hop from the origin, with
-// an area in proportion to its peers.
+// Shows dissemination through a very large run: one ring per hop from the origin, with an area proportional to its
+// number of peers.
 
 import { mix } from "../graph/colors";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { exact, outOf, percent, span } from "../words/format";
 
-/** Whether progress starts at a few peers. If most are origins, hops say nothing. */
+/** Returns whether progress starts at a minority of the peers. Otherwise hop counts are meaningless. */
 export function hasSpread({ spread, size }: Bench): boolean {
   return spread[0] !== undefined && spread[0][0] < size / 2;
 }

@@ -12,7 +12,7 @@ import { exact } from "../words/format";
 
 /** Only the peers up to this number publish tables. */
 const PEERS_MAX = 100;
-/** The side of a matrix, pixels. */
+/** Side length of a matrix. */
 const MATRIX_PX = 240;
 
 interface Props {

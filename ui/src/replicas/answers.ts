@@ -1,4 +1,4 @@
-// What was asked by hand or by the plan, and what peers answered, up to the cursor.
+// Fetches the manual and planned requests up to the cursor, and the peers' responses.
 
 import { useEffect, useState } from "preact/hooks";
 import { lab } from "../api/client";
@@ -6,17 +6,16 @@ import type { LogLine } from "../api/types";
 import type { Bench } from "../model/run";
 import { cursor, inPast } from "../state/cursor";
 
-/** Lines shown. */
 const LINES = 12;
 const ASK_AFTER_MS = 120;
-/** While a run goes on, the lab is asked again this often. */
+/** Polling interval while the run is in progress. */
 const AGAIN_MS = 500;
 
-/** What the trace calls a request, and how its text begins. */
+/** Log filters that match requests and responses in the trace. */
 const ASKED = { kind: "fault", text: " asked: " };
 const ANSWERED = { kind: "indicated" };
 
-/** The newest requests and answers, the newest first. */
+/** Returns the most recent requests and responses, newest first. */
 export function useAnswers(bench: Bench): readonly LogLine[] {
   const [lines, setLines] = useState<readonly LogLine[]>([]);
   const run = bench.run.id;
@@ -32,12 +31,12 @@ export function useAnswers(bench: Bench): readonly LogLine[] {
         ),
       )
         .then((pages) => {
-          // "Before" leaves out the event at the cursor itself.
+          // `before` excludes the event at the cursor itself.
           const here = at && isAsking(at) ? [at] : [];
           const all = [...pages.flatMap((page) => page.events), ...here];
           setLines(newestFirst(all).slice(0, LINES));
         })
-        // The header says when the lab is gone; what is here stays.
+        // The header reports connection errors. Keep the previous data.
         .catch(() => undefined);
     const first = setTimeout(() => void ask(), rests ? ASK_AFTER_MS : 0);
     const timer = rests ? undefined : setInterval(ask, AGAIN_MS);
@@ -50,21 +49,20 @@ export function useAnswers(bench: Bench): readonly LogLine[] {
   return lines;
 }
 
-/** Is it a request, or an answer to one? */
 export function isAsking({ kind, text }: Pick<LogLine, "kind" | "text">): boolean {
   return kind === ANSWERED.kind || (kind === ASKED.kind && text.includes(ASKED.text));
 }
 
-/** By time, a request before its answer. */
+/** Sorts newest first. At equal times, a response counts as newer than a request. */
 export function newestFirst(lines: readonly LogLine[]): LogLine[] {
   const rank = ({ kind }: LogLine) => Number(kind === ANSWERED.kind);
   return [...lines].sort((a, b) => b.t - a.t || rank(b) - rank(a) || b.peer - a.peer);
 }
 
-/** What the answers of the applications are wrapped in. */
+/** Wrapper variants that are stripped from the applications' responses. */
 const WRAPPED = /^(?:Ok|Some|Kv|Ratings)\((.*)\)$/;
 
-/** What an answer says, without its ticket and its token: those are in the event itself. */
+/** Extracts the result from a response. The ticket and token remain visible in the event itself. */
 export function answerWords({ text, name }: Pick<LogLine, "text" | "name">): string {
   let words = /\bresult: (.*?)(?:, token: .*| \}\]\))?$/.exec(text)?.[1] ?? (text || name);
   for (let inner = WRAPPED.exec(words); inner?.[1]; inner = WRAPPED.exec(words)) words = inner[1];

@@ -1,5 +1,5 @@
-// Asking by hand, under the replicas: a person types a call at a front end, or switches a replica, and reads
-// the newest answers.
+// The request form below the replicas: sends a call to a front end or a command to a replica, and lists the latest
+// responses.
 
 import { useState } from "preact/hooks";
 import { asked } from "../inspector/forms";
@@ -9,7 +9,7 @@ import { adjust } from "../state/route";
 import { span } from "../words/format";
 import { answerWords, useAnswers } from "./answers";
 
-/** Front ends and replicas that are offered; the others are asked in the inspector. */
+/** Maximum number of front ends and of replicas in the menu. Others are reachable through the inspector. */
 const OFFERED_MAX = 40;
 
 interface Props {
@@ -99,7 +99,7 @@ export function Asking({ bench, replicas }: Props) {
   );
 }
 
-/** What was asked and answered last, the newest first. */
+/** The most recent requests and responses, newest first. */
 function Answers({ bench }: { bench: Bench }) {
   const answers = useAnswers(bench);
   if (answers.length === 0) return null;

@@ -1,17 +1,17 @@
-// How far a replica is with one line: what it has executed is full, what it only holds is hatched, and what
-// it lacks of what others hold is empty.
+// A replica's progress in one update stream. Executed updates are solid, received ones are hatched, and those that
+// only other replicas have are empty.
 
 import { exact } from "../words/format";
 import type { Cell } from "./model";
 
-/** Up to so many updates, each is a field of its own; more would look like hatching where bars are short. */
+/** Up to this many updates get a segment each. More would look like hatching in a short bar. */
 const FIELDS_MAX = 12;
 
 interface Props {
   cell: Cell;
   most: number;
   label: string;
-  /** What the line is called, where no column says so. */
+  /** The stream's name, if there is no column header for it. */
   name?: string | undefined;
 }
 

@@ -1,21 +1,20 @@
-// The lines of updates in a table of replicas: a column for each, or, when they are many, all of them in one.
+// The update streams in a table of replicas: one column each, or a single shared column if there are many.
 
 import { plural } from "../words/format";
 import { ReplicaBar } from "./bar";
 import type { Cell, Line, Row } from "./model";
 import { cellSentence, lineName, lineTitle } from "./words";
 
-/** More columns would leave no room for the bars: a store whose replicas lost disks, or came and went, has more. */
+/** More columns would leave no room for the bars. Disk losses and membership changes add streams. */
 const COLUMNS_MAX = 5;
 
-/** How many columns they take. */
+/** Returns the number of table columns that the streams occupy. */
 export function columnsOf(lines: readonly Line[]): number {
   return lines.length > COLUMNS_MAX ? 1 : Math.max(1, lines.length);
 }
 
 const NOTHING: Cell = { held: 0, executed: 0 };
 
-/** The heads of their columns. */
 export function LineHeads({ lines }: { lines: readonly Line[] }) {
   if (lines.length === 0) return <th scope="col">updates</th>;
   if (lines.length > COLUMNS_MAX)
@@ -31,7 +30,7 @@ export function LineHeads({ lines }: { lines: readonly Line[] }) {
   ));
 }
 
-/** Why there are no bars, if there are none. */
+/** Returns the text to show instead of bars, or null if there are bars. */
 function insteadOfBars({ member, silent, cells }: Row, lines: readonly Line[]): string | null {
   if (!member) return cells.some(({ held }) => held > 0) ? "removed from the store" : "spare";
   if (silent) return "no report yet";
@@ -39,13 +38,13 @@ function insteadOfBars({ member, silent, cells }: Row, lines: readonly Line[]): 
 }
 
 interface Props {
-  /** What the replica is called. */
+  /** The replica's label. */
   of: string;
   row: Row;
   lines: readonly Line[];
 }
 
-/** How far a replica is with each of them. */
+/** A replica's progress in each stream. */
 export function LineCells({ of, row, lines }: Props) {
   const instead = insteadOfBars(row, lines);
   if (instead)

@@ -1,39 +1,39 @@
-// How far each replica of a store is, from what replicas measure: a replica timestamp counts the updates that
-// it holds, a value timestamp those that it has executed, for each line of updates.
+// Derives each replica's progress from its gauges. For each update stream, the replica timestamp counts the updates
+// received and the value timestamp counts those executed.
 
 import type { Gauges } from "../model/gauges";
 
-/** The updates that one replica has taken in one of its lives, or the forced ones. */
+/** An update stream: the updates that one incarnation of a replica accepted, or the forced updates. */
 export interface Line {
-  /** As the store writes it: `1`, `1.3fa` in another life of replica 1, `F` for forced updates. */
+  /** The store's name for it: `1`, `1.3fa` for a later incarnation of replica 1, or `F` for forced updates. */
   slot: string;
-  /** Whose updates they are; null for forced ones. */
+  /** The originating replica, or null for forced updates. */
   replica: string | null;
-  /** Which life of the replica, when it is not the first. */
+  /** The incarnation, or null for the first. */
   life: string | null;
-  /** The most updates that any replica holds. */
+  /** The highest number of updates that any member has received. */
   most: number;
 }
 
-/** How far a replica is with one line. */
+/** A replica's progress in one stream. */
 export interface Cell {
   held: number;
   executed: number;
 }
 
-/** How far one replica is. */
+/** The progress of one replica. */
 export interface Row {
   peer: number;
-  /** In the order of the lines. */
+  /** One cell per stream, in the same order. */
   cells: Cell[];
-  /** Updates in its log, and sessions in its call table; null when it has not told. */
+  /** Number of updates in its log and of sessions in its call table, or null if not reported. */
   log: number | null;
   calls: number | null;
-  /** Does it answer calls, as far as it has told? */
+  /** The last reported service state. */
   service: "online" | "offline" | "overloaded";
-  /** Has it told nothing since it booted? */
+  /** Whether it has reported nothing since it started. */
   silent: boolean;
-  /** Is it one of the store's replicas, rather than one that left it or stands by? */
+  /** False for a spare or a removed replica. */
   member: boolean;
 }
 
@@ -45,22 +45,22 @@ export interface Replicas {
 const HELD = "replica timestamp ";
 const EXECUTED = "value timestamp ";
 const FORCED = "F";
-/** Counts lines that have ended, which are no updates. */
+/** The entry that counts retired streams instead of updates. */
 const ENDED = "E";
 
-/** Does somebody who measures these things have a place in the view? */
+/** Returns whether these gauge names identify a peer as a replica. */
 function isReplica(names: ReadonlySet<string>): boolean {
   if (names.has("log") && names.has("calls")) return true;
   for (const name of names) if (name.startsWith(HELD) || name.startsWith(EXECUTED)) return true;
   return false;
 }
 
-/** Has the run a store whose replicas tell how far they are? */
+/** Returns whether any peer of the run reports replication progress. */
 export function hasReplicas(gauges: Gauges): boolean {
   return gauges.sources().some(([, names]) => isReplica(names));
 }
 
-/** How far all replicas are, at the moment that is looked at. */
+/** Returns the progress of all replicas at the cursor. */
 export function replicasOf(gauges: Gauges): Replicas {
   const peers = gauges.sources().filter(([, names]) => isReplica(names));
   const slots = new Set<string>();
@@ -76,15 +76,15 @@ export function replicasOf(gauges: Gauges): Replicas {
     ...lineOf(slot),
     most: Math.max(0, ...members.map((peer) => cellOf(gauges.of(peer), slot).held)),
   }));
-  // What nobody has is of a later moment, or has ended.
+  // A stream that no member holds either starts after the cursor or has been retired.
   const lines = mosts.filter(({ most }) => most > 0).sort(before);
   return { lines, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), lines)) };
 }
 
-/** Counts grow: one that is nothing again is of a line that has ended, which a replica that is down has not heard of. */
+/** Counts only grow, so a reported zero marks a retired stream. A replica that is down may still list it. */
 const hasEnded = (told: ReadonlyMap<string, number>, slot: string) => told.get(HELD + slot) === 0;
 
-/** Those who left, or stand by, say so. */
+/** Spares and removed replicas report `member` as 0. */
 const isMember = (told: ReadonlyMap<string, number>) => told.get("member") !== 0;
 
 function slotOf(name: string): string | null {
@@ -98,7 +98,7 @@ function lineOf(slot: string): Omit<Line, "most"> {
   return { slot, replica, life };
 }
 
-/** By replica and then by life, forced ones last. */
+/** Orders streams by replica and then by incarnation, with forced updates last. */
 export function before(a: Line, b: Line): number {
   if (a.replica === null || b.replica === null)
     return Number(a.replica === null) - Number(b.replica === null);
@@ -108,7 +108,7 @@ export function before(a: Line, b: Line): number {
 
 function cellOf(told: ReadonlyMap<string, number>, slot: string): Cell {
   const executed = told.get(EXECUTED + slot) ?? 0;
-  // An update is executed only where it is held; of a snapshot both are told at once.
+  // An executed update has also been received. A snapshot reports both counts at once.
   return { held: Math.max(told.get(HELD + slot) ?? 0, executed), executed };
 }
 
@@ -126,17 +126,17 @@ function rowOf(peer: number, told: ReadonlyMap<string, number>, lines: readonly 
   };
 }
 
-/** What is not everywhere yet. */
+/** Replication lag across the members. */
 export interface Gap {
-  /** Updates that some replica holds. */
+  /** Number of updates that at least one replica has received. */
   all: number;
-  /** Replicas that lack some, and how many. */
+  /** The replicas that are missing updates, with counts. */
   missing: [peer: number, updates: number][];
-  /** Replicas that have not executed all that they hold, and how much of it. */
+  /** The replicas that have received updates but not executed them, with counts. */
   pending: [peer: number, updates: number][];
 }
 
-/** How far the replicas are apart; those that are no members are not waited for. */
+/** Computes the replication lag, ignoring replicas that are not members. */
 export function gapOf({ lines, rows }: Replicas): Gap {
   const all = lines.reduce((sum, { most }) => sum + most, 0);
   const missing: Gap["missing"] = [];

@@ -1,4 +1,4 @@
-// The replicas of a store: who holds which updates, and who has executed them, at the cursor.
+// The replicas view: the updates that each replica of a store has received and executed at the cursor.
 
 import { Status, statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
@@ -10,7 +10,7 @@ import { LineCells, LineHeads } from "./lines";
 import { gapOf, type Line, type Replicas, type Row, replicasOf } from "./model";
 import { gapSentence } from "./words";
 
-/** What the space-time diagram searches for to follow an update: its way from a front end to a replica. */
+/** The search that finds updates sent from a front end to a replica. */
 const UPDATES = "sent update";
 
 export function ReplicasView({ bench }: { bench: Bench }) {
@@ -39,7 +39,7 @@ export function ReplicasView({ bench }: { bench: Bench }) {
       <section
         class="replicas-stage"
         aria-label="Replicas and their updates"
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard
         tabIndex={0}
       >
         <Table bench={bench} replicas={replicas} />
@@ -55,7 +55,6 @@ export function ReplicasView({ bench }: { bench: Bench }) {
   );
 }
 
-/** What the bars mean. */
 export function Legend() {
   return (
     <ul class="replicas-legend" aria-label="Legend">
@@ -110,7 +109,7 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
   const held = row.cells.map(({ held }) => held);
   const executed = row.cells.map(({ executed }) => executed);
   return (
-    // The button does the same for the keyboard.
+    // The button in the row provides keyboard access.
     <tr
       class="replica-row"
       aria-current={here}
@@ -151,7 +150,7 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
   );
 }
 
-/** Whether the replica runs, and answers. */
+/** The replica's process status and service state. */
 function State({ row, status }: { row: Row; status: number }) {
   const word = statusWord(status);
   if (status !== Status.Up) return <span class={`status ${word}`}>{word}</span>;

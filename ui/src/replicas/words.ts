@@ -1,11 +1,11 @@
-// How far replicas are, in sentences.
+// Text that describes replication progress.
 
 import { exact, plural } from "../words/format";
 import type { Cell, Gap, Line } from "./model";
 
 type Label = (peer: number) => string;
 
-/** What a line is called at the head of its column. */
+/** Returns a stream's column header. */
 export function lineTitle({ replica, life }: Line): string {
   if (replica === null) return "forced updates";
   // A removed replica has a description instead of a number.
@@ -13,10 +13,10 @@ export function lineTitle({ replica, life }: Line): string {
   return life === null ? title : `${title}, incarnation ${life}`;
 }
 
-/** The characters of a life that tell it from others well enough where there is little room. */
+/** Number of characters of an incarnation id kept in short names. */
 const LIFE_SHORT = 4;
 
-/** What a line is called where there is little room: "3", "3.ab12", "forced". */
+/** Returns a stream's short name: "3", "3.ab12" or "forced". */
 export function lineName({ replica, life }: Line): string {
   if (replica === null) return "forced";
   return life === null ? replica : `${replica}.${life.slice(0, LIFE_SHORT)}`;
@@ -29,10 +29,10 @@ export function cellSentence(cell: Cell, most: number): string {
   return cell.held === 0 ? received : `${received}, executed ${exact(cell.executed)}`;
 }
 
-/** The most replicas that are named one by one. */
+/** Maximum number of replicas listed individually. */
 const NAMED_MAX = 4;
 
-/** "All 3 replicas have executed all 12 updates." or who lacks what. */
+/** Summarizes the lag: either "12 updates, executed at all 3 replicas." or the replicas that are behind. */
 export function gapSentence(gap: Gap, replicas: number, label: Label): string {
   if (gap.all === 0) return "no replica has an update yet.";
   const updates = plural(gap.all, "update");

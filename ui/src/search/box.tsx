@@ -1,11 +1,11 @@
-// The search box: words or a pattern, with examples under it.
+// The search box for text or a pattern, with a list of examples.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { route } from "../state/route";
 import { EXAMPLES } from "./language";
 import { find, nextResult, search } from "./state";
 
-/** What the page's key for searching goes to. */
+/** The element that the search shortcut focuses. */
 export const SEARCH_ID = "search";
 
 export function SearchBox() {
@@ -65,7 +65,7 @@ export function SearchBox() {
   );
 }
 
-/** The words up to where they were not understood, and a sign there. */
+/** Inserts a marker at the column of a syntax error. */
 function pointAt(text: string, column: number): string {
   return `${text.slice(0, Math.max(0, column - 1))}▸${text.slice(Math.max(0, column - 1))}`;
 }
@@ -79,7 +79,7 @@ function Examples({ ask }: { ask: (text: string) => void }) {
           <li key={words}>
             <button
               type="button"
-              // Before the box loses the focus, and with it its examples.
+              // Act on pointer down, because the examples disappear when the box loses focus.
               onPointerDown={(event) => {
                 event.preventDefault();
                 ask(words);

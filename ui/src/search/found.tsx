@@ -1,4 +1,4 @@
-// What a search found, as a list; a click shows the event where it happened.
+// The list of search results. A click selects the event.
 
 import { Rows } from "../frame/rows";
 import { describe, kindWord } from "../log/words";
@@ -8,7 +8,7 @@ import { FOUND_MAX, findMore, lookAt, nextResult, type Result, type Search, sear
 
 const ROW_PX = 22;
 
-/** How much was found, in words; nothing is left out silently. */
+/** Summarizes the results, and says so if they are incomplete. */
 export function foundSentence(now: Search): string {
   if (now.error) return "The search failed.";
   if (now.busy && now.results.length === 0) return "Searching…";

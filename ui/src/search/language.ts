@@ -1,16 +1,14 @@
-// What is typed into the search box, as what the lab is asked: an event (sent push peer 3 "some text"), a
-// pattern of two, or any words.
+// Converts search box input into a query: an event (sent push peer 3 "some text"), a two-event pattern, or plain text.
 
 import type { SearchQuery } from "../api/history";
 
-/** Kinds of event, as in the trace. */
+/** The event kinds of the trace. */
 export const KINDS = [
   ...["started", "stopped", "crashed", "restarted", "joined", "sent", "delivered", "dropped"],
   ...["timer", "indicated", "progress", "entered", "exited", "note", "fault", "done", "violated"],
   ...["measured", "related"],
 ] as const;
 
-/** Searches worth knowing, and what each finds. */
 export const EXAMPLES: readonly (readonly [search: string, finds: string])[] = [
   ["dropped", "all lost messages"],
   ["delivered peer 3", "messages delivered to peer 3"],
@@ -21,12 +19,12 @@ export const EXAMPLES: readonly (readonly [search: string, finds: string])[] = [
   ["crashed not followed by restarted within 2s", "peers that stayed down for more than 2 s"],
 ];
 
-/** Does this speak of two events? */
+/** Returns whether the text is a two-event pattern. */
 export function isPattern(text: string): boolean {
   return /\bthen\b|\bnot followed by\b/.test(text.replace(/"[^"]*"/g, ""));
 }
 
-/** Turns words into a question: a pattern, which the lab reads, or else words to look for in texts. */
+/** Returns a pattern query, which the lab parses, or else a plain text query. */
 export function read(text: string): SearchQuery {
   const trimmed = text.trim();
   const [first = ""] = trimmed.split(/\s+/);

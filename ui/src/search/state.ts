@@ -1,5 +1,5 @@
-// A search through the whole trace of the open run: what was asked, what was found, which of it is looked
-// at. The address carries the words; every view that shows events can show what was found.
+// State of the search over the open run's trace: the query, the results and the current result. The query is stored in
+// the URL, and every view that shows events can show the results.
 
 import { computed, effect, signal } from "@preact/signals";
 import { LabError } from "../api/client";
@@ -8,12 +8,12 @@ import type { LogLine } from "../api/types";
 import { adjust, route } from "../state/route";
 import { isPattern, read } from "./language";
 
-/** Of longer results, so many are shown first; the rest is asked for. */
+/** Number of results per request. */
 export const PAGE = 500;
-/** Results kept in all. */
+/** Maximum number of results loaded. */
 export const FOUND_MAX = 10_000;
 
-/** One result: an event, or two for a pattern (the second is missing where none followed). */
+/** An event, or a pair for a pattern. The second event is null if none followed. */
 export type Result = readonly [first: LogLine, second: LogLine | null];
 
 export interface Search {
@@ -22,20 +22,20 @@ export interface Search {
   busy: boolean;
   error: { sentence: string; column: number | null } | null;
   results: readonly Result[];
-  /** Is it a pattern of two events? */
+  /** Whether the query is a two-event pattern. */
   pairs: boolean;
-  /** Where the search goes on, if there is more. */
+  /** The position at which the search continues, if there are more results. */
   next: string | null;
   more: boolean;
   scanned: number;
-  /** The result that is looked at; -1 for none. */
+  /** Index of the current result, or -1. */
   at: number;
 }
 
-/** The present search; null when nothing is searched for. */
+/** The active search, or null. */
 export const search = signal<Search | null>(null);
 
-/** The events found, each once. */
+/** The events of all results, without duplicates. */
 export const foundEvents = computed<readonly LogLine[]>(() => {
   const all = new Map<string, LogLine>();
   for (const [first, second] of search.value?.results ?? []) {
@@ -47,7 +47,7 @@ export const foundEvents = computed<readonly LogLine[]>(() => {
 
 let flight: AbortController | null = null;
 
-/** Searches for what the address says, whenever that changes. */
+/** Runs the search in the URL whenever it changes. */
 export function followSearch(): () => void {
   const stop = effect(() => {
     const at = route.value;
@@ -64,10 +64,10 @@ export function followSearch(): () => void {
   };
 }
 
-/** Asks for this; nothing ends the search. */
+/** Starts a search. Empty text clears it. */
 export function find(text: string): void {
   const trimmed = text.trim();
-  // The same words again are a request for fresh results: the run may have gone on.
+  // Repeating a query refreshes its results, because the run may have advanced.
   if (trimmed && trimmed === search.peek()?.text) void begin(search.peek()?.run ?? "", trimmed);
   adjust({ find: trimmed || null });
 }
@@ -78,7 +78,7 @@ async function begin(run: string, text: string): Promise<void> {
   await ask(run, text, undefined);
 }
 
-/** Asks for the results after those that are there. */
+/** Loads the next page of results. */
 export async function findMore(): Promise<void> {
   const now = search.peek();
   if (!now?.more || !now.next || now.busy || now.results.length >= FOUND_MAX) return;
@@ -113,7 +113,7 @@ async function ask(run: string, text: string, after: string | undefined): Promis
   }
 }
 
-/** Looks at a result. */
+/** Selects a result, wrapping around at both ends. */
 export function lookAt(index: number): void {
   const now = search.peek();
   if (!now || now.results.length === 0) return;
@@ -123,7 +123,7 @@ export function lookAt(index: number): void {
   if (event) adjust({ event: event.id });
 }
 
-/** Looks at the next result, or so many on. */
+/** Moves the current result by an offset. */
 export function nextResult(by: number): void {
   const now = search.peek();
   if (now) lookAt(now.at < 0 && by < 0 ? -1 : now.at + by);

@@ -1,4 +1,4 @@
-// Follows a service: asks the lab once a second while somebody looks.
+// Polls a service through the lab once per second while the page is visible.
 
 import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -6,40 +6,39 @@ import type { Answer } from "../api/services";
 
 const EVERY_MS = 1000;
 
-/** Makes what is shown from what a service tells at one look after the other. */
+/** Builds the displayed state from a service's successive status reports. */
 export interface Watch<Told, Now> {
-  /** Takes what it told when it was asked at a moment of `performance.now()`. */
+  /** Adds a report that was requested at the given `performance.now()` time. */
   take(asked: number, told: Told): void;
-  /** It does not answer. */
+  /** Called when the service does not respond. */
   pause(): void;
   now(): Now | null;
 }
 
-/** How a service is asked, and what becomes of its answers. */
+/** How to poll one kind of service and process its reports. */
 export interface Source<Told, Now> {
   status(address: string, signal: AbortSignal): Promise<Answer<Told>>;
   watch(): Watch<Told, Now>;
 }
 
-/** What is known of a service. */
 export interface Followed<Now> {
-  /** At the last look that it answered; null before the first. */
+  /** The state at the last successful poll, or null before the first. */
   now: Now | null;
-  /** Does it answer; null while nobody knows. */
+  /** Whether the service responds, or null if that is not known yet. */
   answers: boolean | null;
-  /** Why not, if not, and since when: a moment of `performance.now()`. */
+  /** Why it does not respond, and since when (a `performance.now()` time). */
   why: string | null;
   since: number | null;
-  /** What is wrong with the question itself, which asking again does not mend. */
+  /** An error in the request itself, which retrying cannot fix. */
   wrong: string | null;
 }
 
 const NOTHING: Followed<never> = { now: null, answers: null, why: null, since: null, wrong: null };
 
-/** What is known, and `look`, which asks at once after something was done to the service. */
+/** The polled state, plus a function that polls immediately, for use after an action on the service. */
 export type Following<Now> = Followed<Now> & { look: () => void };
 
-/** Follows the service at an address; the source must always be the same. */
+/** Polls the service at an address. `source` must not change between renders. */
 export function useService<Told, Now>(address: string, source: Source<Told, Now>): Following<Now> {
   const [known, setKnown] = useState<Following<Now>>({ ...NOTHING, look: () => undefined });
   useEffect(() => follow(address, source, setKnown), [address]);
@@ -71,7 +70,7 @@ function follow<Told, Now>(
       if (!over && !stop.signal.aborted) timer = setTimeout(look, wait);
     });
   };
-  /** Returns whether asking again is of no use. */
+  /** Polls once. Returns whether polling should stop. */
   const ask = async (began: number): Promise<boolean> => {
     try {
       const { answers, told, why } = await source.status(address, stop.signal);
@@ -80,7 +79,7 @@ function follow<Told, Now>(
         watch.take(began, told);
         say({ now: watch.now(), answers: true, why: null, since: null });
       } else {
-        // Rates are not made over a time in which nobody answered.
+        // Do not compute rates across an outage.
         watch.pause();
         say({ answers: false, why, since: known.since ?? began });
       }

@@ -1,4 +1,4 @@
-// What the views of all services have in common: what it is called and where it is, and whether it answers.
+// The frame shared by all service views: name, address and connection status.
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -12,13 +12,13 @@ interface Props<Now> {
   kind: ServiceKind;
   address: string;
   of: Followed<Now>;
-  /** What has changed between two looks, for who hears the page; null when nothing has. */
+  /** Describes the change between two polls for screen readers, or returns null if there is none. */
   news(before: Now | null, now: Now): string | null;
-  /** What is shown of it; while it does not answer, of the last time that it did. */
+  /** Renders the service's state, or its last known state while it is unreachable. */
   children(now: Now): ComponentChildren;
 }
 
-/** How a service of each kind is started. */
+/** The command that starts each kind of service. */
 const STARTS: Record<ServiceKind, string> = {
   store: "rumormill store up",
   tracker: "rumormill tracker",
@@ -46,7 +46,7 @@ export function ServiceFrame<Now>({ kind, address, of, news, children }: Props<N
 
 function Head({ kind, address }: { kind: ServiceKind; address: string }) {
   const listed = services.value?.find((one) => one.addresses.includes(address));
-  // One that has gone keeps its name.
+  // Keep the name of a service that has left the list.
   const last = useRef(listed);
   last.current = listed ?? last.current;
   const known = last.current;
@@ -79,7 +79,7 @@ function Head({ kind, address }: { kind: ServiceKind; address: string }) {
   );
 }
 
-/** Calm: the service is away, and the page waits for it. */
+/** The notice shown while the service is unreachable. */
 function Away<Now>({
   kind,
   address,
@@ -117,7 +117,7 @@ function Away<Now>({
   );
 }
 
-/** For who hears the page: what has just changed, and nothing else. */
+/** A live region that announces changes to screen readers. */
 function Changes<Now>({ kind, of, news }: Pick<Props<Now>, "kind" | "of" | "news">) {
   const { now, answers } = of;
   const before = useRef<{ now: Now | null; answers: boolean | null }>({ now: null, answers: null });

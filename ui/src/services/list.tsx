@@ -1,4 +1,4 @@
-// The services on this machine in the left panel, and how one that is not found by itself gets there.
+// The left panel's list of local services, with a form to add one that is not discovered automatically.
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -8,7 +8,6 @@ import { go, route } from "../state/route";
 import { loadServices, serviceName, services } from "../state/services";
 import { kindTitle } from "./words";
 
-/** What there can be, and how one is started. */
 const KINDS: [kind: ServiceKind, title: string, none: string, start: string][] = [
   ["store", "Stores", "No store is running.", "rumormill store up"],
   ["tracker", "Trackers", "No tracker is running.", "rumormill tracker"],
@@ -99,7 +98,7 @@ function Forget({ address }: { address: string }) {
   );
 }
 
-/** A quiet word that becomes a field for an address. */
+/** The "Add service" button, which expands into an address form. */
 function WatchService() {
   const [open, setOpen] = useState(false);
   const [kind, setKind] = useState<ServiceKind>("store");

@@ -1,9 +1,8 @@
-// What is said of services of all kinds.
+// Text shared by all kinds of service.
 
 import type { ServiceKind } from "../api/services";
 import { span } from "../words/format";
 
-/** "Store" or "Tracker". */
 export function kindTitle(kind: ServiceKind): string {
   return kind === "store" ? "Store" : "Tracker";
 }
@@ -13,7 +12,7 @@ export function ago(ms: number): string {
   return ms < 1000 ? "just now" : `${lengthWords(ms)} ago`;
 }
 
-/** A length of time in whole seconds: "12 s", "2 min 05 s". */
+/** Formats a duration in whole seconds: "12 s", "2 min 05 s". */
 export function lengthWords(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   return seconds < 100 ? `${seconds} s` : span(seconds);

@@ -1,4 +1,4 @@
-// What an experiment is, in the middle of the page, before anything runs.
+// The description and source of an experiment, shown in the centre before a run starts.
 
 import type { Experiment } from "../api/types";
 import { experiment } from "../state/draft";
@@ -80,7 +80,7 @@ function Faults({ faults }: { faults: Experiment["faults"] }) {
 
 function Source({ text, mark }: { text: string; mark: number | null }) {
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard
     <pre class="source" tabIndex={0}>
       {text.split("\n").map((row, i) => (
         <span key={i} class={mark === i + 1 ? "mark" : ""}>

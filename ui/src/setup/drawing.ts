@@ -1,25 +1,24 @@
-// A small picture of an experiment: who knows whom, and what goes wrong, as its file says.
+// Derives an experiment's thumbnail, with its topology and faults, from its source.
 
 import type { Experiment } from "../api/types";
 
-/** Peers that a small picture has room for. */
 const PEERS_MAX = 12;
 
-/** What the picture shows. Places are 0 to 1. */
+/** The contents of a thumbnail. Coordinates run from 0 to 1. */
 export interface Sketch {
   peers: { x: number; y: number; down: boolean }[];
   links: { from: number; to: number; lost: boolean }[];
-  /** Are the peers split at some time? */
+  /** Whether the experiment has a partition. */
   split: boolean;
-  /** Do peers come and go all the time? */
+  /** Whether peers continually join and leave. */
   churn: boolean;
 }
 
 type Topology = { name: "full" | "grid" | "ring" | "random"; reach: number };
 
-/** The topology that an experiment's source names; random, as the lab's own default. */
+/** Returns the topology named in an experiment's source. The default is random, as in the lab. */
 export function topologyOf(source: string): Topology {
-  // What a comment says is not what the file does.
+  // Ignore comments.
   const code = source.replace(/#.*$/gm, "");
   const named = /topology\s*=\s*(?:lambda\s+\w+\s*:\s*)?(\w+)\s*\(\s*([\w.]*)/.exec(code);
   const reach = Number.parseInt(named?.[2] ?? "", 10);
@@ -34,7 +33,7 @@ export function topologyOf(source: string): Topology {
   }
 }
 
-/** Numbers that look random and are the same each time (mulberry32). */
+/** A seeded pseudo-random generator (mulberry32). */
 function numbers(seed: number): () => number {
   let a = seed >>> 0;
   return () => {
@@ -55,7 +54,7 @@ function pairs(of: Topology, peers: number): [number, number][] {
     const wide = Math.ceil(Math.sqrt(peers));
     return all.filter(([a, b]) => b - a === wide || (b - a === 1 && b % wide !== 0));
   }
-  // A ring holds it together; the rest is drawn, fewer than there are so that it can be seen.
+  // A ring keeps the graph connected. Random links are added sparsely, so that the thumbnail stays legible.
   const random = numbers(7);
   const share = Math.min(0.5, of.reach / 2 / peers);
   return all.filter(([a, b]) => apart(a, b) === 1 || random() < share);
@@ -71,13 +70,12 @@ function place(of: Topology, peers: number, i: number): [number, number] {
   return [0.5 + 0.44 * Math.cos(angle), 0.5 + 0.44 * Math.sin(angle)];
 }
 
-/** The share of messages that is lost at first, as the network's words tell. */
+/** Parses the initial loss rate from the network's description. */
 function lossOf(network: string): number {
   const percent = /([\d.]+)\s*% loss/.exec(network);
   return percent ? Number(percent[1]) / 100 : 0;
 }
 
-/** The picture of an experiment. */
 export function sketchOf(of: Experiment): Sketch {
   const topology = topologyOf(of.source);
   const wanted = Number(of.parameters.find((p) => p.name === "peers")?.default ?? PEERS_MAX);
@@ -91,7 +89,7 @@ export function sketchOf(of: Experiment): Sketch {
   return {
     peers: Array.from({ length: peers }, (_, i) => {
       const [x, y] = place(topology, peers, i);
-      // Every third, so that those that are down do not stand together.
+      // Mark every third peer, so that crashed peers are not adjacent.
       return { x, y, down: i % 3 === 1 && Math.floor(i / 3) < downs };
     }),
     links: pairs(topology, peers).map(([from, to]) => ({ from, to, lost: random() < loss })),
@@ -100,7 +98,7 @@ export function sketchOf(of: Experiment): Sketch {
   };
 }
 
-/** The first sentence of what an experiment says of itself. */
+/** Returns the first sentence of an experiment's description. */
 export function teaches(about: string): string {
   return /^.*?[.!?](?=\s|$)/s.exec(about.trim())?.[0] ?? about.trim();
 }

@@ -1,4 +1,4 @@
-// One parameter's field: made from what the experiment says of it.
+// The form field for one parameter, generated from its declaration in the experiment.
 
 import type { Param, Value } from "../api/types";
 import { check, errors, isTyped, reset, setValue, values } from "../state/draft";
@@ -52,7 +52,7 @@ export function Field({ param }: { param: Param }) {
   );
 }
 
-/** A parameter's name as a word: anti_entropy reads "anti entropy". */
+/** Converts a parameter name to a label: anti_entropy becomes "anti entropy". */
 export function words(name: string): string {
   return name.replaceAll("_", " ");
 }
@@ -105,10 +105,10 @@ function Input({ param, id, bad }: { param: Param; id: string; bad: boolean }) {
   );
 }
 
-/** A number if it is one; else the text, for the lab to say what is wrong with it. */
+/** Parses a number, or returns the text unchanged so that the lab can report the error. */
 export function asNumber(text: string): Value {
   const trimmed = text.trim();
   const number = Number(trimmed);
-  // Only what would be written the same way: "1." is still being typed.
+  // Convert only if the text round-trips, because "1." is still being typed.
   return trimmed !== "" && String(number) === trimmed ? number : text;
 }

@@ -1,4 +1,4 @@
-// The form of one experiment: its parameters, how to run it, and Run.
+// The form for one experiment: parameters, run options and the Run button.
 
 import { useEffect, useRef } from "preact/hooks";
 import type { Experiment, Mode } from "../api/types";
@@ -176,13 +176,13 @@ function Setting({ name, label, value, onInput }: SettingProps) {
   );
 }
 
-/** Fields of the form besides the parameters: an error may name one. */
+/** The form's fields other than parameters, which an error can also refer to. */
 const SETTINGS = ["seed", "time_limit_s", "peers_per_process"];
 
 function RunButton() {
   const button = useRef<HTMLButtonElement>(null);
   const name = experiment.value?.name;
-  // The first visit opens with Run focused: one press of Enter, and something moves.
+  // Focus Run if nothing else has focus, so that Enter starts the run.
   useEffect(() => {
     if (document.activeElement === document.body && check.value?.ok) button.current?.focus();
   }, [name, check.value]);

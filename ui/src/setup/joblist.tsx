@@ -1,11 +1,11 @@
-// Explorations and sweeps of this lab, above its runs: each leads to its wall or plot.
+// The list of explorations and sweeps above the runs. Each entry links to its results.
 
 import { figures, type JobLine } from "../api/figures";
 import { usePolled } from "../state/polled";
 import { go, route } from "../state/route";
 
 const AGAIN_MS = 3000;
-/** Jobs that are listed; the lab tells the newest first. */
+/** Maximum number of jobs listed. The lab returns the newest first. */
 const SHOWN = 6;
 
 export function JobList() {

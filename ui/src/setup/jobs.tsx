@@ -1,4 +1,4 @@
-// "Explore many seeds" and "Sweep": the form's experiment, run many times.
+// The "Explore seeds" and "Sweep" dialogs, which run the form's experiment many times.
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
@@ -15,7 +15,6 @@ type Job = "explore" | "sweep";
 
 const open = signal<Job | null>(null);
 
-/** The two buttons, below Run. */
 export function JobButtons() {
   const button = (job: Job, text: string, title: string) => (
     <button
@@ -115,7 +114,7 @@ function Explore({ close }: { close: () => void }) {
     const seconds = Number(limit);
     if (limit.trim() && !(seconds > 0))
       return setRefused("time limit: enter a positive number of seconds, or leave it empty");
-    // The experiment may search with other values than its defaults.
+    // Send only the changed values, because an experiment can have separate defaults for exploration.
     const changed = Object.entries(values.value).filter(([name]) => isTyped(name));
     try {
       const job = await figures.explore({

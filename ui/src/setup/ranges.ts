@@ -1,8 +1,8 @@
-// Seeds and values as people write several: 1..100, or 10, 20, 50.
+// Parses seed ranges (1..100) and value lists (10, 20, 50).
 
 import type { Param, Value } from "../api/types";
 
-/** The first and last seed of "1..100" or "7"; else what is wrong. */
+/** Parses "1..100" or "7" into the first and last seed, or returns an error. */
 export function seedRange(
   text: string,
 ): { seeds: [number, number]; count: number } | { wrong: string } {
@@ -15,7 +15,7 @@ export function seedRange(
   return { seeds: [first, last], count: last - first + 1 };
 }
 
-/** The values of a parameter in a list; else what is wrong. */
+/** Parses a comma-separated list of values for a parameter, or returns an error. */
 export function listedPoints(param: Param, text: string): { points: Value[] } | { wrong: string } {
   const parts = text.split(",").map((part) => part.trim());
   if (parts.includes("")) return { wrong: "values: expected a list, for example 10, 20, 50" };

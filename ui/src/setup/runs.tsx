@@ -1,4 +1,4 @@
-// The list of runs, live and recorded: open any, delete those that have ended.
+// The list of live and recorded runs, with controls to open, compare and delete them.
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
@@ -11,10 +11,10 @@ import { exact, moment, span } from "../words/format";
 import { sizeWords, stateWord } from "../words/sentences";
 import { JobList } from "./joblist";
 
-/** Runs that are chosen to be compared, in the order of choice. */
+/** The runs selected for comparison, in order of selection. */
 const chosen = signal<string[]>([]);
 
-/** Runs beside each other that one can still tell apart. */
+/** More runs would be hard to distinguish in a comparison. */
 const COMPARED_MAX = 6;
 
 function choose(id: string, on: boolean): void {
@@ -22,7 +22,7 @@ function choose(id: string, on: boolean): void {
   chosen.value = on ? [...others, id].slice(-COMPARED_MAX) : others;
 }
 
-/** Rows shown at first; a long history is one click further. */
+/** Number of rows shown initially, and added by "Show more". */
 const PAGE = 60;
 
 export function Runs() {

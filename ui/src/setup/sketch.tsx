@@ -1,4 +1,4 @@
-// Draws the small picture of an experiment.
+// Draws an experiment's thumbnail.
 
 import type { Experiment } from "../api/types";
 import { sketchOf } from "./drawing";

@@ -1,6 +1,6 @@
-// How fast a simulation goes, as the lab is told.
+// The simulation speeds that a run can be started with.
 
-/** What can be chosen, with its words. */
+/** [API value, label] */
 export const SPEEDS: readonly [string, string][] = [
   ["0.01", "100× slower"],
   ["0.1", "10× slower"],

@@ -1,4 +1,4 @@
-// The selected event, or else the one under the pointer: what led to it and what it led to.
+// Loads the causal past and future of the selected event and of the hovered event.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -7,11 +7,11 @@ import type { LogLine, Run } from "../api/types";
 import { type Cones, conesOf, unknownEdges } from "./cones";
 import type { Picture } from "./picture";
 
-/** The pointer must rest so long on an event before the lab is asked. */
+/** Hover delay before an event's cones are requested. */
 const REST_MS = 110;
-/** While a run goes on, the selected event's cones are asked for anew. */
+/** Polling interval for the selected event's cones while the run is in progress. */
 const AGAIN_MS = 2000;
-/** Answers kept, so that going back and forth asks nothing. */
+/** Number of cached responses. */
 const KEPT_MAX = 48;
 
 export interface Chosen {
@@ -19,14 +19,13 @@ export interface Chosen {
   cones: Cones;
 }
 
-/** What is lit, or why it cannot be. */
+/** The loaded cones, or the error. */
 export interface Lit {
   selected: Chosen | null;
   hovered: Chosen | null;
   error: string | null;
 }
 
-/** Finds the cones of the selected event and of the one under the pointer. */
 export function useChosen(
   run: Pick<Run, "id" | "state">,
   event: string | null,
@@ -67,7 +66,7 @@ export function useChosen(
     if (!hover || hover === event || kept.current.has(hover)) return undefined;
     return ask(hover, REST_MS);
   }, [runId, hover]);
-  // What follows from an event grows while the run goes on.
+  // An event's causal future grows while the run is in progress.
   useEffect(() => {
     if (ended || !event) return undefined;
     let stop: (() => void) | undefined;
@@ -93,7 +92,7 @@ function keep(kept: Map<string, Chosen>, id: string, chosen: Chosen): void {
   if (kept.size > KEPT_MAX && oldest !== undefined) kept.delete(oldest);
 }
 
-/** The cones with the times of their edges, where the picture does not show them. */
+/** Adds the times of the cones' frontier events that lie outside the loaded range. */
 export function useEdges(run: string, cones: Cones | null, picture: Picture | null): Cones | null {
   const [times, setTimes] = useState<{ of: Cones | null; known: Map<string, number> }>({
     of: null,
@@ -112,7 +111,7 @@ export function useEdges(run: string, cones: Cones | null, picture: Picture | nu
         for (const event of events) more.set(event.id, event.t);
         setTimes({ of: cones, known: more });
       })
-      // Without them the tint ends at the last event in sight, which is true as well.
+      // Without these times, the shading stops at the last visible event, which is still correct.
       .catch(() => undefined);
     return () => stop.abort();
   }, [run, cones, picture]);

@@ -1,28 +1,28 @@
-// What led to an event and what it led to: of each peer the last event of the past, the first of the
-// future. Whatever lies between, neither led to it nor followed from it.
+// The causal cones of an event, stored as frontiers: each peer's last event in the causal past and its first in the
+// causal future. Events between the two are concurrent with it.
 
 import type { Cone } from "../api/past";
 import { countOf, eventAt, type Picture, peerOf } from "./picture";
 
-/** Frontiers of so many peers are looked up by time. */
+/** Maximum number of frontier events whose times are fetched. */
 const LOOKED_UP_MAX = 400;
 
 export interface Cones {
   event: string;
   t: number;
-  /** Of each peer in the past cone, the count of its last event there. */
+  /** For each peer in the past cone, the sequence number of its last event in it. */
   past: ReadonlyMap<number, number>;
-  /** Of each peer in the future cone, the count of its first event there. */
+  /** For each peer in the future cone, the sequence number of its first event in it. */
   future: ReadonlyMap<number, number>;
-  /** Events in each, without the chosen one. */
+  /** Number of events in each cone, excluding the event itself. */
   pastEvents: number;
   futureEvents: number;
   path: Cone["path"];
-  /** Times of frontier events that have been looked up, by id. */
+  /** The known times of frontier events, by id. */
   times: ReadonlyMap<string, number>;
 }
 
-/** An answer of the lab, ready to be asked about single events. */
+/** Indexes the lab's response for membership tests. */
 export function conesOf(answer: Cone): Cones {
   return {
     ...{ event: answer.event.id, t: answer.event.t, path: answer.path },
@@ -34,17 +34,17 @@ export function conesOf(answer: Cone): Cones {
   };
 }
 
-/** Did this event lead to the chosen one, or is it that one? */
+/** Returns whether an event is in the causal past, which includes the selected event. */
 export function inPast(cones: Cones, id: string): boolean {
   return countOf(id) <= (cones.past.get(peerOf(id)) ?? -1);
 }
 
-/** Did this event follow from the chosen one, or is it that one? */
+/** Returns whether an event is in the causal future, which includes the selected event. */
 export function inFuture(cones: Cones, id: string): boolean {
   return countOf(id) >= (cones.future.get(peerOf(id)) ?? Number.POSITIVE_INFINITY);
 }
 
-/** Frontier events of the rows in sight of which neither picture nor cone knows the time. */
+/** Returns the frontier events of the displayed rows whose times are not known yet. */
 export function unknownEdges(cones: Cones, picture: Picture): string[] {
   const ids: string[] = [];
   for (const peer of picture.peers)
@@ -57,13 +57,13 @@ export function unknownEdges(cones: Cones, picture: Picture): string[] {
   return ids.slice(0, LOOKED_UP_MAX);
 }
 
-/** How far the past reaches on a row, and where the future begins; null where it does not touch it. */
+/** The times at which the past cone ends and the future cone begins on a row, or null if it has no part in one. */
 export interface Reach {
   past: number | null;
   future: number | null;
 }
 
-/** The reach of the cones on each row: exact where the frontier's time is known, else from what is in sight. */
+/** Returns the cones' extent on each row: exact if the frontier's time is known, otherwise from the loaded events. */
 export function reaches(cones: Cones, picture: Picture): Reach[] {
   return picture.peers.map((peer, row) => ({
     past: pastOf(cones, picture, peer, row),
@@ -81,7 +81,7 @@ function pastOf(cones: Cones, picture: Picture, peer: number, row: number): numb
   if (count === undefined) return null;
   const t = known(cones, picture, peer, count);
   if (t !== undefined) return t;
-  // Counts do not tell where in a row it is.
+  // Aggregated counts do not locate individual events.
   if (picture.density) return null;
   const last = picture.byRow[row]?.findLast((mark) => mark.count <= count);
   return last?.event.t ?? null;

@@ -1,4 +1,4 @@
-// The diagram itself: two canvases, the hands on them, the keys, and the tooltip.
+// The diagram component: two canvases, pointer and keyboard input, and the tooltip.
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -31,7 +31,7 @@ interface Props {
   selected: Chosen | null;
   cones: Cones | null;
   pinned: ReadonlySet<number>;
-  /** The stage, for what stands around it. */
+  /** Gives the parent access to the diagram's viewport. */
   stage: RefObject<Stage | null>;
   moved: (span: Span) => void;
   resized: (width: number, height: number) => void;
@@ -111,7 +111,7 @@ export function Diagram(props: Props) {
     <div
       class="diagram"
       ref={host}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: the keys move from event to event
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys move between events
       tabIndex={0}
       role="application"
       aria-label="Space-time diagram: arrow keys move between events, Enter selects"
@@ -153,7 +153,7 @@ function kindOf(bench: Bench, name: string): number {
   return kind < 0 ? bench.kinds.length : kind;
 }
 
-/** Tells the stage what the page knows. */
+/** Forwards the page's state to the viewport. */
 function useStage({ picture, span, end, landmarks, selected, cones, pinned, stage, bench }: Props) {
   useEffect(() => {
     if (picture) stage.current?.show(picture);
@@ -183,7 +183,7 @@ function useStage({ picture, span, end, landmarks, selected, cones, pinned, stag
       }),
     [selected],
   );
-  // Whoever follows the run is at its end.
+  // A live cursor is at the end of the run.
   const now = cursor.value?.live ? runEnd.value : (cursor.value?.t ?? null);
   const at = wanted.value ?? now;
   useEffect(() => stage.current?.setOverlay({ cursor: at }), [at, bench]);
@@ -192,7 +192,7 @@ function useStage({ picture, span, end, landmarks, selected, cones, pinned, stag
   useEffect(() => stage.current?.setOverlay({ found, foundAt: looked }), [found, looked, bench]);
 }
 
-/** Room that a tooltip needs to the right and below, pixels; without it, it stands on the other side. */
+/** Space that a tooltip needs to the right and below. With less, it flips to the other side. */
 const TIP_PX = { width: 240, height: 96 };
 
 function Tooltip({ title, lines, at, width, height }: Tip & { width: number; height: number }) {

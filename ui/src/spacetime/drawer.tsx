@@ -1,11 +1,11 @@
-// The drawer under the diagram: why the selected event happened, what was found, what is in sight.
+// The drawer below the diagram, with tabs for the causal chain, search results and visible events.
 
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { search } from "../search/state";
 import { drawer } from "./settings";
 
-/** Opens the drawer on what was asked for last. */
+/** Switches the drawer's tab when the search or the selection changes. */
 export function useDrawer(event: string | null): void {
   const searching = search.value?.text ?? null;
   useEffect(() => {
@@ -13,7 +13,7 @@ export function useDrawer(event: string | null): void {
     else if (drawer.peek() === "found") drawer.value = event ? "why" : null;
   }, [searching]);
   useEffect(() => {
-    // Whoever goes through what was found or through the list stays there.
+    // Do not switch away from a tab in which the user is stepping through events.
     if (event && drawer.peek() === null) drawer.value = "why";
     if (!event && drawer.peek() === "why") drawer.value = null;
   }, [event]);
@@ -26,12 +26,11 @@ const DRAWERS = [
 ] as const;
 
 interface Props {
-  /** What stands beside the tabs. */
+  /** Content shown beside the tabs. */
   aside: ComponentChildren;
   children: ComponentChildren;
 }
 
-/** Its tabs, and what the open one shows. */
 export function Drawer({ aside, children }: Props) {
   return (
     <section class={`drawer ${drawer.value ? "open" : ""}`} aria-label="Event details">

@@ -1,4 +1,4 @@
-// The events in sight as a list: the same as the diagram says, for those who hear the page.
+// The visible events as a list, which is the diagram's text alternative for screen readers.
 
 import { Rows } from "../frame/rows";
 import { describe, kindWord } from "../log/words";
@@ -10,7 +10,7 @@ import type { Picture } from "./picture";
 
 const ROW_PX = 22;
 
-/** Everything that an event may leave empty. */
+/** Defaults for the fields that an event may omit. */
 const EMPTY = {
   ...{ community: "", other: null, value: 0, goal: 0, bytes: 0, text: "", cause: null },
 };

@@ -1,28 +1,28 @@
-// From time and rows to pixels and back; zooming and panning; where the ticks of the axis stand.
+// Diagram geometry: converts times and rows to pixels and back, zooms, pans and computes axis ticks.
 
-/** A span of run time, seconds. */
+/** A range of run time, in seconds. */
 export type Span = readonly [from: number, to: number];
 
-/** Room for the peers' names. */
+/** Width of the column of peer labels. */
 export const GUTTER_PX = 64;
-/** Room for the times, and below them for the words of faults. */
+/** Height of the time axis, and of the fault labels below it. */
 export const AXIS_PX = 22;
 export const WORDS_PX = 16;
-/** Room that is left free behind the last moment. */
+/** Right margin after the end of the range. */
 export const MARGIN_PX = 14;
 
-/** Rows are no lower than this; when they do not fit, they scroll. */
+/** Row height limits. Rows that do not fit at the minimum height scroll. */
 export const ROW_PX_MIN = 10;
 export const ROW_PX_MAX = 56;
-/** The shortest span that can be looked at. */
+/** The shortest range that can be displayed. */
 export const SPAN_S_MIN = 2e-7;
 
-/** How the diagram lies on its canvas, in CSS pixels. */
+/** The diagram's placement on its canvas, in CSS pixels. */
 export interface Frame {
   span: Span;
   width: number;
   height: number;
-  /** Height of a row, and how far the rows are scrolled up. */
+  /** Row height and vertical scroll offset. */
   row: number;
   scroll: number;
 }
@@ -31,46 +31,42 @@ export const top = AXIS_PX + WORDS_PX;
 
 const inner = (frame: Frame) => Math.max(1, frame.width - GUTTER_PX - MARGIN_PX);
 
-/** Where a moment is. */
 export function xOf(frame: Frame, t: number): number {
   const [from, to] = frame.span;
   return GUTTER_PX + ((t - from) / (to - from)) * inner(frame);
 }
 
-/** Which moment is at a place. */
 export function timeAt(frame: Frame, x: number): number {
   const [from, to] = frame.span;
   return from + ((x - GUTTER_PX) / inner(frame)) * (to - from);
 }
 
-/** Seconds in a pixel. */
 export function secondsPerPixel(frame: Frame): number {
   return (frame.span[1] - frame.span[0]) / inner(frame);
 }
 
-/** The middle of a row. */
+/** Returns the y coordinate of a row's centre. */
 export function yOf(frame: Frame, row: number): number {
   return top + (row + 0.5) * frame.row - frame.scroll;
 }
 
-/** Which row is at a place; it may be one that does not exist. */
+/** Returns the row at a y coordinate, which may be out of range. */
 export function rowAt(frame: Frame, y: number): number {
   return Math.floor((y - top + frame.scroll) / frame.row);
 }
 
-/** The height of rows that fits so many, scaled by hand, within bounds. */
+/** Returns the row height at which all rows fit, scaled by the user's zoom and kept above the minimum. */
 export function rowHeight(frame: Pick<Frame, "height">, rows: number, scale: number): number {
   const fit = (frame.height - top - 8) / Math.max(1, rows);
   return Math.max(ROW_PX_MIN, Math.min(ROW_PX_MAX, fit) * scale);
 }
 
-/** A scroll position that does not leave the rows. */
 export function clampScroll(frame: Frame, rows: number): number {
   const most = rows * frame.row - (frame.height - top - 8);
   return Math.max(0, Math.min(frame.scroll, most));
 }
 
-/** Zooms so that the moment `t` stays where it is; at most the whole run, at least a moment. */
+/** Zooms around time `t`, limited to between `SPAN_S_MIN` and the whole run. */
 export function zoom(span: Span, t: number, factor: number, end: number): Span {
   const [from, to] = span;
   const wide = Math.min(Math.max(end, SPAN_S_MIN), Math.max(SPAN_S_MIN, (to - from) / factor));
@@ -78,24 +74,24 @@ export function zoom(span: Span, t: number, factor: number, end: number): Span {
   return inside([t - share * wide, t + (1 - share) * wide], end);
 }
 
-/** Moves by so many seconds, within the run. */
+/** Shifts a range by `by` seconds, staying within the run. */
 export function pan(span: Span, by: number, end: number): Span {
   return inside([span[0] + by, span[1] + by], end);
 }
 
-/** The span, pushed into the run without a change of its length, if it fits. */
+/** Moves a range into the run, keeping its length if it fits. */
 export function inside(span: Span, end: number): Span {
   const wide = Math.min(span[1] - span[0], Math.max(end, SPAN_S_MIN));
   const from = Math.max(0, Math.min(span[0], end - wide));
   return [from, from + wide];
 }
 
-/** A span around a moment that shows `wide` seconds. */
+/** Returns a range of `wide` seconds centred on `t`. */
 export function around(t: number, wide: number, end: number): Span {
   return inside([t - wide / 2, t + wide / 2], end);
 }
 
-/** Steps of an axis: 1, 2 or 5 times a power of ten, at least `apart` pixels from each other. */
+/** Returns ticks at steps of 1, 2 or 5 times a power of ten, at least `apart` pixels apart. */
 export function ticks(frame: Frame, apart = 90): { step: number; at: number[] } {
   const least = secondsPerPixel(frame) * apart;
   const power = 10 ** Math.floor(Math.log10(least));
@@ -113,7 +109,7 @@ const UNITS: [number, string][] = [
   [1e-9, "ns"],
 ];
 
-/** A moment on an axis with this step: as many digits as tell neighbors apart, one unit for all. */
+/** Formats a tick with enough digits to distinguish adjacent ticks, in one unit for the whole axis. */
 export function tickText(t: number, step: number, longest: number): string {
   const [unit, name] = UNITS.find(([size]) => longest >= size * 0.9999) ?? [1e-9, "ns"];
   const digits = Math.max(0, Math.min(9, Math.ceil(-Math.log10(step / unit) - 1e-9)));

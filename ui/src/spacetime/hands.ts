@@ -1,20 +1,19 @@
-// What hands do to the diagram: the wheel zooms time at the pointer, with shift it zooms rows; dragging
-// pans; dragging on the axis moves the cursor; a click selects, or puts the cursor there.
+// Pointer input for the diagram. The wheel zooms time, or rows with Shift. Dragging pans, or moves the cursor when on
+// the axis. A click selects an event or seeks.
 
 import { AXIS_PX, GUTTER_PX, rowAt, timeAt } from "./geometry";
 import { eventOf, type Hit } from "./hit";
 import type { Stage } from "./stage";
 
-/** A press that moves less than this, pixels, is a click. */
+/** A press that moves no further than this is a click. */
 const CLICK_PX = 4;
 
-/** Who hears of it. */
 export interface HandsListener {
   hovered(hit: Hit | null, at: [number, number]): void;
   clicked(hit: Hit): void;
-  /** A peer's name was clicked. */
+  /** Called when a peer's label is clicked. */
   named(peer: number): void;
-  /** The cursor is dragged along the axis. */
+  /** Called while the cursor is dragged along the axis. */
   scrubbed(t: number): void;
 }
 
@@ -25,14 +24,14 @@ interface Press {
   axis: boolean;
 }
 
-/** The pointer's shape tells what a press would do. */
+/** Returns the CSS cursor that indicates what a press would do. */
 function cursorOver(hit: Hit | null, [x, y]: [number, number]): string {
   if (y < AXIS_PX) return "ew-resize";
   if (x < GUTTER_PX || eventOf(hit)) return "pointer";
   return "crosshair";
 }
 
-/** Listens on an element for one stage; the returned function ends it. */
+/** Attaches the pointer handlers to an element. Returns a function that removes them. */
 export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListener): () => void {
   let press: Press | null = null;
   const place = (event: MouseEvent): [number, number] => {
@@ -42,7 +41,7 @@ export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListen
   const scrub = ([x]: [number, number]) =>
     listener.scrubbed(Math.max(0, Math.min(stage.end, timeAt(stage.frame, x))));
 
-  /** The peer whose name is at a place. */
+  /** Returns the peer whose label is at a position. */
   const peerNamed = ([x, y]: [number, number]) =>
     x < GUTTER_PX && y > AXIS_PX ? stage.picture?.peers[rowAt(stage.frame, y)] : undefined;
 
@@ -93,14 +92,14 @@ export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListen
   const wheel = (event: WheelEvent) => {
     event.preventDefault();
     const [x, y] = place(event);
-    // Browsers turn the wheel sideways while shift is held.
+    // Browsers report the wheel as horizontal while Shift is held.
     const delta = event.deltaY || event.deltaX;
     const sideways = event.deltaX !== 0 && !event.shiftKey;
     if (sideways && Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
       stage.pan(-event.deltaX, 0);
       return;
     }
-    // Lines and pages are told from pixels; one notch of a wheel is about a fifth.
+    // Normalize pixel and line deltas to wheel notches. One notch zooms by 25 %.
     const step = event.deltaMode === 0 ? delta / 100 : delta / 3;
     const factor = 1.25 ** -Math.max(-4, Math.min(4, step));
     if (event.shiftKey) stage.zoomRows(y, factor);

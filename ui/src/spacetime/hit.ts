@@ -1,22 +1,22 @@
-// What is under the pointer: the nearest event within reach, else an arrow, else a place on a row.
+// Hit testing: finds the nearest event within reach, otherwise an arrow, otherwise a position on a row.
 
 import type { LogLine } from "../api/types";
 import { type Frame, rowAt, secondsPerPixel, timeAt, xOf, yOf } from "./geometry";
 import type { Arrow, Mark, Picture } from "./picture";
 
-/** How near is near, pixels. */
+/** Hit radii. */
 const EVENT_PX = 7;
 const ARROW_PX = 5;
 
 export type Hit =
   | { at: "event"; mark: Mark }
   | { at: "arrow"; arrow: Arrow }
-  /** What concerns the whole run. */
+  /** A network fault or a violation. */
   | { at: "flag"; event: LogLine }
   | { at: "row"; row: number; peer: number; t: number }
   | { at: "nothing"; t: number };
 
-/** The event that stands for what was hit: of a message, the one at its end. */
+/** Returns the event for a hit. For a message, that is its delivery or drop if it has one. */
 export function eventOf(hit: Hit | null): string | null {
   if (hit?.at === "event") return hit.mark.event.id;
   if (hit?.at === "flag") return hit.event.id;
@@ -24,7 +24,7 @@ export function eventOf(hit: Hit | null): string | null {
   return null;
 }
 
-/** Finds it. Arrows whose kind is hidden are not there. */
+/** Returns the item at a position, ignoring arrows of hidden kinds. */
 export function hit(
   picture: Picture,
   frame: Frame,
@@ -55,7 +55,7 @@ function nearestMark(picture: Picture, frame: Frame, x: number, y: number): Mark
       const mark = marks[i];
       if (!mark || mark.event.t > t + reach) break;
       const d = (x - xOf(frame, mark.event.t)) ** 2 + dy * dy;
-      // Of those that coincide, the one that happened last lies on top.
+      // Among coincident events, the last one is on top.
       if (d <= best) {
         best = d;
         found = mark;
@@ -65,7 +65,7 @@ function nearestMark(picture: Picture, frame: Frame, x: number, y: number): Mark
   return found;
 }
 
-/** The first of a row's marks at or after a moment. */
+/** Returns the index of the first marker at or after `t`, by binary search. */
 export function firstFrom(marks: readonly Mark[], t: number): number {
   let [low, high] = [0, marks.length];
   while (low < high) {
@@ -100,16 +100,16 @@ function nearestArrow(
 
 export type Line = readonly [x0: number, y0: number, x1: number, y1: number];
 
-/** How far a message to a peer without a row is drawn, rows. */
+/** Length, in rows, of the stub for a message to or from a peer that has no row. */
 const STUB_ROWS = 0.42;
 
-/** Where an arrow is drawn; null when neither of its ends has a row. */
+/** Returns an arrow's line, or null if neither end has a row. */
 export function lineOf(frame: Frame, arrow: Arrow): Line | null {
   const { fromRow, toRow, t0, t1 } = arrow;
   if (fromRow < 0 && toRow < 0) return null;
   const x0 = xOf(frame, t0);
   const x1 = xOf(frame, t1);
-  // A partner without a row is somewhere below: a stub says so.
+  // If the other peer has no row, draw only a stub.
   if (toRow < 0) return [x0, yOf(frame, fromRow), x0 + 6, yOf(frame, fromRow + STUB_ROWS)];
   if (fromRow < 0) return [x1 - 6, yOf(frame, toRow - STUB_ROWS), x1, yOf(frame, toRow)];
   const y0 = yOf(frame, fromRow);

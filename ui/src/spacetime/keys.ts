@@ -1,4 +1,4 @@
-// The keys of the diagram: from event to event, nearer and farther, along what was found.
+// Keyboard input for the diagram: moving between events, zooming, and stepping through search results.
 
 import { nextResult } from "../search/state";
 import { seekEvent } from "../state/cursor";
@@ -9,7 +9,6 @@ import { eventOf, type Hit } from "./hit";
 import type { Mark, Picture } from "./picture";
 import type { Stage } from "./stage";
 
-/** What the keys move over. */
 interface Pointed {
   picture: Picture | null;
   span: Span;
@@ -17,10 +16,10 @@ interface Pointed {
   showAll: () => void;
 }
 
-/** Shows what the keys point at, as the pointer would. */
+/** Highlights the item that the keyboard has moved to, as hovering would. */
 export type Point = (hit: Hit | null, at: [number, number] | null) => void;
 
-/** A key over the diagram; true when it meant something. */
+/** Handles a key press. Returns whether it was consumed. */
 export function press(
   event: KeyboardEvent,
   props: Pointed,
@@ -55,14 +54,14 @@ export function press(
     case "ArrowRight":
     case "ArrowUp":
     case "ArrowDown":
-      // With shift they stay what they are on the whole page: the cursor by a second.
+      // Leave Shift-arrow to the global shortcut, which moves the cursor by one second.
       return !event.shiftKey && walk(event.key, props, stage, point);
     default:
       return false;
   }
 }
 
-/** Selects what the keys point at; once more puts the cursor there. */
+/** Selects the highlighted event. If it is already selected, seeks to it. */
 function select(props: Pointed, stage: Stage): boolean {
   const { hover } = stage.overlay;
   const event = eventOf(hover) ?? props.selected?.event.id ?? null;
@@ -72,12 +71,12 @@ function select(props: Pointed, stage: Stage): boolean {
   return true;
 }
 
-/** Goes along a peer's events, or to the nearest event of the row above or below. */
+/** Moves along a peer's events, or to the nearest event in the row above or below. */
 function walk(key: string, props: Pointed, stage: Stage, point: Point): boolean {
   const { picture } = props;
   if (!picture || picture.density) return false;
   const from = pointed(props, stage);
-  // Whoever came by the pointer and chose nothing means the page's cursor.
+  // If the diagram was focused by mouse and nothing is selected, the arrows move the global cursor.
   if (!from && !document.activeElement?.matches(":focus-visible")) return false;
   const next = from ? neighbor(picture, from, key) : firstInSight(picture, props.span);
   if (!next) return true;

@@ -1,21 +1,21 @@
-// What stands out in a whole run, whatever part of it is in sight: faults, when peers were down or
-// paused, violations. All of it is in the trace; hand-made pauses name their peers in the run's plan.
+// Loads the notable events of the whole run, regardless of the visible range: faults, violations, and the intervals in
+// which peers were down or paused.
 
 import { trace } from "../api/history";
 import type { LogLine } from "../api/types";
 import type { Span } from "./geometry";
 
-/** Of each kind of landmark, so many are drawn at most; the diagram says when there are more. */
+/** Maximum number of landmarks of each kind. The diagram says so if there are more. */
 const LANDMARKS_MAX = 500;
 
 export interface Landmarks {
-  /** Faults of the network as a whole, in the order of time. */
+  /** Fault events, in time order. */
   faults: readonly LogLine[];
   violated: readonly LogLine[];
-  /** When peers were down: from a crash or a stop until they came back. */
+  /** The intervals from each crash or stop to the next restart, by peer. */
   down: ReadonlyMap<number, readonly Span[]>;
   paused: ReadonlyMap<number, readonly Span[]>;
-  /** Were there more than are shown? */
+  /** Whether the limit was exceeded. */
   more: boolean;
 }
 
@@ -25,7 +25,6 @@ export const NO_LANDMARKS: Landmarks = {
 
 const KINDS = ["fault", "violated", "crashed", "stopped", "restarted"] as const;
 
-/** Asks the lab for them. */
 export async function loadLandmarks(run: string, signal: AbortSignal): Promise<Landmarks> {
   const found = await Promise.all(
     KINDS.map((kind) => trace.search(run, { kind, limit: LANDMARKS_MAX }, signal)),
@@ -40,7 +39,7 @@ export async function loadLandmarks(run: string, signal: AbortSignal): Promise<L
   };
 }
 
-/** What concerns the whole run, in the order of time: faults of the network, and violations. */
+/** Returns the faults, excluding requests, and the violations, in time order. */
 export function flags({ faults, violated }: Landmarks): LogLine[] {
   return [...faults.filter(({ name }) => name !== "request"), ...violated].sort(inTime);
 }
@@ -49,7 +48,7 @@ function inTime(a: LogLine, b: LogLine): number {
   return a.t - b.t || (BigInt(a.id) < BigInt(b.id) ? -1 : 1);
 }
 
-/** From each crash or stop to the restart after it; to the end when there is none. */
+/** Returns the intervals from each crash or stop to the next restart, or to infinity if there is none. */
 export function downSpans(lives: readonly LogLine[]): Map<number, Span[]> {
   const down = new Map<number, Span[]>();
   for (const event of [...lives].sort(inTime)) {
@@ -63,7 +62,7 @@ export function downSpans(lives: readonly LogLine[]): Map<number, Span[]> {
   return down;
 }
 
-/** From each pause to the resumption after it, of peers that the fault names one by one. */
+/** Returns the intervals from each pause to the next resume, for peers that the fault lists by number. */
 export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   const paused = new Map<number, Span[]>();
   for (const event of [...faults].sort(inTime)) {
@@ -80,7 +79,7 @@ export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   return paused;
 }
 
-/** The peers that a fault names: its own, or the numbers in "peers 2, 3 and 5 pause". */
+/** Returns the event's own peer, or the numbers in a text such as "peers 2, 3 and 5 pause". */
 function named(event: LogLine): number[] {
   if (event.peer > 0) return [event.peer];
   const list = /^peers? (\d+(?:(?:, | and )\d+)*) /.exec(event.text)?.[1];

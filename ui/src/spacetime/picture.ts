@@ -1,24 +1,24 @@
-// One answer of the lab, made ready to be drawn: peers have rows, messages ends, events places.
+// Converts a space-time response into drawable data: rows for peers, arrows for messages, markers for events.
 
 import type { Happening, Spacetime } from "../api/history";
 
-/** A message from row to row. */
+/** A message between two rows. */
 export interface Arrow {
-  /** The events at its ends. */
+  /** The ids of the events at both ends. */
   sent: string;
   end: string | null;
   from: number;
   to: number;
-  /** Rows; -1 where the peer has none. */
+  /** Row indices, or -1 for a peer without a row. */
   fromRow: number;
   toRow: number;
   t0: number;
-  /** Where the arrow ends; for a lost message half-way, for one under way the end of what is known. */
+  /** End time: an estimate for a lost message, and the end of the loaded range for one in flight. */
   t1: number;
-  /** The message's kind as it is written, and its number in the run. */
+  /** The message kind's name and its index in the run. */
   name: string;
   kind: number;
-  /** What became of it; unknown where only the sender has a row. */
+  /** The outcome, which is unknown if only the sender has a row. */
   fate: "delivered" | "lost" | "under way" | "unknown";
   bytes: number;
 }
@@ -27,11 +27,11 @@ export interface Arrow {
 export interface Mark {
   event: Happening;
   row: number;
-  /** Place of the event among those of its peer. */
+  /** The event's sequence number at its peer. */
   count: number;
 }
 
-/** Counts of events in columns of equal width. */
+/** Event counts in columns of equal duration. */
 export interface Density {
   columns: number;
   rows: (readonly number[])[];
@@ -45,17 +45,17 @@ export interface Picture {
   peers: readonly number[];
   rowOf: ReadonlyMap<number, number>;
   arrows: readonly Arrow[];
-  /** In the order of time; where there are counts, only what is rare. */
+  /** In time order. If events are aggregated, only the rare ones. */
   marks: readonly Mark[];
-  /** Of each row, the marks on it. */
+  /** The markers of each row. */
   byRow: readonly (readonly Mark[])[];
   byId: ReadonlyMap<string, Mark>;
   density: Density | null;
   total: number;
-  /** Messages drawn between peers with rows, and all of those that there are. */
+  /** Number of messages drawn between peers with rows, and their total. */
   shown: number;
   of: number;
-  /** Messages from or to peers that have no row, of which only one end is drawn. */
+  /** Number of messages drawn as stubs because one end has no row. */
   stubs: number;
   hidden: number;
   quiet: number;
@@ -63,22 +63,22 @@ export interface Picture {
 
 const COUNT_BITS = 40n;
 
-/** The number of the peer that an event happened to. */
+/** Extracts the peer number from an event id. */
 export function peerOf(event: string): number {
   return Number(BigInt(event) >> COUNT_BITS);
 }
 
-/** The event's place among those of its peer. */
+/** Extracts the per-peer sequence number from an event id. */
 export function countOf(event: string): number {
   return Number(BigInt.asUintN(40, BigInt(event)));
 }
 
-/** The id of a peer's event. */
+/** Builds an event id from a peer and a sequence number. */
 export function eventAt(peer: number, count: number): string {
   return String((BigInt(peer) << COUNT_BITS) | BigInt(count));
 }
 
-/** Makes a picture of an answer; `kinds` are the run's kinds of message in the order of their colours. */
+/** `kinds` lists the run's message kinds by index. */
 export function pictureOf(answer: Spacetime, kinds: readonly string[]): Picture {
   const rowOf = new Map(answer.peers.map((peer, row) => [peer, row]));
   const between = arrowsOf(answer, rowOf, kinds);
@@ -118,7 +118,7 @@ function arrowsOf(
   const typical = typicalFlight(answer);
   return answer.messages.map(([sent, end, from, to, t0, t1, name, lost, bytes]) => {
     const fate = lost ? "lost" : t1 === null ? "under way" : "delivered";
-    // A loss is told when the message leaves; the arrow leans as those do that arrive.
+    // A loss is recorded at send time, so give its arrow the slope of a typical delivery.
     const ended = fate === "lost" ? Math.max(t1 ?? t0, t0 + typical) : (t1 ?? answer.to);
     return {
       ...{ sent, end, from, to, t0, name, fate, bytes },
@@ -130,7 +130,7 @@ function arrowsOf(
   });
 }
 
-/** Messages with one end in sight: the lab tells of them as events alone. */
+/** Builds stubs for messages with only one end on a row, which the lab returns only as events. */
 function stubsOf(
   events: readonly Happening[],
   rowOf: ReadonlyMap<number, number>,
@@ -157,7 +157,7 @@ function stubsOf(
   return stubs;
 }
 
-/** How long a message is under way in the middle of all, seconds. */
+/** Returns the median latency in seconds. */
 function typicalFlight(answer: Spacetime): number {
   const flights: number[] = [];
   for (const [, , , , t0, t1, , lost] of answer.messages)

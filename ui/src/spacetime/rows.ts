@@ -1,11 +1,10 @@
-// Which peers have rows: those that a person named, or those that the lab chose first, in its order.
+// Parses, formats and extends the list of peers that have rows.
 
 import { plural } from "../words/format";
 
-/** The most rows at once. */
 export const ROWS_MAX = 400;
 
-/** Peers out of words: "1-5, 8". Null when the words name none; an error tells the part that is not understood. */
+/** Parses a list such as "1-5, 8". Returns null if it is empty, or an error that names the invalid part. */
 export function readPeers(text: string, last: number): number[] | null | Error {
   const peers = new Set<number>();
   for (const part of text.split(/[,\s]+/).filter(Boolean)) {
@@ -22,7 +21,7 @@ export function readPeers(text: string, last: number): number[] | null | Error {
   return peers.size > 0 ? [...peers] : null;
 }
 
-/** Peers as words, runs of three or more as ranges. */
+/** Formats a list of peers, writing three or more consecutive numbers as a range. */
 export function writePeers(peers: readonly number[]): string {
   const parts: string[] = [];
   for (let i = 0; i < peers.length; ) {
@@ -35,7 +34,7 @@ export function writePeers(peers: readonly number[]): string {
   return parts.join(", ");
 }
 
-/** Those rows and these beside them, in the order in which they came. */
+/** Appends the peers that do not have a row yet. */
 export function joined(rows: readonly number[], more: readonly number[]): number[] {
   const known = new Set(rows);
   return [...rows, ...more.filter((peer) => peer > 0 && !known.has(peer))].slice(0, ROWS_MAX);

@@ -1,12 +1,12 @@
-// What a person has set for the diagram, and what it shows below: kept while views change.
+// Diagram settings that persist when the user switches views.
 
 import { signal } from "@preact/signals";
 
-/** Are peers left out to whom nothing happens in sight? */
+/** Whether peers with no events in the visible range are hidden. */
 export const folded = signal(false);
 
-/** What the drawer under the diagram shows; null keeps it shut. */
+/** The open drawer tab, or null if the drawer is closed. */
 export const drawer = signal<"why" | "found" | "events" | null>(null);
 
-/** Rows that the lab may choose peers for; a person can ask for more. */
+/** Maximum number of rows that the lab selects. The user can raise it. */
 export const rowsMost = signal(40);

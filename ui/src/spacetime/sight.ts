@@ -1,4 +1,4 @@
-// What is in sight: the span of the address, the rows, and the picture that the lab gave of them.
+// The diagram's visible range and rows, and the data loaded for them.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { fitAsked } from "../graph/settings";
@@ -12,9 +12,9 @@ import { joined } from "./rows";
 import { folded, rowsMost } from "./settings";
 import { Source } from "./source";
 
-/** The address follows a span that has stood still for so long. */
+/** Debounce delay before the range is written to the URL. */
 const ADDRESS_AFTER_MS = 250;
-/** A run that goes on is asked for anew this often. */
+/** Polling interval while the run is in progress. */
 const AGAIN_MS = 1000;
 
 const NOTHING = { span: null, rows: null };
@@ -22,13 +22,13 @@ const NOTHING = { span: null, rows: null };
 export interface Sight {
   picture: Picture | null;
   span: Span;
-  /** The end of what is recorded, seconds. */
+  /** The end of the recording, in seconds. */
   end: number;
   busy: boolean;
   error: string | null;
-  /** Hands have chosen a span. */
+  /** Called when the user pans or zooms. */
   moved: (span: Span) => void;
-  /** Something else has. */
+  /** Sets the range programmatically. */
   look: (span: Span) => void;
   resized: (width: number, height: number) => void;
   showAll: () => void;
@@ -36,14 +36,14 @@ export interface Sight {
   reorder: () => void;
 }
 
-/** Keeps the picture in step with the address and with hands. */
+/** Keeps the loaded data in sync with the URL and with user input. */
 export function useSight(bench: Bench): Sight {
   const at = route.value.at === "run" ? route.value : NOTHING;
   const [picture, setPicture] = useState<Picture | null>(null);
   const [error, setError] = useState<string | null>(null);
   const [busy, setBusy] = useState(false);
   const [known, setEnd] = useState(0);
-  /** The rows as they stand, so that they do not jump while the span changes. */
+  /** The current row order, kept so that rows do not jump when the range changes. */
   const [order, setOrder] = useState<readonly number[] | null>(null);
   const [width, setWidth] = useState(0);
   const [span, setSpan] = useState<Span | null>(at.span);
@@ -66,7 +66,7 @@ export function useSight(bench: Bench): Sight {
     return () => source.current?.end();
   }, [bench]);
 
-  // The browser's back and forward, and links to a span.
+  // Follow browser navigation and links to a range.
   const [from, to] = at.span ?? [null, null];
   useEffect(() => setSpan(at.span), [from, to]);
 
@@ -78,7 +78,7 @@ export function useSight(bench: Bench): Sight {
   }, [bench, span?.[0], span?.[1], String(peers), rows, folded.value, width]);
 
   useAgain(bench, () => {
-    // All peers that there are may not have started yet when the rows were chosen.
+    // Some peers may not have started yet when the rows were chosen.
     const some = order !== null && order.length < Math.min(rows, bench.run.peers);
     source.current?.want(some && !at.rows ? { ...wanted, peers: null } : wanted, true);
   });
@@ -116,7 +116,7 @@ export function useSight(bench: Bench): Sight {
   };
 }
 
-/** Calls `again` now and then while the run goes on, and once when it has ended. */
+/** Calls `again` periodically while the run is in progress, and once when it ends. */
 function useAgain(bench: Bench, again: () => void): void {
   const latest = useRef(again);
   latest.current = again;
@@ -133,7 +133,7 @@ function useAgain(bench: Bench, again: () => void): void {
   }, [bench, ended]);
 }
 
-/** What stands out in the whole run, kept fresh while it goes on. */
+/** Loads the run's landmarks and refreshes them while it is in progress. */
 export function useLandmarks(bench: Bench): Landmarks {
   const [landmarks, setLandmarks] = useState(NO_LANDMARKS);
   const stop = useRef<AbortController | undefined>(undefined);
@@ -141,7 +141,7 @@ export function useLandmarks(bench: Bench): Landmarks {
     stop.current?.abort();
     const mine = new AbortController();
     stop.current = mine;
-    // The diagram says when the lab does not answer; without landmarks it is true, only plainer.
+    // The diagram reports connection errors itself, and is still correct without landmarks.
     loadLandmarks(bench.run.id, mine.signal)
       .then(setLandmarks)
       .catch(() => undefined);

@@ -1,31 +1,29 @@
-// Gets pictures of the span in sight from the lab: asks for a little more than is seen, so that panning
-// needs no waiting, drops what is no longer wanted, and keeps the old picture until the new one is there.
+// Loads the data for the visible range. Prefetches a margin so that panning does not wait, aborts obsolete requests,
+// and keeps the old data until the new data arrives.
 
 import { LabError } from "../api/client";
 import { type SpacetimeQuery, trace } from "../api/history";
 import type { Span } from "./geometry";
 import { type Picture, pictureOf } from "./picture";
 
-/** With more events than this in sight, counts are drawn in their place. */
+/** With more visible events than this, they are aggregated into counts. */
 export const EVENTS_MAX = 4000;
-/** While hands move, the lab is asked no more often. */
+/** Debounce delay for requests during panning and zooming. */
 const ASK_AFTER_MS = 70;
-/** Columns wider than this are worth asking anew, pixels. */
+/** Data is reloaded at a finer resolution once its columns are wider than this. */
 const COLUMN_PX_MAX = 4;
 
-/** What is to be seen. */
 export interface Wanted {
-  /** Null is the whole run. */
+  /** Null means the whole run. */
   span: Span | null;
-  /** Null leaves the choice, and the order, to the lab. */
+  /** Null lets the lab select and order the peers. */
   peers: readonly number[] | null;
   rows: number;
   fold: boolean;
-  /** Pixels. */
+  /** In pixels. */
   width: number;
 }
 
-/** Who is told of a new picture, or why there is none. */
 export interface SourceListener {
   got(picture: Picture, of: Wanted): void;
   failed(sentence: string): void;
@@ -45,13 +43,13 @@ export class Source {
     private readonly listener: SourceListener,
   ) {}
 
-  /** Ends what is under way. */
+  /** Cancels the pending request. */
   end(): void {
     clearTimeout(this.timer);
     this.flight?.abort();
   }
 
-  /** Wants this to be seen; asks only when the present picture does not show it well. */
+  /** Requests data, unless the loaded data is already adequate and `again` is false. */
   want(wanted: Wanted, again = false): void {
     this.latest = wanted;
     if (!again && this.shows(wanted)) return;
@@ -59,7 +57,7 @@ export class Source {
     this.timer = setTimeout(() => void this.ask(wanted), this.picture ? ASK_AFTER_MS : 0);
   }
 
-  /** Does the picture at hand show this well? */
+  /** Returns whether the loaded data covers the request at a sufficient resolution. */
   private shows(wanted: Wanted): boolean {
     const { picture, asked } = this;
     if (!picture || !asked || !sameRows(asked, wanted, picture)) return false;
@@ -84,7 +82,7 @@ export class Source {
       if (flight.signal.aborted) return;
       this.picture = pictureOf(answer, this.kinds());
       this.listener.got(this.picture, wanted);
-      // Now that it is known how many events there are: less room around them may show each of them.
+      // Now that the event count is known, a request without the margin might return individual events.
       this.want(this.latest);
     } catch (error) {
       if (flight.signal.aborted) return;
@@ -101,12 +99,12 @@ export class Source {
       ...{ limit: EVENTS_MAX, peers },
     };
     if (!span) return query;
-    // Who is quiet is decided in what is asked for: that is then what is seen.
+    // The lab decides which peers are idle from the requested range, so it must equal the visible one.
     const [from, to] = fold ? span : this.padded(span);
     return { ...query, from, to };
   }
 
-  /** Half as much again on each side, where that is not too many events to draw one by one. */
+  /** Pads the range by half its length on each side, unless that would force aggregation. */
   private padded([from, to]: Span): Span {
     const half = (to - from) / 2;
     const wide: Span = [Math.max(0, from - half), to + half];
@@ -115,35 +113,35 @@ export class Source {
   }
 }
 
-/** Counts in an answer, at most: about a quarter of a megabyte. */
+/** Maximum number of counts per response, which is about 250 kB. */
 const COUNTS_MAX = 80_000;
 
-/** A column a pixel, as far as the answer stays small. */
+/** Returns one column per pixel, limited to keep the response small. */
 function columnsFor(width: number, rows: number): number {
   return Math.max(100, Math.min(2000, Math.round(width), Math.floor(COUNTS_MAX / rows)));
 }
 
-/** Are these the rows that the picture has? Those that the lab chose may be named from then on. */
+/** Returns whether the loaded data has the wanted rows. Rows that the lab selected may later be listed explicitly. */
 function sameRows(asked: Wanted, wanted: Wanted, picture: Picture): boolean {
   if (asked.fold !== wanted.fold || asked.rows !== wanted.rows) return false;
   if (wanted.peers === null) return asked.peers === null;
   return !wanted.fold && String(picture.peers) === String(wanted.peers);
 }
 
-/** Are the columns narrow enough, and the events too many to be drawn one by one? */
+/** Returns whether aggregated data is adequate: its columns are narrow enough and aggregation is still needed. */
 function isFine(picture: Picture, span: Span, width: number): boolean {
-  // Less than what was asked for cannot be asked for.
+  // The loaded range is no wider than the visible one, so reloading cannot improve it.
   if (picture.to - picture.from <= (span[1] - span[0]) * 1.01) return true;
   const column = (picture.to - picture.from) / (picture.density?.columns ?? 1);
   const px = (column / (span[1] - span[0])) * width;
   return px <= COLUMN_PX_MAX && (estimate(picture, span) ?? 0) > EVENTS_MAX;
 }
 
-/** About how many events are in a span, as far as the picture tells; null where it does not. */
+/** Estimates the number of events in a range from the loaded data. Returns null if they do not overlap. */
 export function estimate(picture: Picture, [from, to]: Span): number | null {
   const inside = Math.min(to, picture.to) - Math.max(from, picture.from);
   if (inside <= 0) return null;
-  // What lies outside is taken to be as busy as what lies inside.
+  // Assume the same event rate outside the loaded range.
   const beyond = (to - from) / inside;
   if (!picture.density) {
     const count = picture.marks.filter((m) => m.event.t >= from && m.event.t <= to).length;

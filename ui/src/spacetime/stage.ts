@@ -1,5 +1,5 @@
-// The diagram on its canvases: keeps the span and the rows in sight, and draws when something has
-// changed. What is drawn is bounded: at most a few thousand events, and while hands move, fewer arrows.
+// Holds the diagram's visible range and scroll position, and redraws its canvases on changes. Drawing is bounded to a
+// few thousand events, with fewer arrows during interaction.
 
 import { drawArrows } from "./draw/arrows";
 import { drawAxis, drawGrid } from "./draw/axis";
@@ -25,22 +25,22 @@ import {
 import { type Hit, hit } from "./hit";
 import type { Picture } from "./picture";
 
-/** The time that arrows may take while hands move; their number follows from it. */
+/** Time budget for arrows during interaction, which determines how many are drawn. */
 const ARROWS_MS = 14;
 const ARROWS_MIN = 250;
 const ARROWS_MAX = 20_000;
-/** So long after the last movement everything is drawn. */
+/** Delay after the last interaction before a full redraw. */
 const REST_MS = 140;
-/** The farthest that rows are pulled apart or pushed together by hand. */
+/** Limits of the row zoom. */
 const SCALE_MIN = 0.25;
 const SCALE_MAX = 6;
 
-/** What the stage tells of the picture that it has drawn. */
+/** Statistics of the last redraw. */
 export interface StageReport {
-  /** Arrows in sight, and drawn. */
+  /** Number of arrows visible, and number drawn. */
   seen: number;
   drawn: number;
-  /** How long drawing took, milliseconds. */
+  /** Drawing time in milliseconds. */
   took: number;
 }
 
@@ -50,7 +50,7 @@ export class Stage {
   overlay: Overlay = {
     ...{ cursor: null, hover: null, selected: null, path: [], found: [], foundAt: null },
   };
-  /** The end of what is recorded, seconds. */
+  /** The end of the recording, in seconds. */
   end = 1;
   private scale = 1;
   private arrowsMax = 1500;
@@ -63,18 +63,17 @@ export class Stage {
     private readonly base: HTMLCanvasElement,
     private readonly over: HTMLCanvasElement,
     private look: Look,
-    /** Hears of a span that hands have chosen. */
+    /** Called when the user changes the range. */
     private readonly moved: (span: Span) => void,
     private readonly report: (report: StageReport) => void,
   ) {}
 
-  /** Ends timers. */
   close(): void {
     clearTimeout(this.rest);
     cancelAnimationFrame(this.frameAsked);
   }
 
-  /** Pixels for the run's time. */
+  /** Width of the time axis in pixels. */
   get width(): number {
     return Math.max(1, this.frame.width - GUTTER_PX - MARGIN_PX);
   }
@@ -87,7 +86,7 @@ export class Stage {
     }
     this.frame = { ...this.frame, width, height };
     this.settle();
-    // A canvas that has a new size is empty: it is drawn before anybody sees it.
+    // Resizing clears a canvas, so redraw immediately to avoid flicker.
     this.baseDirty = true;
     this.turn();
   }
@@ -108,21 +107,21 @@ export class Stage {
     this.schedule();
   }
 
-  /** Shows a span; hands are not told. */
+  /** Sets the range without calling `moved`. */
   setSpan(span: Span): void {
     if (span[0] === this.frame.span[0] && span[1] === this.frame.span[1]) return;
     this.frame = { ...this.frame, span };
     this.want();
   }
 
-  /** Zooms time at a place, as hands do: an event that is pointed at stays where it is, to the pixel. */
+  /** Zooms time around `x`. A hovered event stays at exactly the same pixel. */
   zoomTime(x: number, factor: number): void {
     const { hover } = this.overlay;
     const t = hover?.at === "event" ? hover.mark.event.t : timeAt(this.frame, x);
     this.move(zoom(this.frame.span, t, factor, this.end));
   }
 
-  /** Zooms rows at a place. */
+  /** Zooms the rows around `y`. */
   zoomRows(y: number, factor: number): void {
     const before = (y - top + this.frame.scroll) / this.frame.row;
     this.scale = Math.max(SCALE_MIN, Math.min(SCALE_MAX, this.scale * factor));
@@ -130,13 +129,13 @@ export class Stage {
     this.scrollTo(before * this.frame.row - (y - top));
   }
 
-  /** Moves both ways by pixels. */
+  /** Pans by a distance in pixels. */
   pan(dx: number, dy: number): void {
     this.scrollTo(this.frame.scroll - dy);
     if (dx !== 0) this.move(pan(this.frame.span, -dx * secondsPerPixel(this.frame), this.end));
   }
 
-  /** Scrolls so that a row is in sight. */
+  /** Scrolls a row into view. */
   reveal(row: number): void {
     const y = row * this.frame.row;
     const room = this.frame.height - top - 2 * this.frame.row;
@@ -156,7 +155,7 @@ export class Stage {
     this.hurry();
   }
 
-  /** Rows as high as fits, scrolled no farther than there are rows. */
+  /** Recomputes the row height and clamps the scroll position. */
   private settle(): void {
     const rows = this.picture?.peers.length ?? 0;
     const frame = { ...this.frame, row: rowHeight(this.frame, rows, this.scale) };
@@ -217,7 +216,7 @@ export class Stage {
     this.report({ ...arrows, took: performance.now() - began });
   }
 
-  /** So many arrows as can be drawn in time while hands move. */
+  /** Adapts the number of arrows drawn during interaction to the time budget. */
   private pace(took_ms: number, drawn: number): void {
     if (drawn < ARROWS_MIN) return;
     const next = (this.arrowsMax + (drawn * ARROWS_MS) / Math.max(0.5, took_ms)) / 2;

@@ -1,4 +1,4 @@
-// What is under the pointer, in words.
+// Tooltip text for the space-time diagram.
 
 import { describe } from "../log/words";
 import type { Bench } from "../model/run";
@@ -13,7 +13,7 @@ export interface TipWords {
   lines: string[];
 }
 
-/** What to say of a place; null where there is nothing to say. */
+/** Returns the tooltip for a hit, or null if it has none. */
 export function wordsOf(bench: Bench, picture: Picture, hit: Hit): TipWords | null {
   const label = (peer: number) => bench.peers.label(peer);
   if (hit.at === "event") {

@@ -1,4 +1,4 @@
-// What stands over the diagram: the search, the choice of rows, folding, fitting.
+// The diagram's toolbar: search, row selection, hiding idle peers, and zoom to fit.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Bench } from "../model/run";
@@ -13,7 +13,7 @@ interface Props {
   bench: Bench;
   picture: Picture | null;
   showAll: () => void;
-  /** Has the lab choose and order the rows anew, for what is in sight. */
+  /** Asks the lab to select and order the rows again for the visible range. */
   reorder: () => void;
 }
 
@@ -60,7 +60,7 @@ function Rows({
   const host = useRef<HTMLDetailsElement>(null);
   const chosen = route.value.at === "run" ? route.value.rows : null;
   const shown = picture?.peers.length ?? 0;
-  // What somebody is typing stays, though the rows change meanwhile; with the form it goes.
+  // Keep the user's input even if the rows change meanwhile. It is discarded when the form closes.
   const [draft, setDraft] = useState<string | null>(null);
   useEffect(() => {
     const away = (event: PointerEvent) => {

@@ -1,5 +1,5 @@
-// Space-time: peers as lines, messages as arrows, time from left to right. Above it what is searched for,
-// below it why the selected event happened.
+// The space-time view: peers are lines, messages are arrows, and time runs from left to right. The search is above the
+// diagram and the selected event's causal chain below it.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Bench } from "../model/run";
@@ -21,10 +21,10 @@ import { Tools } from "./tools";
 import { ConeWords, Why } from "./why";
 import { Words } from "./words";
 
-/** A path is shown with so much room around it, as a share of its length. */
+/** Margin around a causal chain, as a fraction of its duration. */
 const PATH_MARGIN = 0.15;
 
-/** Where the cursor comes back into sight, as a share of the span. */
+/** Where the cursor reappears after playback scrolls the diagram, as a fraction of the range. */
 const PLAYED_SHARE = 0.1;
 
 const NOTHING = { rows: null, event: null };
@@ -43,7 +43,7 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
   useSearchKey();
   useDrawer(at.event);
 
-  // What is selected must have a row, and be in sight.
+  // Give the selected event's peer a row, and bring the event into view.
   useEffect(() => {
     const event = lit.selected?.event;
     if (!event || !sight.picture) return;
@@ -54,7 +54,7 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
     if (row !== undefined) stage.current?.reveal(row);
   }, [lit.selected?.event.id, sight.picture === null]);
   useFollow(sight);
-  // So must both ends of a selected link.
+  // Give both ends of a selected link a row.
   const link = route.value.at === "run" ? route.value.link : null;
   useEffect(() => {
     const missing = link?.filter((peer) => sight.picture && !sight.picture.rowOf.has(peer)) ?? [];
@@ -121,7 +121,7 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
   );
 }
 
-/** While the run is played, the cursor stays in sight. */
+/** Keeps the cursor visible during playback. */
 function useFollow({ span, end, look }: Sight): void {
   const t = playing.value ? (cursor.value?.t ?? null) : null;
   useEffect(() => {
@@ -131,7 +131,7 @@ function useFollow({ span, end, look }: Sight): void {
   }, [t]);
 }
 
-/** The slash goes to the search, unless somebody types. */
+/** Makes "/" focus the search box, unless the user is typing. */
 function useSearchKey(): void {
   useEffect(() => {
     const press = (event: KeyboardEvent) => {

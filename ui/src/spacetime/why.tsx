@@ -1,4 +1,4 @@
-// "Why did peer 37 learn this": the chain of causes that led to the selected event, step by step.
+// Lists the causal chain that led to the selected event.
 
 import { Rows } from "../frame/rows";
 import { describe, kindWord } from "../log/words";
@@ -12,7 +12,7 @@ import type { Cones } from "./cones";
 
 const ROW_PX = 22;
 
-/** The path in a sentence. */
+/** Summarizes the causal chain in one sentence. */
 export function pathSentence(bench: Bench, { event, cones }: Chosen): string {
   const label = (peer: number) => (peer > 0 ? `peer ${bench.peers.label(peer)}` : "the network");
   const root = cones.path[0] ?? event;
@@ -29,9 +29,9 @@ interface Props {
   bench: Bench;
   chosen: Chosen | null;
   error: string | null;
-  /** Shows the whole path in the diagram. */
+  /** Zooms the diagram to the whole chain. */
   showPath: () => void;
-  /** Shows only the peers of the path. */
+  /** Hides the peers that are not in the chain. */
   onlyPath: () => void;
 }
 
@@ -109,7 +109,7 @@ export function eventTitle({ peer, kind, name }: Chosen["event"], label: string)
   return `${peer > 0 ? `Peer ${label}` : "Run"}: ${kind}${name ? ` ${quoted(name)}` : ""}.`;
 }
 
-/** How many events each cone holds, with the tint that it has in the diagram. */
+/** The size of each causal cone, with its colour in the diagram. */
 export function ConeWords({ cones }: { cones: Cones }) {
   return (
     <span

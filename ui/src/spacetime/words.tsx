@@ -1,4 +1,4 @@
-// What the diagram shows and what it leaves out, in words.
+// The status line below the diagram: the visible range, counts, and anything omitted.
 
 import { Legend } from "../graph/legend";
 import type { Bench } from "../model/run";
@@ -14,7 +14,6 @@ interface WordsProps {
   landmarks: Landmarks;
 }
 
-/** The line under the diagram. */
 export function Words({ bench, picture, span, landmarks }: WordsProps) {
   return (
     <div class="spacetime-words" id="spacetime-words">

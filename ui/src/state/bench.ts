@@ -1,4 +1,4 @@
-// The run on the bench: opens its line to the lab, and tells the components when to look again.
+// The open run: manages its connection to the lab and notifies components of updates.
 
 import { batch, signal } from "@preact/signals";
 import { LabError, lab } from "../api/client";
@@ -10,19 +10,19 @@ import { adjust } from "./route";
 
 /** The open run, if any. */
 export const bench = signal<Bench | null>(null);
-/** Grows whenever the open run has news. */
+/** Incremented whenever the open run changes. */
 const tick = signal(0);
-/** How the line to the open run is. */
+/** The state of the open run's connection. */
 export const line = signal<Line>("closed");
-/** Why the open run cannot be shown, if so. */
+/** The error that prevents showing the run, if any. */
 export const benchError = signal<string | null>(null);
 
-/** Has the calling component drawn again with every news of the open run. */
+/** Subscribes the calling component to updates of the open run. */
 export function watchRun(): void {
   tick.value;
 }
 
-/** Asks something of the open run's line. */
+/** Sends a request on the open run's connection. */
 export function say(request: ClientMessage): void {
   live?.say(request);
 }
@@ -32,7 +32,7 @@ let opening = 0;
 let scheduled = false;
 let lookedAt = 0;
 
-/** Runs of more peers than this have long news; then hands come first, and what is written follows. */
+/** Runs with more peers have large updates, so re-rendering is throttled to keep input responsive. */
 const CROWD = 2000;
 const LOOK_EVERY_MS = 150;
 
@@ -46,12 +46,11 @@ function soon(): void {
   };
   const wait = lookedAt + LOOK_EVERY_MS - performance.now();
   const isCrowd = (bench.peek()?.size ?? 0) > CROWD;
-  // A hidden page gets no animation frames, and needs no news.
+  // A hidden tab gets no animation frames, and so does not re-render.
   if (isCrowd && wait > 0) setTimeout(() => requestAnimationFrame(look), wait);
   else requestAnimationFrame(look);
 }
 
-/** Puts a run on the bench. */
 export async function openRun(id: string): Promise<void> {
   if (bench.peek()?.run.id === id && live) return;
   closeRun();
@@ -72,7 +71,7 @@ export async function openRun(id: string): Promise<void> {
   }
 }
 
-/** Asks again what the open run is: something has just been done to it, and stands in its plan. */
+/** Reloads the open run's metadata after a manual fault has changed its plan. */
 export async function refreshRun(): Promise<void> {
   const of = bench.peek();
   if (!of) return;
@@ -104,7 +103,7 @@ function listenTo(opened: Bench): void {
   });
 }
 
-/** After a break: is the run still known? A lab that was started anew has forgotten it. */
+/** After a disconnect, checks that the run still exists. A restarted lab may no longer have it. */
 async function stillThere(id: string): Promise<void> {
   try {
     await lab.run(id);
@@ -116,7 +115,6 @@ async function stillThere(id: string): Promise<void> {
   }
 }
 
-/** Takes the run off the bench. */
 export function closeRun(): void {
   opening += 1;
   live?.close();

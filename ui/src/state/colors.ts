@@ -18,24 +18,24 @@ function slotOf(sort: string, bench: Bench, name: string): number {
   return names.includes(name) ? names.indexOf(name) : NAMES_MAX;
 }
 
-/** The place in the palette of each of the run's message kinds. */
+/** Returns the palette slot of each of the run's message kinds. */
 export function kindSlots(bench: Bench): number[] {
   return bench.kinds.map((name) => slotOf("kinds", bench, name));
 }
 
-/** The same for the roles that peers have now. */
+/** Returns the palette slot of each role that a peer currently has. */
 export function roleSlots(bench: Bench): [role: string, slot: number][] {
   const names = new Set([...bench.published.roles.values()].map((role) => role.name));
   names.delete("");
   return [...names].map((name) => [name, slotOf("roles", bench, name)]);
 }
 
-/** The same for a value in a matrix. */
+/** Returns the palette slot of a matrix value. */
 export function matrixSlot(bench: Bench, value: string): number {
   return slotOf("values", bench, value);
 }
 
-/** The run's message kinds, each at its place in the palette. */
+/** Returns the run's message kinds, indexed by palette slot. */
 export function kindsBySlot(bench: Bench): string[] {
   const names: string[] = [];
   for (const name of bench.kinds) names[slotOf("kinds", bench, name)] = name;

@@ -1,4 +1,4 @@
-// Where in the run's time the page is, and how it moves: everything else on the page follows.
+// The time cursor of the open run, which all views follow, and the commands that move it.
 
 import { computed, effect, signal } from "@preact/signals";
 import type { CursorRow } from "../api/types";
@@ -6,25 +6,25 @@ import { bench, line, say, watchRun } from "./bench";
 import { Pace } from "./pace";
 import { adjust, route } from "./route";
 
-/** The address follows a cursor that has stood still for so long. */
+/** Debounce delay before the cursor time is written to the URL. */
 const ADDRESS_AFTER_MS = 250;
 
-/** The cursor of the open run; null until the lab has told it. */
+/** The cursor of the open run, or null until the lab has sent it. */
 export const cursor = computed<CursorRow | null>(() => {
   watchRun();
   return bench.value?.cursor ?? null;
 });
 
-/** Where a hand wants the cursor while the lab has not followed yet, seconds; else null. */
+/** The target of a seek that the lab has not completed yet, in seconds, or null. */
 export const wanted = signal<number | null>(null);
 
-/** Does the page look at the run's past, rather than at its present or its end? */
+/** Whether the cursor is before the latest event. */
 export const inPast = computed(() => {
   const at = cursor.value;
   return at !== null && !at.live && at.n < at.of;
 });
 
-/** Is the past being played? */
+/** Whether a replay is in progress. */
 export const playing = computed(() => {
   const at = cursor.value;
   return at !== null && !at.live && at.speed > 0;
@@ -37,7 +37,7 @@ const pace = new Pace<number>(
   },
 );
 
-/** Goes to a moment of the run, seconds: the state after every event up to then. */
+/** Seeks to the state after all events up to `t` seconds. */
 export function seek(t: number): void {
   const to = Math.max(0, t);
   wanted.value = to;
@@ -49,47 +49,46 @@ function leaveSeek(): void {
   wanted.value = null;
 }
 
-/** Goes to the moment right after an event. */
+/** Seeks to just after an event. */
 export function seekEvent(event: string): void {
   leaveSeek();
   say({ type: "seek", event });
 }
 
-/** Goes so many events forward, or back when negative. */
+/** Steps forward by a number of events, or backward if it is negative. */
 export function step(by: number): void {
   leaveSeek();
   say({ type: "step", by });
 }
 
-/** Plays on from the cursor: so many seconds of the run in a second. */
+/** Plays from the cursor at `speed` run seconds per wall-clock second. */
 export function play(speed: number): void {
   leaveSeek();
   say({ type: "play", speed });
 }
 
-/** Stands still. */
 export function pause(): void {
   leaveSeek();
   say({ type: "pause" });
 }
 
-/** Follows the run again, or goes to the end of one that has ended. */
+/** Follows the live run again, or seeks to the end of a finished one. */
 export function goLive(): void {
   leaveSeek();
   say({ type: "live" });
 }
 
-/** The cursor's place as the address tells it: nothing at the present. */
+/** Returns the cursor time for the URL, or null at the latest event. */
 function placeOf(at: CursorRow): number | null {
   return at.live || at.n >= at.of ? null : at.t;
 }
 
-/** Keeps cursor and address in step, whichever moves; asks again for the place after a broken line. */
+/** Syncs the cursor and the URL in both directions, and restores the cursor after a reconnect. */
 export function followCursor(): void {
   let written: { run: string; t: number | null } | null = null;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
-  // The cursor moved: the address follows when it rests.
+  // Update the URL once the cursor stops moving.
   effect(() => {
     const at = cursor.value;
     clearTimeout(timer);
@@ -104,7 +103,7 @@ export function followCursor(): void {
     }, ADDRESS_AFTER_MS);
   });
 
-  // The address changed by other hands, or the line is new: the cursor follows.
+  // Move the cursor when the URL changes externally or the connection is reopened.
   let fresh: string | null = null;
   effect(() => {
     const here = route.value;
@@ -127,7 +126,7 @@ export function followCursor(): void {
   });
 }
 
-/** The address keeps nanoseconds. */
+/** Compares times at the URL's precision of one nanosecond. */
 function same(a: number | null, b: number | null): boolean {
   return a === b || (a !== null && b !== null && Math.abs(a - b) < 2e-9);
 }

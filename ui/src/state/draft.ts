@@ -1,4 +1,4 @@
-// What the form holds: the run that would start if Run were pressed now, and whether it could.
+// State of the run form: the entered values, their validation, and starting the run.
 
 import { batch, computed, effect, signal } from "@preact/signals";
 import { LabError, lab } from "../api/client";
@@ -8,11 +8,11 @@ import { go, route, runRoute } from "./route";
 
 const CHECK_AFTER_MS = 150;
 
-/** The settings beside the parameters. Texts are kept as typed. */
+/** The run options other than parameters. Text is stored as typed. */
 export interface Settings {
   mode: Mode;
   seed: string;
-  /** How fast a simulation plays; null lets the experiment decide. */
+  /** Simulation speed, or null for the experiment's default. */
   speed: string | null;
   record: boolean;
   time_limit_s: string;
@@ -31,12 +31,12 @@ const INITIAL: Settings = {
 /** The name of the experiment whose form is open. */
 export const chosen = signal<string | null>(null);
 export const settings = signal<Settings>(INITIAL);
-/** What has been typed, by experiment and parameter; what is absent has its default. */
+/** The entered values by experiment and parameter. A missing entry means the default. */
 const typed = signal<Record<string, Record<string, Value>>>({});
 export const check = signal<Check | null>(null);
 export const checking = signal(false);
 export const starting = signal(false);
-/** Why the lab refused to start the run, if it did. */
+/** The error, if the lab refused to start the run. */
 export const refusal = signal<LabError | null>(null);
 
 /** The experiment whose form is open. */
@@ -44,7 +44,7 @@ export const experiment = computed<Experiment | null>(
   () => experiments.value?.find((e) => e.name === chosen.value) ?? null,
 );
 
-/** Every parameter's value, defaults filled in. */
+/** The value of every parameter, including defaults. */
 export const values = computed<Record<string, Value>>(() => {
   const of = experiment.value;
   if (!of) return {};
@@ -52,21 +52,21 @@ export const values = computed<Record<string, Value>>(() => {
   return Object.fromEntries(of.parameters.map((p) => [p.name, mine[p.name] ?? p.default]));
 });
 
-/** The mode that the run would have: the chosen one if the experiment can. */
+/** The effective mode: the selected one if the experiment supports it. */
 export const mode = computed<Mode>(() => {
   const modes = experiment.value?.modes ?? [];
   const wanted = settings.value.mode;
   return modes.length === 0 || modes.includes(wanted) ? wanted : (modes[0] ?? wanted);
 });
 
-/** How fast a simulation plays. A saved failure goes straight to its end. */
+/** The simulation speed. A saved failure runs at full speed by default. */
 export const speed = computed(() => settings.value.speed ?? defaultSpeed(experiment.value));
 
 function defaultSpeed(of: Experiment | null): string {
   return of?.seed == null ? "auto" : "max";
 }
 
-/** What is wrong with the settings, by field. */
+/** Validation errors of the settings, by field. */
 export const settingErrors = computed<Record<string, string>>(() => {
   const { seed, time_limit_s, peers_per_process } = settings.value;
   const errors: Record<string, string> = {};
@@ -80,7 +80,7 @@ export const settingErrors = computed<Record<string, string>>(() => {
   return errors;
 });
 
-/** Every error of the form: from the check, and from the lab's refusal. */
+/** All form errors, from validation and from a refused start. */
 export const errors = computed<FieldError[]>(() => {
   const list = (check.value?.errors ?? []).map((e) => ({ ...e, field: fieldOf(e.field) }));
   const no = refusal.value;
@@ -92,13 +92,13 @@ export const errors = computed<FieldError[]>(() => {
     : list;
 });
 
-/** The form's name for a field that the lab may spell with hyphens. */
+/** Maps a field name from the lab, which may contain hyphens, to the form's name for it. */
 function fieldOf(name: string | null): string | null {
   const plain = name?.replaceAll("-", "_") ?? null;
   return plain === "time_limit" ? "time_limit_s" : plain;
 }
 
-/** May Run be pressed? */
+/** Whether the Run button is enabled. */
 export const ready = computed(
   () =>
     experiment.value !== null &&
@@ -113,7 +113,6 @@ export function choose(name: string): void {
   go({ at: "bench", experiment: name });
 }
 
-/** Types into a parameter's field. */
 export function setValue(name: string, value: Value): void {
   const of = experiment.peek();
   if (!of) return;
@@ -124,7 +123,6 @@ export function setValue(name: string, value: Value): void {
   });
 }
 
-/** Changes a setting. */
 export function set<K extends keyof Settings>(key: K, value: Settings[K]): void {
   batch(() => {
     settings.value = { ...settings.peek(), [key]: value };
@@ -132,7 +130,7 @@ export function set<K extends keyof Settings>(key: K, value: Settings[K]): void 
   });
 }
 
-/** Has a parameter another value than its default? */
+/** Returns whether a parameter differs from its default. */
 export function isTyped(name: string): boolean {
   const mine = typed.value[chosen.value ?? ""]?.[name];
   return (
@@ -141,20 +139,20 @@ export function isTyped(name: string): boolean {
   );
 }
 
-/** Gives a parameter its default again. */
+/** Resets a parameter to its default. */
 export function reset(name: string): void {
   const of = chosen.peek() ?? "";
   const { [name]: _, ...rest } = typed.peek()[of] ?? {};
   typed.value = { ...typed.peek(), [of]: rest };
 }
 
-/** Can a run's values be taken into a form again? */
+/** Returns whether a run's values can be copied to a form. */
 export function canAdopt(run: Run): boolean {
   const of = experiments.value?.find((e) => e.name === run.experiment);
   return of != null && of.broken === null;
 }
 
-/** Fills the form with what a run was started with. */
+/** Fills the form with the values that a run was started with. */
 export function adopt(run: Run): void {
   const of = experiments.peek()?.find((e) => e.name === run.experiment);
   if (!of) return;
@@ -187,7 +185,7 @@ function order(of: Experiment): Order {
   };
 }
 
-/** Starts the run, and puts it on the bench. */
+/** Starts the run and opens it. */
 export async function start(): Promise<void> {
   const of = experiment.peek();
   if (of && ready.peek()) await submit(order(of));
@@ -218,17 +216,17 @@ async function submit(asked: Order): Promise<void> {
   }
 }
 
-/** The experiment whose seed the form took last. */
+/** The experiment whose seed was last copied to the form. */
 let seeded: string | undefined;
 
-/** A saved failure happens only with its own seed, so opening one puts that into the form. */
+/** A saved failure only reproduces with its own seed, so opening one copies that seed to the form. */
 function adoptSeed(of: Experiment | undefined): void {
   if (!of || of.name === seeded) return;
   seeded = of.name;
   if (of.seed != null) set("seed", String(of.seed));
 }
 
-/** Opens the form that the address names. */
+/** Opens the form of the experiment in the URL. */
 function followRoute(): void {
   const at = route.value;
   const all = experiments.value;
@@ -238,7 +236,7 @@ function followRoute(): void {
   }
 }
 
-/** Checks the form's values with the lab a moment after they changed. */
+/** Validates the form's values with the lab shortly after each change. */
 export function followDraft(): void {
   effect(followRoute);
   let stop: AbortController | undefined;

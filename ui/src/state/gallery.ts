@@ -1,4 +1,4 @@
-// What the lab has to offer: its experiments and its runs.
+// The lab's lists of experiments and runs.
 
 import { signal } from "@preact/signals";
 import { LabError, lab } from "../api/client";
@@ -6,18 +6,17 @@ import type { Experiment, Run } from "../api/types";
 
 const RUNS_EVERY_MS = 2000;
 
-/** The experiments; null until the lab has answered. */
+/** Null until loaded. */
 export const experiments = signal<Experiment[] | null>(null);
-/** The runs, live ones first; null until the lab has answered. */
+/** Live runs come first. Null until loaded. */
 export const runs = signal<Run[] | null>(null);
-/** Why the lab cannot be reached, if so. */
+/** The error, if the lab is unreachable. */
 export const labError = signal<string | null>(null);
 
 function sentence(error: unknown): string {
   return error instanceof LabError ? error.sentence : String(error);
 }
 
-/** Asks for the experiments. */
 export async function loadExperiments(): Promise<void> {
   try {
     experiments.value = await lab.experiments();
@@ -27,7 +26,6 @@ export async function loadExperiments(): Promise<void> {
   }
 }
 
-/** Asks for the runs. */
 export async function loadRuns(): Promise<void> {
   try {
     runs.value = await lab.runs();
@@ -37,7 +35,7 @@ export async function loadRuns(): Promise<void> {
   }
 }
 
-/** Keeps the list of runs fresh while somebody looks, and comes back when the lab does. */
+/** Polls the list of runs while the page is visible, and recovers when the lab comes back. */
 export function followLab(): void {
   const look = async () => {
     if (!document.hidden) {

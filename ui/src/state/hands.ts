@@ -1,5 +1,5 @@
-// Breaking a run by hand. What is done to a run under way happens at once; in the past it is gathered
-// for a branch, which leaves the run as it is and goes on from there.
+// Manual fault injection. In a live run, a fault applies immediately. With the cursor in the past, it is added to a
+// draft branch, which leaves the original run unchanged.
 
 import { batch, computed, signal } from "@preact/signals";
 import { LabError } from "../api/client";
@@ -15,14 +15,12 @@ import { loadRuns } from "./gallery";
 import { go, runRoute } from "./route";
 import { refreshTimeline } from "./timeline";
 
-/** What can be done to the open run where the cursor stands. */
+/** How faults can be applied to the open run at the cursor. */
 export type Hands =
   | { can: "inject" }
   | { can: "branch" }
-  /** Nothing, and why. */
   | { can: "nothing"; why: string };
 
-/** What can be done here and now. */
 export const hands = computed<Hands>(() => {
   watchRun();
   const run = bench.value?.present;
@@ -30,7 +28,7 @@ export const hands = computed<Hands>(() => {
   return handsOf(run, inPast.value);
 });
 
-/** What can be done to a run, at its present or in its past. */
+/** Returns how faults can be applied to a run, given whether the cursor is in its past. */
 export function handsOf(run: Run, past: boolean): Hands {
   const going = run.live && run.state !== "ended";
   if (going && !past) return { can: "inject" };
@@ -46,10 +44,10 @@ export function handsOf(run: Run, past: boolean): Hands {
   };
 }
 
-/** What a branch will do differently. */
+/** The changes that a branch will apply. */
 export interface BranchDraft {
   faults: Fault[];
-  /** Parameters with another value from there on. */
+  /** The parameters that change at the branch point. */
   values: Record<string, Value>;
 }
 
@@ -58,14 +56,14 @@ const NOTHING: BranchDraft = { faults: [], values: {} };
 export const branchDraft = signal<BranchDraft>(NOTHING);
 export const branchOpen = signal(false);
 export const saveOpen = signal(false);
-/** Is something on its way to the lab? */
+/** Whether a request is in flight. */
 export const busy = signal(false);
 
 function sentence(error: unknown): string {
   return error instanceof LabError ? error.sentence : String(error);
 }
 
-/** Does something to the open run: now, or in a branch from the cursor on. */
+/** Injects faults into the open run, or adds them to the draft branch. */
 export async function act(...more: Fault[]): Promise<void> {
   const now = hands.peek();
   if (now.can === "nothing") complain(now.why);
@@ -95,12 +93,11 @@ async function injectNow(fault: Fault): Promise<void> {
   }
 }
 
-/** Changes what the branch will do. */
 export function changeBranch(change: Partial<BranchDraft>): void {
   branchDraft.value = { ...branchDraft.peek(), ...change };
 }
 
-/** Begins the branch at the cursor, and puts it on the bench. Gives a sentence when it cannot be. */
+/** Starts the branch at the cursor and opens it. Returns an error message on failure. */
 export async function startBranch(speed: string): Promise<string | null> {
   const run = bench.peek()?.run;
   const at = cursor.peek();
@@ -124,7 +121,7 @@ export async function startBranch(speed: string): Promise<string | null> {
   }
 }
 
-/** Forgets what was gathered for a branch. */
+/** Discards the draft branch. */
 export function dropBranch(): void {
   batch(() => {
     branchDraft.value = NOTHING;
@@ -132,7 +129,7 @@ export function dropBranch(): void {
   });
 }
 
-/** The faults of a run's plan, in the order of the plan; those made by hand are the last. */
+/** Returns a run's faults in plan order. Manual faults come last. */
 export function planFaults(run: Run): Timed[] {
   const plan = run.plan as { faults?: Timed[] } | null | undefined;
   return Array.isArray(plan?.faults) ? plan.faults : [];

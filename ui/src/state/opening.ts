@@ -1,5 +1,5 @@
-// What happens when a run is opened: the form shows its experiment, and unless the link or the user
-// chooses a view, the run's failure or else the protocol's default view is shown.
+// When a run is opened, the form shows its experiment. Unless the link or the user chooses a view, the page shows the
+// run's failure, or else the protocol's default view.
 
 import { effect, untracked } from "@preact/signals";
 import type { Bench } from "../model/run";
@@ -34,7 +34,7 @@ export function followOpening(): void {
     if (at.at === "bench" && at.experiment) leftTab.value = "experiments";
   });
 
-  /** The view that was chosen here, as long as nobody has chosen another. */
+  /** The automatically selected view, until the user chooses another. */
   let automatic: { of: Bench; view: View } | null = null;
   effect(() => {
     watchRun();

@@ -1,9 +1,9 @@
-// Where a hand wants the cursor, asked of the lab no faster than it answers: the last request wins.
+// Throttles seek requests to the rate at which the lab responds. The last request wins.
 
-/** After so long without an answer the next request goes out all the same. */
+/** After this long without a response, the next request is sent anyway. */
 const PATIENCE_MS = 400;
 
-/** Sends one request at a time and keeps only the newest of those that come meanwhile. */
+/** Sends one request at a time, and keeps only the newest of those that arrive meanwhile. */
 export class Pace<Wanted> {
   private next: Wanted | undefined;
   private asked: Wanted | undefined;
@@ -11,11 +11,11 @@ export class Pace<Wanted> {
 
   constructor(
     private readonly send: (wanted: Wanted) => void,
-    /** Called when nothing is under way any more. */
+    /** Called when no request is in flight or queued. */
     private readonly settled: () => void,
   ) {}
 
-  /** Wants something, in place of what was wanted before. */
+  /** Sends a request, or queues it in place of the previously queued one. */
   want(wanted: Wanted): void {
     if (this.asked !== undefined) this.next = wanted;
     else this.ask(wanted);
@@ -28,7 +28,7 @@ export class Pace<Wanted> {
     this.timer = setTimeout(() => this.answered(), PATIENCE_MS);
   }
 
-  /** An answer came: now the newest request goes out, if it is another one. */
+  /** Handles a response, then sends the queued request if it differs from the last one. */
   answered(): void {
     if (this.asked === undefined) return;
     clearTimeout(this.timer);
@@ -40,7 +40,7 @@ export class Pace<Wanted> {
     else this.settled();
   }
 
-  /** Wants nothing any more. */
+  /** Discards the queued request and stops waiting for a response. */
   forget(): void {
     clearTimeout(this.timer);
     this.next = undefined;

@@ -1,17 +1,17 @@
-// Something that the lab is asked for again and again while a component shows it.
+// A hook that polls the lab while a component is mounted.
 
 import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
 
-/** What is known, and why not more. */
+/** The latest value and the latest error. */
 export interface Polled<T> {
   value: T | null;
   error: string | null;
 }
 
 /**
- * Asks at once, and again `every_ms` after each answer until `over` says that it is final. A new `key`
- * starts anew and keeps showing the old value until the new one is there.
+ * Calls `ask` immediately, and again `every_ms` after each response until `over` returns true. A new `key`
+ * restarts polling, and the old value stays until the new one arrives.
  */
 export function usePolled<T>(
   key: string,
@@ -33,7 +33,7 @@ export function usePolled<T>(
         if (stop.signal.aborted) return;
         const why = error instanceof LabError ? error.sentence : String(error);
         setKnown((before) => ({ value: before.value, error: why }));
-        // What is wrong with the question stays wrong; a lab that is gone may come back.
+        // Retrying cannot fix a 4xx error, but an unreachable lab may come back.
         if (error instanceof LabError && error.status >= 400 && error.status < 500) return;
       }
       timer = setTimeout(() => void look(), every_ms);

@@ -1,10 +1,10 @@
-// What a person has set up on this page and wants to find again: theme and folded panels.
+// User preferences that persist in the browser: the theme and the collapsed panels.
 
 import { batch, effect, signal } from "@preact/signals";
 
 export type Theme = "light" | "dark";
 
-/** What the browser keeps under a key; null when nothing. */
+/** Reads a value from localStorage. Returns null if it is missing or storage is unavailable. */
 export function recall(key: string): string | null {
   try {
     return localStorage.getItem(key);
@@ -13,20 +13,20 @@ export function recall(key: string): string | null {
   }
 }
 
-/** Keeps something under a key; nothing takes it away. */
+/** Writes a value to localStorage. Null removes it. */
 export function remember(key: string, value: string | null): void {
   try {
     if (value === null) localStorage.removeItem(key);
     else localStorage.setItem(key, value);
   } catch {
-    // A browser may forbid storage; then the page forgets, no more.
+    // The browser may block storage, in which case preferences are not saved.
   }
 }
 
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 const prefersStill = matchMedia("(prefers-reduced-motion: reduce)");
 
-/** As in frame.css. */
+/** Must match the breakpoint in frame.css. */
 const isNarrow = matchMedia("(max-width: 720px)");
 
 const stored = recall("rumormill-theme");
@@ -34,9 +34,9 @@ const own = signal<Theme | null>(stored === "light" || stored === "dark" ? store
 const system = signal<Theme>(prefersDark.matches ? "dark" : "light");
 
 export const theme = signal<Theme>(own.peek() ?? system.peek());
-/** Should nothing move that need not? */
+/** Whether the user prefers reduced motion. */
 export const still = signal(prefersStill.matches);
-/** Too narrow for panels beside the middle: they are folded, and lie over it while they are open. */
+/** Whether the window is too narrow for side panels. They then start collapsed and open as overlays. */
 export const narrow = signal(isNarrow.matches);
 export const leftFolded = signal(narrow.peek() || recall("rumormill-left") === "folded");
 export const rightFolded = signal(narrow.peek() || recall("rumormill-right") === "folded");
@@ -50,7 +50,7 @@ prefersStill.addEventListener("change", (event) => {
 
 isNarrow.addEventListener("change", ({ matches }) => {
   const isFolded = (key: string) => matches || recall(key) === "folded";
-  // At once: what is folded for want of room must not be remembered.
+  // Batched, so that collapsing for lack of space is not saved as a preference.
   batch(() => {
     narrow.value = matches;
     leftFolded.value = isFolded("rumormill-left");
@@ -58,16 +58,16 @@ isNarrow.addEventListener("change", ({ matches }) => {
   });
 });
 
-/** Which list the left panel shows. */
+/** The open tab of the left panel. */
 export const leftTab = signal<"experiments" | "runs" | "services">("experiments");
 
-/** Light to dark and back; remembered from then on. */
+/** Switches between the light and dark themes and saves the choice. */
 export function toggleTheme(): void {
   own.value = theme.peek() === "dark" ? "light" : "dark";
   remember("rumormill-theme", own.peek());
 }
 
-/** Keeps the document and the memory in step with the preferences. */
+/** Applies the preferences to the document and saves changes. */
 export function followPreferences(): void {
   effect(() => {
     theme.value = own.value ?? system.value;
@@ -78,7 +78,7 @@ export function followPreferences(): void {
     ["rumormill-right", rightFolded],
   ] as const)
     effect(() => {
-      // On a narrow page they are folded for want of room, and not because somebody wants it.
+      // In a narrow window, the panels are collapsed for lack of space and not by choice.
       if (!narrow.value) remember(key, folded.value ? "folded" : null);
     });
 }

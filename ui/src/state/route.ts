@@ -1,5 +1,5 @@
-// The address of every view: #/experiment/flood, #/run/r1/log?peer=3&t=1.5, #/compare?runs=r1,r2,
-// #/explore/j1, #/sweep/j2, #/store/127.0.0.1:40123, #/tracker/127.0.0.1:40231. The address is the state.
+// Hash-based routing. The URL holds the view state: #/experiment/flood, #/run/r1/log?peer=3&t=1.5,
+// #/compare?runs=r1,r2, #/explore/j1, #/sweep/j2, #/store/127.0.0.1:40123, #/tracker/127.0.0.1:40231.
 
 import { computed, signal } from "@preact/signals";
 
@@ -15,7 +15,7 @@ export const VIEWS = [
 ] as const;
 export type View = (typeof VIEWS)[number];
 
-/** The most rows of the space-time diagram that an address names. */
+/** Maximum number of space-time rows in a URL. */
 const ROWS_CHOSEN_MAX = 400;
 
 export type Route =
@@ -24,37 +24,37 @@ export type Route =
       at: "run";
       run: string;
       view: View;
-      /** Nobody has chosen the view: the run's own default will replace it. */
+      /** Set if no view was chosen, so that the run's default view replaces this one. */
       automatic?: boolean;
       peer: number | null;
       /** The selected link, from sender to receiver. */
       link: [number, number] | null;
       /** The selected event. */
       event: string | null;
-      /** The cursor, seconds of the run; null follows the run. */
+      /** The cursor time in seconds, or null to follow the run. */
       t: number | null;
       community: string | null;
-      /** The graph: how it is laid out, what gathers its peers, what makes links wide; null for the default. */
+      /** The graph's layout, grouping and link width. Null means the default. */
       layout: string | null;
       collapse: string | null;
       by: string | null;
-      /** What peers measure that is drawn as a bar at each. */
+      /** The gauge drawn as a bar at each peer. */
       bar: string | null;
-      /** The span of time that the space-time diagram shows, seconds; null is the whole run. */
+      /** The space-time diagram's range in seconds, or null for the whole run. */
       span: [number, number] | null;
-      /** The peers that it shows; null leaves the choice to the lab. */
+      /** The space-time diagram's peers, or null to let the lab select them. */
       rows: number[] | null;
-      /** What is searched for in the trace. */
+      /** The trace search query. */
       find: string | null;
     }
   | { at: "compare"; runs: string[] }
   | { at: "explore"; job: string }
   | { at: "sweep"; job: string }
-  /** A service, by host and port. */
+  /** A service, identified by host:port. */
   | { at: "store"; address: string }
   | { at: "tracker"; address: string };
 
-/** Reads the part of an address behind the #. */
+/** Parses a URL fragment. */
 export function parse(hash: string): Route {
   const [path = "", search = ""] = hash.replace(/^#\/?/, "").split("?");
   const [head, name, view] = path.split("/").map(decode);
@@ -122,7 +122,7 @@ function decode(part: string): string {
   }
 }
 
-/** Writes a route as an address. */
+/** Formats a route as a URL fragment. */
 export function format(route: Route): string {
   if (route.at === "bench")
     return route.experiment ? `#/experiment/${encodeURIComponent(route.experiment)}` : "#/";
@@ -153,7 +153,7 @@ const here = () => (typeof location === "undefined" ? "" : location.hash);
 
 export const route = signal<Route>(parse(here()));
 
-/** A run with nothing selected, in its default view unless one is given. */
+/** Returns the route of a run with nothing selected, in its default view unless one is given. */
 export function runRoute(
   run: string,
   change: Partial<Extract<Route, { at: "run" }>> = {},
@@ -170,20 +170,20 @@ export function runRoute(
 /** The selected peer, if any. */
 export const selectedPeer = computed(() => (route.value.at === "run" ? route.value.peer : null));
 
-/** Goes to a view as a new step of the browser's history. */
+/** Navigates to a route, adding an entry to the browser's history. */
 export function go(to: Route): void {
   const hash = format(to);
   if (hash !== here()) history.pushState(null, "", hash);
   route.value = parse(hash);
 }
 
-/** What is not named is let go of when something is selected: one thing at a time. */
+/** Selecting a peer, link or event clears the other two unless the change sets them as well. */
 function selecting(change: Partial<Extract<Route, { at: "run" }>>) {
   if (change.peer == null && change.link == null && change.event == null) return change;
   return { peer: null, link: null, event: null, ...change };
 }
 
-/** Changes the present view's details without a new step of the browser's history. */
+/** Updates the current run's route without adding a history entry. */
 export function adjust(change: Partial<Extract<Route, { at: "run" }>>): void {
   const now = route.peek();
   if (now.at !== "run") return;
@@ -192,7 +192,7 @@ export function adjust(change: Partial<Extract<Route, { at: "run" }>>): void {
   route.value = parse(hash);
 }
 
-/** Follows the browser's back and forward, and addresses typed by hand. */
+/** Follows back and forward navigation and manual edits of the URL. */
 export function followAddress(): void {
   const follow = () => {
     route.value = parse(here());
@@ -201,7 +201,7 @@ export function followAddress(): void {
   addEventListener("popstate", follow);
 }
 
-/** Takes the token out of the address bar: the lab has set its cookie by now. */
+/** Removes the token from the address bar. The lab has already set its cookie. */
 export function hideToken(): void {
   const address = new URL(location.href);
   if (!address.searchParams.has("token")) return;

@@ -1,11 +1,11 @@
-// Several peers at once: those that a lasso went around. One selected peer is in the address instead.
+// The peers selected with the lasso. A single selected peer is stored in the URL instead.
 
 import { signal } from "@preact/signals";
 
-/** The peers inside the lasso, ascending; empty when nobody drew one. */
+/** In ascending order. Empty if there is no lasso selection. */
 export const lassoed = signal<number[]>([]);
 
-/** Selects these peers, in place of those before. */
+/** Replaces the lasso selection. */
 export function setLasso(peers: Iterable<number>): void {
   lassoed.value = [...new Set(peers)].sort((a, b) => a - b);
 }

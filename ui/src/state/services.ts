@@ -1,23 +1,22 @@
-// The services on this machine that the lab knows: stores of real servers, and trackers.
+// The lab's list of services (stores and trackers) on this machine.
 
 import { signal } from "@preact/signals";
 import { services as api, type ServiceLine } from "../api/services";
 
 const EVERY_MS = 3000;
 
-/** Those that run on this machine, then those that somebody named; null until the lab has answered. */
+/** Discovered services first, then manually added ones. Null until loaded. */
 export const services = signal<ServiceLine[] | null>(null);
 
-/** Asks for the services. */
 export async function loadServices(): Promise<void> {
   try {
     services.value = await api.list();
   } catch {
-    // The list of runs says when the lab is gone; what is here stays.
+    // The list of runs reports connection errors. Keep the previous data.
   }
 }
 
-/** Keeps the list fresh while somebody looks. */
+/** Polls the list while the page is visible. */
 export function followServices(): void {
   const look = async () => {
     if (!document.hidden) await loadServices();
@@ -26,7 +25,7 @@ export function followServices(): void {
   void look();
 }
 
-/** What a service is called: the folder that it is kept in, or where it is. */
+/** Returns a service's display name: its data directory's name, or else its address. */
 export function serviceName({ folder, address }: ServiceLine): string {
   return folder?.split("/").filter(Boolean).pop() ?? address;
 }

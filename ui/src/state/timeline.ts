@@ -1,20 +1,19 @@
-// The course of the open run, asked from the lab: at once, and again while the run goes on.
+// Loads the open run's timeline and polls it while the run is in progress.
 
 import { computed, effect, signal } from "@preact/signals";
 import { LabError } from "../api/client";
 import { type Mark, past, type Timeline } from "../api/past";
 import { bench, refreshRun, watchRun } from "./bench";
 
-/** Columns that are asked for: about one for two pixels. */
+/** Number of columns requested: about one per two pixels. */
 const COLUMNS = 600;
 const AGAIN_MS = 1000;
 
-/** The open run's course; null until the lab has told it. */
+/** Null until loaded. */
 export const timeline = signal<Timeline | null>(null);
-/** Why it is not known, if so. */
 export const timelineError = signal<string | null>(null);
 
-/** How long the run is so far, seconds. */
+/** The run's duration so far, in seconds. */
 export const runEnd = computed(() => {
   watchRun();
   const of = bench.value;
@@ -27,12 +26,12 @@ export const runEnd = computed(() => {
 
 let again: () => void = () => undefined;
 
-/** Asks again now: something has just been done to the run. */
+/** Reloads the timeline immediately, for example after a manual fault. */
 export function refreshTimeline(): void {
   again();
 }
 
-/** The first mark after a moment, or the last before it; null when there is none. */
+/** Returns the first marker after `t`, or the last one before it if `back` is set, or null. */
 export function nextMark(marks: readonly Mark[], t: number, back: boolean): Mark | null {
   const ahead = marks.filter((mark) => (back ? mark.t < t - 1e-9 : mark.t > t + 1e-9));
   const better = (a: Mark, b: Mark) => (back ? b.t > a.t : b.t < a.t);
@@ -47,9 +46,9 @@ const ended = computed(() => {
   return bench.value?.present.state === "ended";
 });
 
-/** Keeps the course of the open run known. */
+/** Keeps the open run's timeline up to date. */
 export function followTimeline(): void {
-  // Its end is worth an extra question: nobody should drag a cursor over a course that is cut short.
+  // Reload as soon as the run ends, so that the scrubber covers all of it.
   effect(() => {
     if (ended.value) again();
   });
@@ -63,7 +62,7 @@ export function followTimeline(): void {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async () => {
       clearTimeout(timer);
-      // Read before the answer: a run that ends meanwhile is asked once more.
+      // Read this before the request, so that a run that ends meanwhile is polled once more.
       const going = of.present.state !== "ended" || of.loading !== null;
       if (document.hidden) {
         timer = setTimeout(() => void ask(), AGAIN_MS);
@@ -73,7 +72,7 @@ export function followTimeline(): void {
         const told = await past.timeline(run, COLUMNS, stop.signal);
         if (stop.signal.aborted) return;
         timeline.value = told;
-        // Whoever looks at the past does not hear that the present has come to its end.
+        // While the cursor is in the past, the WebSocket does not report that the run has ended.
         if (!told.live && of.present.state !== "ended") await refreshRun();
         timelineError.value = null;
       } catch (error) {

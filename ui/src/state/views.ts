@@ -1,10 +1,10 @@
-// Which views a run has something to show in.
+// Decides which views are available for a run.
 
 import type { Bench } from "../model/run";
 import { hasReplicas } from "../replicas/model";
 import type { View } from "./route";
 
-/** Is a view offered for this run? Most are always; replicas only where some tell how far they are. */
+/** The failure view needs a violation and the replicas view needs replica gauges. The others are always available. */
 export function isOffered(view: View, of: Bench | null): boolean {
   if (view === "failure") return (of?.present.violations?.length ?? 0) > 0;
   return view !== "replicas" || (of !== null && hasReplicas(of.gauges));

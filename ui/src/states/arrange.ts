@@ -1,5 +1,5 @@
-// Arranges a chart's boxes and arrows. Loaded only when a chart is looked at, with the library that does
-// it: dagre (MIT). elkjs could too, but is under EPL-2.0 or GPL, which the built page would have to carry.
+// Lays out a statechart with dagre (MIT). Both are loaded only when a chart is shown. elkjs would also work, but the
+// built page would then have to carry its EPL-2.0 or GPL license.
 
 import dagre from "@dagrejs/dagre";
 import type { Chart } from "../api/history";
@@ -15,15 +15,15 @@ import {
   STATE_WIDTH,
 } from "./layout";
 
-/** Room below a state for an arrow that comes back to it. */
+/** Space below a state for a self-transition. */
 const LOOP_PX = 44;
-/** Size of the point that a chart begins at, and the room around everything, pixels. */
+/** Size of the initial pseudostate, and the padding around the chart, in pixels. */
 const INITIAL_PX = 14;
 const PADDING = 16;
 
 type Graph = InstanceType<typeof dagre.graphlib.Graph>;
 
-/** Arranges a chart; the same chart always lies the same way. */
+/** Lays out a chart deterministically. */
 export function layoutOf(chart: Chart, across: boolean): Layout {
   const graph = new dagre.graphlib.Graph({ compound: true, multigraph: true });
   graph.setGraph({
@@ -49,7 +49,7 @@ export function layoutOf(chart: Chart, across: boolean): Layout {
   for (const { from, to, words } of arrows) {
     if (from === to) continue;
     const width = Math.max(36, words.length * 6.2);
-    // The library cannot end an edge at a state with states within: its first state stands for it.
+    // dagre cannot attach an edge to a composite state, so use its first leaf instead.
     graph.setEdge(leaf(from), leaf(to), { width, height: 16, labelpos: "c" }, `${from} ${to}`);
   }
   dagre.layout(graph);
@@ -68,7 +68,7 @@ type Placed = { x: number; y: number; width: number; height: number };
 interface Parts {
   parents: ReadonlySet<string>;
   arrows: readonly ChartArrow[];
-  /** States with an arrow back to themselves. */
+  /** The states with a self-transition. */
   loops: ReadonlySet<string>;
 }
 
@@ -77,7 +77,7 @@ function read(graph: Graph, chart: Chart, { parents, arrows, loops }: Parts): La
   for (const { name } of chart.states) {
     const { x, y, width, height } = graph.node(name) as Placed;
     const parent = parents.has(name);
-    // A state with states within needs room for its own name above them.
+    // A composite state needs room for its name above its substates.
     const extra = parent ? HEADER : 0;
     const below = loops.has(name) && !parent ? LOOP_PX : 0;
     boxes.set(name, {
@@ -100,7 +100,7 @@ function read(graph: Graph, chart: Chart, { parents, arrows, loops }: Parts): La
     const to = chart.initial ?? "";
     paths.push(pathOf(graph.edge(edge as never) as Routed, INITIAL, to, boxes));
   }
-  // Parents first, so that what lies within lies above.
+  // Parents first, so that substates are drawn on top.
   const all = [...boxes.values()].sort((a, b) => a.depth - b.depth);
   const top = Math.min(0, ...all.map((box) => box.y - PADDING / 2));
   return moved({ width, height, boxes: all, paths }, -top);
@@ -123,15 +123,15 @@ function pathOf(edge: Routed, from: string, to: string, boxes: ReadonlyMap<strin
     points[points.length >> 1] ?? [0, 0],
     0.5,
   );
-  // Where a line was cut, its words stand in the middle of what is left.
+  // If the line was clipped, put its label in the middle of the remainder.
   const cut = points.length < edge.points.length;
   return { from, to, points, label: cut ? middle : [edge.x ?? middle[0], edge.y ?? middle[1]] };
 }
 
-/** An arrow that leaves a state at the bottom and comes back there. */
+/** Routes a self-transition below its state. */
 function loopOf(name: string, box: Box | undefined): Path {
   const { x = 0, y = 0, width = 0, height = 0 } = box ?? {};
-  // To the right, where no other arrow leaves downwards.
+  // Keep to the right, clear of other arrows that leave downward.
   const [left, right, bottom] = [x + width * 0.7, x + width * 0.9, y + height];
   const points: [number, number][] = [
     [right, bottom],
@@ -142,7 +142,7 @@ function loopOf(name: string, box: Box | undefined): Path {
   return { from: name, to: name, points, label: [x + width * 0.8, bottom + LOOP_PX * 0.74] };
 }
 
-/** A line that begins below a state, where an arrow back to it has its room, begins at the state. */
+/** Extends a line that starts in the space reserved for a self-transition up to its state. */
 function attached(points: [number, number][], box: Box | undefined): [number, number][] {
   const [first] = points;
   if (!first || !box || box.parent) return points;
@@ -151,7 +151,7 @@ function attached(points: [number, number][], box: Box | undefined): [number, nu
   return below ? [[first[0], bottom], ...points] : points;
 }
 
-/** The part of a line before it enters a box of states, when it ends within one. */
+/** Clips a line that ends inside a composite state at that state's border. */
 function clipped(points: [number, number][], box: Box | undefined): [number, number][] {
   if (!box?.parent) return points;
   const first = points.findIndex(([x, y]) => isWithin(box, x, y));

@@ -1,5 +1,5 @@
-// One chart: states as nested boxes with the peers that are in them, transitions as arrows with their
-// counts, the selected peer's states lit.
+// Draws one statechart: nested boxes with the peers in each state, and transitions with their counts. The selected
+// peer's states are highlighted.
 
 import type { Chart, Charts } from "../api/history";
 import type { Bench } from "../model/run";
@@ -10,11 +10,11 @@ import { statesOf } from "./charts";
 import { transitionKey } from "./flash";
 import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./layout";
 
-/** Peers that fit into a box one by one. */
+/** Maximum number of peers shown individually in a box. */
 const CHIPS_MAX = 12;
 const CHIP_PX = 22;
 const CHIPS_A_ROW = 6;
-/** The same of peers with names, which are cut to so many characters. */
+/** The corresponding limits for peers with names, which are truncated. */
 const DIGITS_MAX = 4;
 const NAMES_MAX = 4;
 const NAMES_A_ROW = 2;
@@ -31,7 +31,7 @@ interface Props {
 }
 
 export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Props) {
-  // Of a network, one wants to see where all are: they are few, and have names.
+  // A statechart network has only a few named charts, so highlight the states of all of them.
   const lit = peer === null && isNetwork(bench.run) ? held(chart) : [];
   const active = new Set(peer === null ? lit : statesOf(charts, chart.name, peer));
   const arrows = new Map(arrowsOf(chart).map((arrow) => [`${arrow.from} ${arrow.to}`, arrow]));
@@ -93,7 +93,7 @@ export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Pr
   );
 }
 
-/** The states that anybody is in. */
+/** Returns the states that contain at least one peer. */
 function held(chart: Chart): string[] {
   return chart.states.filter((state) => state.peers_now > 0).map((state) => state.name);
 }
@@ -140,7 +140,7 @@ function State({ bench, box, count, active, peers, peer }: StateProps) {
 
 function Chips({ bench, box, peers, count, peer }: Omit<StateProps, "active">) {
   const labels = peers.map((id) => bench.peers.label(id));
-  // Numbers fit into circles; names take more room.
+  // Numbers fit into circles, but names need more room.
   const named = labels.some((label) => label.length > DIGITS_MAX);
   if (peers.length > (named ? NAMES_MAX : CHIPS_MAX) || (peers.length === 0 && count > 0))
     return (
@@ -157,7 +157,7 @@ function Chips({ bench, box, peers, count, peer }: Omit<StateProps, "active">) {
         const y = box.y + HEADER + 0.5 + Math.floor(i / inRow) * (CHIP_PX - 1);
         const label = labels[i] ?? "";
         return (
-          // biome-ignore lint/a11y/useSemanticElements: a button cannot stand in a picture
+          // biome-ignore lint/a11y/useSemanticElements: SVG has no button element
           <g
             key={id}
             class={`chart-peer ${id === peer ? "chosen" : ""}`}
@@ -215,7 +215,7 @@ function Arrow({ path, words, count, triggers, lit }: ArrowProps) {
   );
 }
 
-/** A line through the points with round corners. */
+/** Returns a path through the points with rounded corners. */
 function smooth(points: readonly [number, number][]): string {
   const [first, ...rest] = points;
   if (!first) return "";

@@ -1,4 +1,4 @@
-// The charts of a run at the cursor, asked for anew as it moves.
+// Loads a run's statecharts at the cursor, and reloads them as it moves.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -7,19 +7,18 @@ import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { cursor, wanted } from "../state/cursor";
 
-/** While the cursor moves, the lab is asked no more often. */
+/** Minimum interval between requests while the cursor moves. */
 const ASK_EVERY_MS = 200;
-/** A run that is followed is asked for anew this often. */
+/** Polling interval for a live run. */
 const AGAIN_MS = 700;
 
 export interface ChartsAt {
   charts: Charts | null;
   error: string | null;
-  /** The moment they are of, seconds; null for the end of what is recorded. */
+  /** Their time in seconds, or null for the end of the recording. */
   t: number | null;
 }
 
-/** Keeps them in step with the cursor. */
 export function useCharts(bench: Bench): ChartsAt {
   watchRun();
   const at = cursor.value;
@@ -28,7 +27,7 @@ export function useCharts(bench: Bench): ChartsAt {
   const running = bench.run.state !== "ended" && t === null;
   const [now, setNow] = useState<ChartsAt>({ charts: null, error: null, t: null });
   const askedAt = useRef(0);
-  /** The charts at the end of what is recorded. */
+  /** The charts at the end of the recording. */
   const whole = useRef<Charts | null>(null);
   useEffect(() => {
     setNow({ charts: null, error: null, t: null });
@@ -65,8 +64,8 @@ export function useCharts(bench: Bench): ChartsAt {
 }
 
 /**
- * The charts of a moment, with all states and transitions of the whole run: what has not been seen yet is
- * there with nobody in it, so that the picture stands still while the cursor moves.
+ * Combines the counts at one time with the states and transitions of the whole run. Those not reached yet get
+ * a count of zero, so that the layout is stable while the cursor moves.
  */
 export function merged(whole: Charts, at: Charts): Charts {
   const charts = whole.charts.map((chart) => {
@@ -84,9 +83,9 @@ export function merged(whole: Charts, at: Charts): Charts {
   return { charts, peers: at.peers };
 }
 
-/** The states that a peer is in. */
+/** Returns a peer's active states in one chart. */
 export function statesOf(charts: Charts, chart: string, peer: number): readonly string[] {
-  // A peer in several communities tells states of each.
+  // A peer in several communities reports states for each of them.
   const mine = (charts.peers[String(peer)] ?? []).filter(([of]) => of === chart);
   return mine.map(([, state]) => state);
 }

@@ -1,5 +1,5 @@
-// Transitions as they happen: a state that is left and one that is entered by the same peer at the same
-// moment. They flash in the chart for as long as an eye needs.
+// Briefly highlights transitions as they occur. A transition is an exit and an entry by the same peer at the same
+// time.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LogLine } from "../api/types";
@@ -8,17 +8,16 @@ import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { cursor } from "../state/cursor";
 
-/** How long a transition is lit, milliseconds. */
+/** Duration of the highlight. */
 const LIT_MS = 700;
-/** Of one frame, so many of the newest lines are looked at. */
+/** Maximum number of new events examined per update. */
 const LINES_MAX = 400;
 
-/** What names a transition: its chart, and its states. */
 export function transitionKey(chart: string, from: string | null, to: string): string {
   return `${chart}\n${from ?? ""}\n${to}`;
 }
 
-/** The transitions among lines of the log. */
+/** Returns the keys of the transitions in a list of events. */
 export function transitionsIn(lines: readonly LogLine[]): string[] {
   const left = new Map<string, string>();
   const found = new Set<string>();
@@ -31,7 +30,7 @@ export function transitionsIn(lines: readonly LogLine[]): string[] {
   return [...found];
 }
 
-/** The transitions that are lit now. */
+/** Returns the keys of the currently highlighted transitions. */
 export function useFlashes(bench: Bench): ReadonlySet<string> {
   watchRun();
   const last = useRef<string | null>(null);
@@ -43,7 +42,7 @@ export function useFlashes(bench: Bench): ReadonlySet<string> {
   useEffect(() => {
     const first = last.current === null;
     last.current = newest && !isGap(newest) ? newest.id : "";
-    // What was there before the view was opened is not news.
+    // Do not highlight transitions from before the view was opened.
     if (!first && fresh.length > 0) setLit(new Set(fresh));
   }, [id]);
   useEffect(() => {
@@ -54,7 +53,7 @@ export function useFlashes(bench: Bench): ReadonlySet<string> {
   return lit;
 }
 
-/** The lines behind the one that was the newest. */
+/** Returns the events after the one with id `last`. */
 function news(bench: Bench, last: string | null): LogLine[] {
   const out: LogLine[] = [];
   const { entries } = bench.journal;

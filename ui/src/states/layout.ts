@@ -1,14 +1,14 @@
-// What a chart consists of on the screen: boxes, arrows, and where they lie.
+// Types and dimensions of a laid-out statechart.
 
 import type { Chart } from "../api/history";
 
-/** Size of a state's box without states in it, pixels. */
+/** Size of a leaf state's box, in pixels. */
 export const STATE_WIDTH = 168;
 export const STATE_HEIGHT = 74;
-/** Room above the states within a state, for its own name and count. */
+/** Height of a composite state's header, which holds its name and count. */
 export const HEADER = 28;
 
-/** The name of the point that a chart begins at. */
+/** The name of the initial pseudostate. */
 export const INITIAL = "\u0000initial";
 
 export interface Box {
@@ -17,7 +17,7 @@ export interface Box {
   y: number;
   width: number;
   height: number;
-  /** Has it states within? */
+  /** Whether it is a composite state. */
   parent: boolean;
   depth: number;
 }
@@ -26,7 +26,6 @@ export interface Path {
   from: string;
   to: string;
   points: [number, number][];
-  /** Where its words stand. */
   label: [number, number];
 }
 
@@ -37,7 +36,7 @@ export interface Layout {
   paths: Path[];
 }
 
-/** One arrow for each pair of states; what triggers it may differ. */
+/** One arrow per pair of states, which can have several triggers. */
 export interface ChartArrow {
   from: string;
   to: string;
@@ -46,7 +45,7 @@ export interface ChartArrow {
   words: string;
 }
 
-/** The transitions, those between the same two states together. */
+/** Merges the transitions between each pair of states into one arrow. */
 export function arrowsOf(chart: Chart): ChartArrow[] {
   const arrows = new Map<string, ChartArrow>();
   for (const { from, to, count, triggers } of chart.transitions) {

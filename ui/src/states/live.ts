@@ -1,14 +1,14 @@
-// Charts as they are this moment: the lab answers with what is recorded, which is a second old or more, and the log has what
-// happened since.
+// Brings statecharts up to date. The lab's response comes from the recording, which lags by a second or more, so newer
+// events are applied from the live log.
 
 import type { Chart, Charts } from "../api/history";
 import { type Entry, isGap } from "../model/journal";
 
-/** The charts with all that the log tells of states. What is recorded already changes nothing when it comes again. */
+/** Applies the log's state events to the charts. Reapplying events that are already recorded changes nothing. */
 export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   const peers = { ...charts.peers };
   const moved = new Set<string>();
-  // What stands before a gap may be out of date by what went by.
+  // Events before a gap may have been superseded by the skipped ones.
   for (const entry of entries.slice(entries.findLastIndex(isGap) + 1)) {
     if (isGap(entry)) continue;
     const peer = String(entry.peer);
@@ -24,7 +24,7 @@ export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
   return { peers, charts: charts.charts.map((chart) => counted(chart, peers)) };
 }
 
-/** Who is in a state is in those around it, and in no other that has states within. */
+/** Recomputes a peer's composite states as exactly the ancestors of its leaf states. */
 function surrounded(charts: readonly Chart[], states: Charts["peers"][string]) {
   const out: Charts["peers"][string] = [];
   for (const [of, state] of states) {

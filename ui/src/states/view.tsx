@@ -1,5 +1,5 @@
-// Statecharts: where peers tell which states they enter and leave, the chart that follows from it, with
-// the selected peer's state lit, and how many peers are in each state at the cursor.
+// The statechart view, derived from the state entries and exits that peers report. It shows the number of peers in
+// each state at the cursor and highlights the selected peer's states.
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -15,7 +15,7 @@ import { useFlashes } from "./flash";
 import type { Layout } from "./layout";
 import { advanced } from "./live";
 
-/** Charts beside each other; more are chosen one at a time. */
+/** Maximum number of charts side by side. Further charts are viewed one at a time. */
 const TILES_MAX = 6;
 
 export function StatesView({ bench }: { bench: Bench }) {
@@ -66,7 +66,7 @@ export function StatesView({ bench }: { bench: Bench }) {
 
 type StageProps = Omit<Parameters<typeof ChartPicture>[0], "layout"> & { titled: boolean };
 
-/** One chart, as large as there is room. */
+/** One chart, scaled to the available space. */
 function Stage({ titled, ...of }: StageProps) {
   const { name } = of.chart;
   const stage = useRef<HTMLElement>(null);
@@ -98,7 +98,7 @@ export function peerSentence(charts: Charts, peer: number, label: string): strin
   return `peer ${label} is in ${of.filter(Boolean).map(quoted).join(" and ") || "no state"}.`;
 }
 
-/** Arranges the chart, with a library that comes only now; the same states keep their places. */
+/** Lays out a chart, loading the layout library on demand. The layout changes only with the chart's structure. */
 function useLayout(chart: Chart | null, stage: RefObject<HTMLElement | null>): Layout | null {
   const [layout, setLayout] = useState<Layout | null>(null);
   const shape = chart && JSON.stringify(shapeOf(chart));
@@ -115,18 +115,18 @@ function useLayout(chart: Chart | null, stage: RefObject<HTMLElement | null>): L
       late = true;
     };
   }, [shape]);
-  // Until the new chart is arranged, the old arrangement does not fit it.
+  // The old layout may lack some states until the new one is ready.
   const fits = layout && chart?.states.every((s) => layout.boxes.some((b) => b.name === s.name));
   return fits ? layout : null;
 }
 
-/** How large a chart can be drawn in an element. */
+/** Returns the scale at which a layout fits into an element, at most 1. */
 function scaleIn(stage: HTMLElement | null, layout: Layout): number {
   if (!stage) return 0;
   return Math.min(1, stage.clientWidth / layout.width, stage.clientHeight / layout.height);
 }
 
-/** What decides where things lie: not the counts. */
+/** Returns the parts of a chart that affect its layout, which excludes the counts. */
 function shapeOf(chart: Chart) {
   return {
     states: chart.states.map(({ name, parent }) => [name, parent]),
@@ -155,7 +155,7 @@ function Choice({ charts, now }: { charts: readonly Chart[]; now: Chart | null }
   );
 }
 
-/** With more peers than this, the number is typed. */
+/** With more peers than this, a text field replaces the menu. */
 const LISTED_MAX = 200;
 
 function PeerChoice({ bench }: { bench: Bench }) {
@@ -194,7 +194,7 @@ function PeerChoice({ bench }: { bench: Bench }) {
   );
 }
 
-/** The experiment whose peers tell their states. */
+/** An example experiment whose peers report states. */
 const TELLS_STATES = "election";
 
 function NoStates({ bench }: { bench: Bench }) {

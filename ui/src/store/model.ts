@@ -1,33 +1,32 @@
-// A store of real servers as the page follows it: how far each replica is, and, from one look to the next, how
-// much it does in a second.
+// Tracks a running store from successive status polls: each replica's progress and its rates per second.
 
 import type { LineTold, ReplicaTold, Service } from "../api/stores";
 import { before, type Cell, type Line, type Row } from "../replicas/model";
 
-/** How far back the rates go. */
+/** Length of the rate history. */
 export const WINDOW_MS = 180_000;
-/** The least that is drawn, so that the first seconds do not fill it. */
+/** Minimum time range drawn, so that the first few seconds do not fill the chart. */
 const SPAN_MIN_MS = 30_000;
-/** Looks that are remembered of a replica, at most: one a second for the window, and some. */
+/** Maximum number of samples per replica: one per second of the window, plus some slack. */
 const LOOKS_MAX = 200;
-/** Looks that are nearer to each other tell how far a replica is, and not how fast. */
+/** Polls closer together than this update the progress but not the rates. */
 const APART_MS = 500;
-/** A replica that has stopped is so for a moment, mostly; at so many looks in a row it is shown. */
+/** Barriers are usually brief, so a replica is shown as blocked only after this many consecutive polls. */
 const STOPS_SHOWN = 2;
-/** How long it is told that a replica was started again. */
+/** How long a restart is mentioned. */
 const FRESH_MS = 60_000;
 
-/** What is counted, and shown in a second. */
+/** The counters that are shown as rates. */
 export const COUNTERS = ["gossip_sent", "gossip_received", "executed", "queries"] as const;
 export type Counter = (typeof COUNTERS)[number];
 
-/** What a replica did in each second up to a moment; null where nobody knows. */
+/** A replica's rates per second over the interval that ends at `at`. Null where unknown. */
 export interface Look {
   at: number;
   rates: Record<Counter, number | null>;
 }
 
-/** How a replica is. A spare holds nothing until it is added, and serves nobody. */
+/** A replica's displayed status. A spare has no data and serves no calls until it is added. */
 export type Standing =
   | "not reached"
   | "spare"
@@ -38,29 +37,28 @@ export type Standing =
   | "stopped"
   | "online";
 
-/** One replica, as a row of the page. */
 export interface StoreRow extends Row {
   reached: boolean;
   standing: Standing;
-  /** It takes no calls, for it has not the state that a member has. */
+  /** Rejects calls because it does not have a member's state. */
   fenced: boolean;
-  /** Updates that it has yet to execute until it is where the others were when it came back. */
+  /** Number of updates it must still execute to reach the others' position at the time it returned. */
   behind: number;
   waiting: number;
-  /** When it was last reached, and when it was last seen to have been started again; null when never. */
+  /** The times of the last successful poll and of a recently detected restart, or null. */
   seen: number | null;
   again: number | null;
-  /** Its newest look, and those of the window, the oldest first. */
+  /** The latest rates, and the samples in the window, oldest first. */
   now: Look["rates"] | null;
   looks: readonly Look[];
 }
 
-/** All of a store at its newest look. */
+/** The state of a store at the latest poll. */
 export interface StoreNow {
   at: number;
   lines: Line[];
   rows: StoreRow[];
-  /** The replica that most others say orders forced updates; null when none does. */
+  /** The primary for forced updates according to most replicas, or null if none reports one. */
   primary: number | null;
 }
 
@@ -69,31 +67,29 @@ const UNKNOWN: Look["rates"] = {
   ...{ executed: null, queries: null },
 };
 
-/** What is remembered of a replica. */
 interface Memory {
-  /** What it told last. */
+  /** The last status received. */
   told: ReplicaTold | null;
   at: number | null;
   reached: boolean;
-  /** Is it a member of the store, as far as anybody knows? */
+  /** The last known membership. */
   member: boolean;
-  /** Looks in a row at which it had stopped. */
+  /** Number of consecutive polls at which it was blocked at a barrier. */
   stops: number;
-  /** What the next rates are made from, and when it was told. */
+  /** The baseline status for the next rates, and its time. */
   counted: { told: ReplicaTold; at: number } | null;
   again: number | null;
-  /** What it has to have executed, by line, to be where the others were when it came back. */
+  /** The catch-up target per stream: the others' position at the time it returned. */
   goal: Map<string, number> | null;
   looks: Look[];
 }
 
-/** Follows one store from look to look. */
 export class Watch {
   private readonly memories = new Map<number, Memory>();
   private order: number[] = [];
   private at = 0;
 
-  /** Takes in what the replicas told when they were asked at a moment, in milliseconds. */
+  /** Adds the statuses from a poll that was sent at `asked`, in milliseconds. */
   take(asked: number, replicas: readonly ReplicaTold[]): void {
     this.at = asked;
     this.order = [...new Set(replicas.map(({ replica }) => replica))].sort((a, b) => a - b);
@@ -103,7 +99,7 @@ export class Watch {
     for (const told of replicas) this.remember(asked, told, most);
   }
 
-  /** Nobody answers: what is told next is compared with nothing, and whoever is back then has to catch up. */
+  /** Marks all replicas as unreachable. Rates restart afterwards, and returning replicas must catch up. */
   pause(): void {
     for (const memory of this.memories.values())
       Object.assign(memory, { reached: false, counted: null });
@@ -113,7 +109,7 @@ export class Watch {
     const at = asked + (told.after_ms ?? 0);
     const memory = this.memories.get(told.replica) ?? newMemory();
     this.memories.set(told.replica, memory);
-    // What it was before it left, or came, says nothing of what it is now.
+    // A membership change invalidates the replica's history.
     const isMember = told.member ?? memory.member;
     if (isMember !== memory.member) Object.assign(memory, newMemory(), { member: isMember });
     if (!told.reached) {
@@ -127,7 +123,7 @@ export class Watch {
     const restarted = before !== null && COUNTERS.some((key) => told[key] < before[key]);
     if (restarted) memory.again = at;
     if (restarted) memory.counted = null;
-    // Whoever comes has to get to where the others are; a fenced one is not there yet.
+    // A replica that restarts, returns or first appears fenced must catch up with the others.
     const isBack = before === null ? told.fenced : !memory.reached;
     if (restarted || isBack) memory.goal = most;
     if (memory.goal && lacking(told, memory.goal) === 0) memory.goal = null;
@@ -135,7 +131,7 @@ export class Watch {
     Object.assign(memory, { told, at, reached: true });
   }
 
-  /** The store as it is now; of a replica that is not reached, what it told last. */
+  /** Returns the store's current state, with the last known status of unreachable replicas. */
   now(): StoreNow | null {
     if (this.order.length === 0) return null;
     const memories = this.order.map((replica) => [replica, this.memories.get(replica)] as const);
@@ -148,7 +144,7 @@ export class Watch {
   }
 }
 
-/** How far back the drawn rates go: as far as somebody has looked. */
+/** Returns the time range of the sparklines, which grows with the available samples. */
 export function spanOf({ at, rows }: StoreNow): number {
   const first = Math.min(at, ...rows.map(({ looks }) => looks[0]?.at ?? at));
   return Math.min(WINDOW_MS, Math.max(SPAN_MIN_MS, at - first));
@@ -159,10 +155,10 @@ function newMemory(): Memory {
   return { ...nothing, reached: false, member: true, stops: 0, looks: [] };
 }
 
-/** Does it tell how far the store is? */
+/** Returns whether a replica's status counts toward the store's progress. */
 const isIn = ({ reached, member }: ReplicaTold) => reached && member !== false;
 
-/** Makes rates of what was done since they were made last. */
+/** Adds a rate sample for the interval since the previous one. */
 function count(memory: Memory, told: ReplicaTold, at: number): void {
   const { counted } = memory;
   if (counted && at - counted.at < APART_MS) return;
@@ -176,14 +172,14 @@ function note({ looks }: Memory, look: Look): void {
   while (looks.length > LOOKS_MAX || (looks[0]?.at ?? look.at) < look.at - WINDOW_MS) looks.shift();
 }
 
-/** As the store writes it: `1`, `1.3fa` in another life of replica 1, `F` for forced updates. */
+/** Returns the store's name for a stream: `1`, `1.3fa` for a later incarnation, or `F` for forced updates. */
 function slotOf({ replica, forced, incarnation }: LineTold): string {
   if (forced) return "F";
   const life = incarnation === 0 ? "" : `.${incarnation.toString(16)}`;
   return `${replica ?? "gone"}${life}`;
 }
 
-/** Counts lines that have ended: those are no updates. */
+/** Identifies the entry that counts retired streams instead of updates. */
 const isEnded = ({ replica, forced, incarnation }: LineTold) =>
   replica === null && !forced && incarnation === 1;
 
@@ -208,7 +204,7 @@ function linesOf(told: readonly LineTold[]): Line[] {
   return [...lines.values()].sort(before);
 }
 
-/** How many updates of a goal a replica has not executed. */
+/** Returns the number of updates of a catch-up target that a replica has not executed. */
 function lacking(told: ReplicaTold, goal: ReadonlyMap<string, number>): number {
   const executed = new Map(told.lines.map((line) => [slotOf(line), line.executed]));
   let sum = 0;

@@ -1,4 +1,4 @@
-// How far each replica of a store is, whether it answers calls, and who stands by.
+// The table of a store's replicas: progress, availability and spares.
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
@@ -9,17 +9,16 @@ import { services } from "../state/services";
 import type { StoreNow, StoreRow } from "./model";
 import { addCommand, asideWords, spareWords, standingWords } from "./words";
 
-/** What the tables of a store are made from. */
+/** Props shared by a store's tables. */
 export interface Props {
   address: string;
   now: StoreNow;
-  /** Asks the store at once. */
+  /** Polls the store immediately. */
   look: () => void;
-  /** Does the store answer? */
+  /** Whether the store is responding. */
   live: boolean;
 }
 
-/** Who holds and has executed which updates; below them the spares. */
 export function Progress(props: Props) {
   const { now } = props;
   const members = now.rows.filter(({ member }) => member);
@@ -77,7 +76,7 @@ function ProgressRow({ row, ...props }: Props & { row: StoreRow }) {
   );
 }
 
-/** A spare serves nobody: what one wants to know is how to have it serve. */
+/** A spare has no progress to show, so its row shows the command that adds it. */
 function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
   return (
     <tr
@@ -106,7 +105,7 @@ function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
   );
 }
 
-/** Its name, how it is, and what else is worth knowing. */
+/** A replica's name, status and details. */
 function Name({ row, now }: { row: StoreRow; now: StoreNow }) {
   const aside = asideWords(row, now.at, now.primary);
   return (
@@ -135,7 +134,7 @@ const SERVICES: [Service, string, string][] = [
   ["overloaded", "Overloaded", "Rejects calls as overloaded"],
 ];
 
-/** Has the replica answer calls, or not. */
+/** Switches a replica between online, offline and overloaded. */
 function Switch({ address, row, look, live }: Props & { row: StoreRow }) {
   const [busy, setBusy] = useState(false);
   const change = async (service: Service) => {

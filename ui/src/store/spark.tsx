@@ -1,19 +1,19 @@
-// What a replica did in each of the last seconds, as a small line; all replicas have the same scale.
+// Sparkline of one of a replica's rates. All replicas share the same scale.
 
 import { rate } from "../words/format";
 import type { Counter, Look } from "./model";
 
 const WIDTH = 120;
 const HEIGHT = 26;
-/** So that the line is not cut at the edges. */
+/** Keeps the line from being clipped at the edges. */
 const MARGIN = 1.5;
-/** Looks that are farther apart are not joined: nobody looked in between. */
+/** Samples further apart than this are not joined, because polling was paused between them. */
 const GAP_MS = 8000;
 
 interface Props {
   looks: readonly Look[];
   of: Counter;
-  /** The moment at the right edge, how long before it the left edge is, and the rate at the top. */
+  /** The time at the right edge, the duration shown, and the rate at the top. */
   now: number;
   span: number;
   most: number;
@@ -39,7 +39,7 @@ export function Spark({ looks, of, now, span, most }: Props) {
   );
 }
 
-/** The line and what lies below it, in pieces: where nothing is known there is nothing. */
+/** Returns the line and its area as SVG paths, split wherever data is missing. */
 export function pathsOf(
   looks: readonly Look[],
   of: Counter,
@@ -59,7 +59,7 @@ export function pathsOf(
     .filter((piece) => piece.length > 0)
     .map((piece) => {
       const [first, last] = [piece[0]?.[0] ?? 0, piece.at(-1)?.[0] ?? 0];
-      // A single look is a short stroke.
+      // Draw a single sample as a short stroke.
       const from = piece.length === 1 ? first - 1 : first;
       const points = piece.map(([x, y]) => `L${round(x)} ${round(y)}`).join("");
       const line = `M${round(from)} ${round(piece[0]?.[1] ?? 0)}${points}`;

@@ -1,4 +1,4 @@
-// What each replica of a store does in a second, over the last minutes, and what it keeps.
+// The table of each replica's recent rates and its log, session and waiting-call counts.
 
 import { LabError } from "../api/client";
 import { stores } from "../api/stores";
@@ -16,10 +16,9 @@ const TITLES: Record<Counter, [title: string, what: string]> = {
   queries: ["queries answered", "Queries answered per second"],
 };
 
-/** What each replica does in a second, over the last minutes, and what it keeps. */
 export function Traffic(props: Props) {
   const { now } = props;
-  // Spares do nothing.
+  // Spares have no traffic.
   const members = now.rows.filter(({ member }) => member);
   const most = Object.fromEntries(COUNTERS.map((of) => [of, mostOf(members, of)]));
   const span = spanOf(now);
@@ -64,7 +63,7 @@ export function Traffic(props: Props) {
   );
 }
 
-/** The scale of all replicas' lines: the most of the window, and not less than 1 a second. */
+/** Returns the shared scale of the sparklines: the peak rate in the window, and at least 1 per second. */
 function mostOf(rows: readonly StoreRow[], of: Counter): number {
   const all = rows.flatMap((row) => row.looks.map(({ rates }) => rates[of] ?? 0));
   return Math.max(1, ...all);
@@ -108,7 +107,7 @@ function TrafficRow({
   );
 }
 
-/** Has the replica tell the others the news now. */
+/** The button that makes a replica gossip immediately. */
 function Gossip({ address, row, look, live }: Omit<Props, "now"> & { row: StoreRow }) {
   const gossip = async () => {
     try {

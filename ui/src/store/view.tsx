@@ -1,4 +1,4 @@
-// A store of real servers: who holds which updates, what each replica does in a second, and whether it answers.
+// The view of a running store: replication progress, throughput and availability of each replica.
 
 import { type ReplicaTold, stores } from "../api/stores";
 import { gapOf } from "../replicas/model";
@@ -32,7 +32,7 @@ export function StoreView({ address }: { address: string }) {
           class="replicas-stage"
           data-testid="store-stage"
           aria-label="Replicas of the store"
-          // biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard
+          // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard
           tabIndex={0}
         >
           <HowFar address={address} now={now} />
@@ -47,7 +47,7 @@ export function StoreView({ address }: { address: string }) {
   );
 }
 
-/** The sentence over the bars, and what they mean. */
+/** The summary and legend above the bars. */
 function HowFar({ address, now }: { address: string; now: StoreNow }) {
   const members = now.rows.filter(({ member }) => member);
   const known = members.filter(({ silent }) => !silent);

@@ -1,4 +1,4 @@
-// How a store of real servers is, in sentences.
+// Text that describes a running store.
 
 import type { ServiceLine } from "../api/services";
 import { ago } from "../services/words";
@@ -12,12 +12,12 @@ const LABELS: Partial<Record<StoreRow["standing"], string>> = {
   stopped: "blocked",
 };
 
-/** How a replica is, in a word; that it is online is what its switch says. */
+/** Returns a replica's status label. An online replica is "up", because its switch already says "Online". */
 export function standingWords({ standing }: StoreRow): string {
   return standing === "online" ? "up" : (LABELS[standing] ?? standing);
 }
 
-/** What else is worth knowing of a replica, if anything. */
+/** Returns the details shown with a replica's status, if any. */
 export function asideWords(row: StoreRow, now: number, primary: number | null): string {
   const parts = row.peer === primary ? ["primary"] : [];
   if (!row.reached)
@@ -29,13 +29,13 @@ export function asideWords(row: StoreRow, now: number, primary: number | null): 
   return parts.join(" · ");
 }
 
-/** A rate that may not be known. */
+/** Formats a rate, or returns "" if it is unknown. */
 export function rateWords(value: number | null): string {
   if (value === null) return "";
   return value < 10 ? `${value === 0 ? "0" : value.toFixed(1)}/s` : `${exact(Math.round(value))}/s`;
 }
 
-/** What has changed among the replicas between two looks, for who hears the page. */
+/** Describes the status changes between two polls, for screen readers. */
 export function changeWords(
   before: readonly StoreRow[] | null,
   now: readonly StoreRow[],
@@ -51,20 +51,20 @@ function changeSentence({ peer, standing }: StoreRow): string {
   return `Replica ${peer} is ${standing === "spare" ? "a spare" : (LABELS[standing] ?? standing)}.`;
 }
 
-/** Of whom nothing is known, which the sentence over the bars leaves out. */
+/** Names the members that have never reported, which the summary omits. */
 export function unknownSentence(members: readonly StoreRow[]): string {
   const silent = members.filter((row) => row.silent).map(({ peer }) => peer);
   if (silent.length === 0) return "";
   return `No status from ${silent.length === 1 ? "replica" : "replicas"} ${silent.join(", ")}.`;
 }
 
-/** What a spare is, and what to type to have it do something. */
+/** Describes the state of a spare. */
 export function spareWords({ reached, fenced }: StoreRow): string {
   if (!reached) return "not responding";
   return fenced ? "has no data until it is added" : "removed, but not yet aware of it";
 }
 
-/** What to type to take a spare in: the command finds the store of its own accord when it is this machine's only one. */
+/** Returns the command that adds a spare. It needs `--server` unless this is the machine's only store. */
 export function addCommand(replica: number, address: string, all: readonly ServiceLine[]): string {
   const here = all.filter(({ kind, pid }) => kind === "store" && pid !== null);
   const isOnly = here.length === 1 && here[0]?.addresses.includes(address);

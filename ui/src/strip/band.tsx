@@ -1,4 +1,4 @@
-// Where the page is in the run's time, in words, and the counts up to there.
+// The cursor's position as text, and the message totals up to it.
 
 import { describe } from "../log/words";
 import type { Bench } from "../model/run";
@@ -58,7 +58,6 @@ function Place({ of }: { of: Bench }) {
   );
 }
 
-/** Totals up to the cursor. */
 function Figures({ of }: { of: Bench }) {
   watchRun();
   const { messages } = of.run;

@@ -1,4 +1,4 @@
-// The shape of each kind of mark. Shapes differ, so that nobody needs the hue.
+// The icon for each kind of timeline marker. Shapes differ, so they can be distinguished without colour.
 
 import type { MarkKind } from "../api/past";
 

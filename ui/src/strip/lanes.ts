@@ -1,23 +1,23 @@
-// The shapes behind the scrubber: messages as columns, targets and done peers as areas.
+// SVG paths behind the scrubber: columns for messages, and an area for met targets or finished peers.
 
-/** The lanes' own units: they stretch to the room there is. */
+/** Width in viewBox units, which are stretched to the available space. */
 export const WIDE = 600;
 
-/** One column for each value, as one path; heights are a share of the greatest value. */
+/** Returns one path with a column per value, scaled so that `most` is `high` tall. */
 export function columns(values: readonly number[], most: number, high: number): string {
   const wide = WIDE / Math.max(1, values.length);
   let path = "";
   for (let i = 0; i < values.length; i++) {
     const value = values[i] ?? 0;
     if (value <= 0 || most <= 0) continue;
-    // A single message among thousands is still one.
+    // Keep even a single message visible.
     const tall = Math.max(1, (value / most) * high);
     path += `M${fixed(i * wide)} ${high}v${fixed(-tall)}h${fixed(wide)}v${fixed(tall)}z`;
   }
   return path;
 }
 
-/** The area under values that hold from the end of their column on. */
+/** Returns the area under a step function with one step per value. */
 export function area(values: readonly number[], most: number, high: number): string {
   if (values.length === 0 || most <= 0) return "";
   const wide = WIDE / values.length;
@@ -33,7 +33,7 @@ function fixed(value: number): string {
   return value.toFixed(2).replace(/\.?0+$/, "");
 }
 
-/** Round times for the axis: at least one for each `room` of `wide` pixels. */
+/** Returns round tick times that are at least `room` pixels apart on an axis of `wide` pixels. */
 export function ticks(end: number, wide: number, room = 90): number[] {
   if (!(end > 0) || wide <= 0) return [];
   const least = (end * room) / wide;

@@ -1,10 +1,10 @@
-// Marks on the timeline: those too close to tell apart share one.
+// Groups, positions and describes the markers on the timeline.
 
 import type { Mark, MarkKind } from "../api/past";
 import { plural, quoted } from "../words/format";
 import { violationWords } from "../words/sentences";
 
-/** The order in which marks matter: the first wins where several share a place. */
+/** Marker kinds by priority, which orders markers at the same position. */
 export const MARK_KINDS: readonly MarkKind[] = [
   "violated",
   "fault",
@@ -32,20 +32,20 @@ export function moreMarks(count: number, kind: MarkKind): string {
   return plural(count, `more ${one}`, `more ${many}`);
 }
 
-/** Marks of one kind at about one place. */
+/** Markers of one kind at nearly the same position. */
 export interface MarkGroup {
   kind: MarkKind;
-  /** 0 to 1 of the timeline. */
+  /** Position on the timeline, from 0 to 1. */
   place: number;
-  /** Pixels by which it stands aside for others at its place. */
+  /** Offset in pixels that avoids overlap with other groups. */
   aside: number;
   marks: Mark[];
 }
 
-/** Width of a mark, pixels. */
+/** Width of a marker in pixels. */
 const MARK_WIDE = 13;
 
-/** Puts marks of a kind that are closer than `apart` pixels together. */
+/** Merges markers of the same kind that are less than `apart` pixels from each other. */
 export function groupMarks(
   marks: readonly Mark[],
   end: number,
@@ -69,7 +69,7 @@ export function groupMarks(
   return beside(groups, wide);
 }
 
-/** Marks of different kinds at one place stand beside each other, those that matter more first. */
+/** Moves overlapping groups side by side, with the highest priority first. */
 function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   const rank = (of: MarkGroup) => MARK_KINDS.indexOf(of.kind);
   const sorted = groups.sort((a, b) => a.place - b.place || rank(a) - rank(b));
@@ -80,7 +80,7 @@ function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
     group.aside = to - at;
     end = to;
   }
-  // What was pushed over the edge pushes back.
+  // Push back the groups that went past the right edge.
   let least = wide + MARK_WIDE;
   for (const group of sorted.reverse()) {
     const to = Math.min(group.place * wide + group.aside, least - MARK_WIDE);
@@ -90,7 +90,7 @@ function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   return sorted.reverse();
 }
 
-/** What a mark is, for a person. */
+/** Describes a marker. */
 export function markSentence(mark: Mark): string {
   const who = mark.peer > 0 ? `peer ${mark.peer}` : "";
   const what = mark.text || mark.name;

@@ -1,4 +1,4 @@
-// Play and pause, as one key and one button do them.
+// Playback speed and the play/pause toggle.
 
 import { computed, signal } from "@preact/signals";
 import { bench } from "../state/bench";
@@ -6,27 +6,27 @@ import { cursor, goLive, inPast, pause, play, playing, seek } from "../state/cur
 import { runEnd } from "../state/timeline";
 import { shifted, speedFor } from "./speeds";
 
-/** The speed that was chosen for a run; another run may be a thousand times longer. */
+/** The chosen speed applies to one run only, because run lengths differ by orders of magnitude. */
 const chosen = signal<{ run: string; speed: number } | null>(null);
 
-/** The speed of play: the chosen one, or one that fits the run's length. */
+/** The playback speed: the chosen one, or a default that suits the run's length. */
 export const playSpeed = computed(() => {
   const own = chosen.value;
   return own && own.run === bench.value?.run.id ? own.speed : speedFor(runEnd.value);
 });
 
-/** Chooses a speed; what plays goes on at it. */
+/** Sets the speed and applies it to playback in progress. */
 export function setPlaySpeed(speed: number): void {
   chosen.value = { run: bench.peek()?.run.id ?? "", speed };
   if (playing.peek()) play(speed);
 }
 
-/** Chooses the next faster or slower speed. */
+/** Steps to a faster or slower speed. */
 export function shiftPlaySpeed(by: number): void {
   setPlaySpeed(shifted(playSpeed.peek(), by));
 }
 
-/** Plays what stands still, and stops what moves. At the end of a run it plays from the start. */
+/** Toggles playback. At the end of a finished run, plays from the start. */
 export function togglePlay(): void {
   const at = cursor.peek();
   if (!at) return;
@@ -38,5 +38,5 @@ export function togglePlay(): void {
   } else pause();
 }
 
-/** Follows the run again, or shows its end. */
+/** Follows the live run again, or seeks to the end of a finished one. */
 export const toPresent = goLive;

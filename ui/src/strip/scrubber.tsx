@@ -1,4 +1,4 @@
-// The run's whole time from left to right: drag the cursor anywhere, click a mark to go there.
+// The scrubber over the whole run: drag to move the cursor, or click a marker to seek to it.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Timeline } from "../api/past";
@@ -90,12 +90,12 @@ export function Scrubber({ of }: { of: Bench }) {
 
 function Lanes({ told, of, end }: { told: Timeline; of: Bench; end: number }) {
   watchRun();
-  // The last column may reach beyond the end; and the run may have gone on since the lab told.
+  // The last column may extend past the end, and the run may have advanced since the timeline was loaded.
   const reach = end > 0 ? ((told.dt * told.sent.length) / end) * 100 : 100;
   const targets = Object.values(of.run.targets);
   const goals = targets.reduce((sum, target) => sum + target.peers, 0);
   const [course, whole] = goals > 0 ? [told.met, goals] : [told.done, of.run.peers];
-  // The strip is drawn with every frame, its columns change once a second.
+  // The strip re-renders on every frame, but its columns change only once per second.
   const [done, sent, dropped] = useMemo(() => {
     const most = Math.max(1, ...told.sent, ...told.dropped);
     return [
@@ -148,7 +148,7 @@ function Marks({ groups }: { groups: MarkGroup[] }) {
             data-testid={`mark-${group.kind}`}
             data-t={first.t}
             data-count={group.marks.length}
-            // Keys reach marks by [ and ], so that hundreds are no stops of Tab.
+            // The [ and ] keys move between markers, which avoids hundreds of tab stops.
             tabIndex={-1}
             aria-label={name}
             title={name}

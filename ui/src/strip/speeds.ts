@@ -1,12 +1,11 @@
-// How fast the past plays: seconds of the run in a second of a person's.
+// Playback speeds, in seconds of run time per wall-clock second.
 
-/** What can be chosen, slowest first. */
 export const SPEEDS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000] as const;
 
-/** A run played from end to end should take about so long, seconds. */
+/** Target duration for playing a whole run. */
 const WHOLE_S = 12;
 
-/** The speed at which a run of this length is pleasant to watch. */
+/** Returns the speed at which a run of this length plays in about `WHOLE_S` seconds. */
 export function speedFor(seconds: number): number {
   const ideal = Math.log(Math.max(seconds, 1e-6) / WHOLE_S);
   let best: number = SPEEDS[0];
@@ -15,7 +14,7 @@ export function speedFor(seconds: number): number {
   return best;
 }
 
-/** The next faster or slower speed. */
+/** Returns the speed that is `by` steps faster, clamped to the available range. */
 export function shifted(speed: number, by: number): number {
   const at = SPEEDS.findIndex((known) => known >= speed);
   const to = Math.max(0, Math.min(SPEEDS.length - 1, (at < 0 ? SPEEDS.length - 1 : at) + by));

@@ -1,4 +1,4 @@
-// The strip at the bottom: when. Everything above it shows the moment of its cursor.
+// The timeline strip at the bottom. All views show the run at its cursor.
 
 import { bench, watchRun } from "../state/bench";
 import { Band } from "./band";

@@ -1,4 +1,4 @@
-// The controls of time: play, one event back or forward, speed, live.
+// Playback controls: play, step back and forward, speed and live.
 
 import { LabError, lab } from "../api/client";
 import type { Run } from "../api/types";

@@ -1,12 +1,12 @@
-// A sweep as a plot: a place for each point, the mean of its seeds, and how far they spread.
+// Converts a sweep into a plot of each point's mean and range over its seeds.
 
 import type { Measure, Sweep } from "../api/figures";
 import type { Curve, PlotData } from "../plot/model";
 
-/** Points that span more than this factor are read on a logarithmic axis. */
+/** Values that span at least this factor get a logarithmic axis. */
 const DECADES = 10;
 
-/** Endings by which protocols say in which unit they measure. */
+/** Suffixes with which protocols indicate a metric's unit. */
 const UNITS: Record<string, string> = {
   us: "µs",
   ms: "ms",
@@ -15,14 +15,14 @@ const UNITS: Record<string, string> = {
   min: "per minute",
 };
 
-/** A measure in words: messages_sent is "messages sent", cost_us "cost, µs". */
+/** Formats a metric name: messages_sent becomes "messages sent", and cost_us becomes "cost, µs". */
 export function measureName(name: string): string {
   const [, what, ending] = /^(.+?)_(?:per_)?([a-z]+)$/.exec(name) ?? [];
   const unit = UNITS[ending ?? ""];
   return (what && unit ? `${what}, ${unit}` : name).replaceAll("_", " ");
 }
 
-/** The points as numbers; points that are no numbers take their places in order. */
+/** Returns the points' x values. If any is not numeric, all are numbered in order. */
 export function places(of: Sweep): { x: number[]; named: boolean } {
   const numbers = of.points.map((point) => Number(point.value));
   const named = of.points.some(
@@ -31,7 +31,7 @@ export function places(of: Sweep): { x: number[]; named: boolean } {
   return { x: named ? of.points.map((_, i) => i + 1) : numbers, named };
 }
 
-/** One measure over the points of a sweep, with the spread over its seeds. */
+/** Plots one metric over the points of a sweep, with its range over the seeds. */
 export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
   const { x, named } = places(of);
   const order = x.map((_, i) => i).sort((a, b) => (x[a] ?? 0) - (x[b] ?? 0));

@@ -1,4 +1,4 @@
-// A sweep: one parameter over several values, every value with every seed.
+// The sweep view: one parameter at several values, each run with every seed.
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";

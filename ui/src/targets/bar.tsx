@@ -1,4 +1,4 @@
-// A progress bar: it fills, and its hue goes from red over amber to green.
+// A progress bar whose colour goes from red through amber to green.
 
 import { progressColor } from "../graph/colors";
 import { theme } from "../state/preferences";

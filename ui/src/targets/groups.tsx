@@ -1,4 +1,4 @@
-// Groups of peers in rows, when there are too many peers for a row each.
+// The targets table for very large runs, with one row per group of peers.
 
 import { Rows } from "../frame/rows";
 import { groupProgress } from "../model/groups";

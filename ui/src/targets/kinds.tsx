@@ -1,4 +1,4 @@
-// Messages and bytes by kind.
+// The table of message and byte counts by kind.
 
 import { kindColor } from "../graph/colors";
 import type { Bench } from "../model/run";

@@ -1,4 +1,4 @@
-// The order of the peers in their table.
+// Sorts the peers of the targets table.
 
 import type { Bench } from "../model/run";
 
@@ -10,7 +10,7 @@ export interface Order {
   down: boolean;
 }
 
-/** The peers in the chosen order; equal ones by number. */
+/** Returns the peers in the given order, with ties sorted by number. */
 export function sorted(bench: Bench, { by, down }: Order): Uint32Array {
   const { peers } = bench;
   const ids = Uint32Array.from({ length: peers.size }, (_, i) => i + 1);

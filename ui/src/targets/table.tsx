@@ -1,4 +1,4 @@
-// Every peer in a row, with a bar for each of its targets; sorted as chosen.
+// The sortable table of peers, with a progress bar for each target.
 
 import { useState } from "preact/hooks";
 import { Rows } from "../frame/rows";

@@ -1,4 +1,4 @@
-// Each target over all peers: how many have met it, and how much of it there is.
+// Totals per target: the number of peers that have met it, and their combined progress.
 
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
@@ -60,7 +60,7 @@ function sumsOf(bench: Bench): Map<string, Sum> {
     sums.set(name, sum);
   };
   if (bench.aggregated) {
-    // Groups carry one sum for all targets together: only with a single one is it that one's.
+    // Groups report one sum over all targets, which is only usable if there is a single target.
     if (bench.targets.length === 1)
       for (const group of bench.groups.list)
         if (group) add(bench.targets[0], group.current, group.goal);

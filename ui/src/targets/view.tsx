@@ -1,4 +1,4 @@
-// The targets: how far all peers are together, how far each one is, and what was sent for it.
+// The targets view: overall progress, progress per peer, and message totals.
 
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";

@@ -1,4 +1,4 @@
-// The words of one step beside what it is about. They take no focus and lock nothing.
+// The tour's card, placed beside the element that it describes. It does not take focus or block input.
 
 import { useEffect, useState } from "preact/hooks";
 import { endTour, nextStep, tourStep } from "./state";
@@ -6,9 +6,9 @@ import { STEPS, type Step } from "./steps";
 
 const WIDE = 280;
 const GAP = 14;
-/** How much of a picture its tools take, above. */
+/** Height of the graph's toolbar. */
 const TOOLS = 46;
-/** Panels fold and runs open while the tour goes on. */
+/** The position is polled, because panels collapse and runs open during the tour. */
 const LOOK_AGAIN_MS = 250;
 
 interface Place {
@@ -16,7 +16,7 @@ interface Place {
   card: { left: number; top: number | null; bottom: number | null };
 }
 
-/** Where ring and card stand for what a step is about; null when it is not on the page. */
+/** Positions the ring and the card for a step's element. Returns null if the element is not visible. */
 function placeOf(step: Step): Place | null {
   const target = step.at
     .map((selector) => document.querySelector(selector))

@@ -1,7 +1,7 @@
-// Where somebody is in the tour, and whether they have seen it.
+// The current step of the tour, and whether the user has seen it.
 //
-// The browser keeps it under the key "rumormill-tour": any value means that the tour has been seen or
-// dismissed. With ?tour=off in the address it does not begin either.
+// Any value under the localStorage key "rumormill-tour" means that the tour was seen or dismissed. Adding ?tour=off to
+// the URL also disables it.
 
 import { effect, signal } from "@preact/signals";
 import { recall, remember } from "../state/preferences";
@@ -10,21 +10,19 @@ import { STEPS } from "./steps";
 
 const KEY = "rumormill-tour";
 
-/** The step that is shown; null when no tour goes on. */
+/** The current step, or null if the tour is not active. */
 export const tourStep = signal<number | null>(null);
 
-/** Begins the tour, from its start. */
 export function startTour(): void {
   tourStep.value = 0;
 }
 
-/** Ends the tour; it does not begin by itself again. */
+/** Ends the tour and prevents it from starting automatically again. */
 export function endTour(): void {
   tourStep.value = null;
   remember(KEY, "seen");
 }
 
-/** Goes on to the next step. */
 export function nextStep(): void {
   const at = tourStep.peek();
   if (at === null) return;
@@ -32,15 +30,15 @@ export function nextStep(): void {
   else tourStep.value = at + 1;
 }
 
-/** Begins the tour on a first visit to the bench, and goes on when a step has been done. */
+/** Starts the tour on a first visit, and advances it whenever a step is completed. */
 export function followTour(): void {
   const off = new URL(location.href).searchParams.get("tour") === "off";
-  // Whoever follows a link to a run came for that run.
+  // Do not interrupt a user who followed a link to a run.
   const bench = route.peek().at === "bench";
   if (!off && bench && recall(KEY) === null) tourStep.value = 0;
   effect(() => {
     const at = tourStep.value;
-    // The last step is read to its end: it is done by doing it, and closed by hand.
+    // The last step stays open until the user closes it.
     if (at !== null && at + 1 < STEPS.length && STEPS[at]?.done()) tourStep.value = at + 1;
   });
 }

@@ -1,4 +1,4 @@
-// The four steps of the tour, on the flood run: what to do, where, and how one knows that it is done.
+// The four steps of the tour of the flood experiment, each with its anchor and completion condition.
 
 import type { Bench } from "../model/run";
 import { bench } from "../state/bench";
@@ -6,15 +6,14 @@ import { inPast } from "../state/cursor";
 import { branchOpen, planFaults } from "../state/hands";
 import { route } from "../state/route";
 
-/** One step. */
 export interface Step {
   title: string;
   text: string;
-  /** What it is about, as a selector; the first that is there. */
+  /** Selectors of the anchor element. The first visible match is used. */
   at: readonly string[];
-  /** On which side of it the words stand; inside is its upper right corner. */
+  /** The card's position relative to the anchor. "inside" means its upper right corner. */
   side: "right" | "left" | "above" | "inside";
-  /** Has it been done? Read within an effect. */
+  /** Whether the step is complete. Called inside an effect. */
   done: () => boolean;
 }
 

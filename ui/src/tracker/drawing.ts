@@ -1,4 +1,4 @@
-// The overlay in the form that the page's graph is painted from: nodes are its peers, by their place in the list.
+// Adapts a tracker's overlay to the run model that the graph renders. Nodes become peers, numbered in list order.
 
 import type { Frame, PeerRow, Run } from "../api/types";
 import { Status } from "../model/peers";
@@ -6,7 +6,7 @@ import { Bench } from "../model/run";
 import { lifeOf, type OverlayNow } from "./model";
 import { placesOf } from "./places";
 
-/** A link that costs as little as this, or less, is as wide as any; ten times the cost takes a step off. */
+/** Links up to this cost have the maximum width. Above it, width falls with the logarithm of the cost. */
 const WIDE_MS = 0.2;
 const WIDEST = 400;
 
@@ -17,12 +17,11 @@ const RUN: Run = {
   ...{ error: null, folder: null, pids: [] },
 };
 
-/** Keeps a picture in step with an overlay. */
 export class Drawing {
   readonly bench = new Bench(RUN);
   private drawn = "";
 
-  /** Takes the overlay as it is now. */
+  /** Updates the model from the overlay's current state. */
   take(now: OverlayNow): void {
     const peers = now.nodes.map((node, i): PeerRow => {
       const status = node.standing === "alive" ? Status.Up : Status.Crashed;
@@ -34,7 +33,7 @@ export class Drawing {
     this.bench.take({ type: "frame", t: 0, peers, ...anew });
   }
 
-  /** Who is there, and the links: links do not go away by themselves. */
+  /** Resets the model with the current nodes and links, because it cannot remove individual links. */
   private anew({ nodes, links }: OverlayNow): Partial<Frame> {
     const names = { communities: ["overlay"], kinds: ["link"], targets: ["life"] };
     const run = { ...RUN, peers: nodes.length };

@@ -1,4 +1,4 @@
-// The nodes of an overlay one by one, and what happened to them.
+// The lists of an overlay's nodes and membership events.
 
 import { Rows } from "../frame/rows";
 import { ago } from "../services/words";
@@ -15,7 +15,7 @@ interface Props {
   choose(node: string | null): void;
 }
 
-/** Each node: how it stands, when it last gave a sign of life, its links. */
+/** Lists each node with its status, last heartbeat and links. */
 export function Nodes({ now, chosen, choose }: Props) {
   const { nodes, silence_s } = now;
   return (
@@ -81,7 +81,7 @@ function NodeRow({ node, silence_s, chosen, choose }: RowProps) {
   );
 }
 
-/** What happened, the latest first. */
+/** Lists the membership events, newest first. */
 export function Happened({ now: { log }, choose }: Omit<Props, "chosen">) {
   return (
     <Rows

@@ -1,31 +1,30 @@
-// The overlay of a tracker as the page follows it.
+// The page's model of a tracker's overlay.
 
 import type { NodeTold, OverlayTold } from "../api/trackers";
 import type { Watch } from "../services/following";
 
-/** A link from a node to another one. */
+/** An outgoing link. */
 export interface NodeLink {
   to: string;
   cost_ms: number;
 }
 
-/** A node of the overlay. */
 export interface OverlayNode extends NodeTold {
-  /** Its name without what all names have in common. */
+  /** The address without the parts that all nodes share. */
   short: string;
-  /** Its links, the cheapest first. */
+  /** Cheapest first. */
   links: NodeLink[];
 }
 
-/** An overlay at the latest look. */
+/** An overlay at the latest poll. */
 export interface OverlayNow extends Omit<OverlayTold, "nodes" | "links"> {
-  /** By address. */
+  /** Sorted by address. */
   nodes: OverlayNode[];
-  /** From which to which, by their places among the nodes, and the cost in milliseconds. */
+  /** [source index in `nodes`, destination index, cost in milliseconds] */
   links: [number, number, number][];
 }
 
-/** Keeps what a tracker told last. */
+/** Holds a tracker's latest status. */
 export class OverlayWatch implements Watch<OverlayTold, OverlayNow> {
   private latest: OverlayNow | null = null;
 
@@ -34,7 +33,7 @@ export class OverlayWatch implements Watch<OverlayTold, OverlayNow> {
   }
 
   pause(): void {
-    // What was told last stays.
+    // Keep the last status.
   }
 
   now(): OverlayNow | null {
@@ -42,10 +41,10 @@ export class OverlayWatch implements Watch<OverlayTold, OverlayNow> {
   }
 }
 
-/** Nodes announce themselves so often until one is suspected that is silent. */
+/** Number of heartbeat intervals in the suspicion timeout. */
 const TURNS = 3;
 
-/** How long a node may yet be silent, 0 to 1: all of it until it should have been heard. */
+/** Returns the remaining fraction of a node's timeout. It stays at 1 until a heartbeat is overdue. */
 export function lifeOf({ silent_s }: Pick<NodeTold, "silent_s">, silence_s: number): number {
   const turn_s = silence_s / TURNS;
   return Math.min(1, Math.max(0, silence_s - silent_s) / (silence_s - turn_s));
@@ -53,7 +52,7 @@ export function lifeOf({ silent_s }: Pick<NodeTold, "silent_s">, silence_s: numb
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
-/** The nodes by address, each with its links. */
+/** Sorts the nodes by address and attaches their links. */
 export function arranged(told: OverlayTold): OverlayNow {
   const order = told.nodes.map((_, i) => i);
   const name = (i: number) => told.nodes[i]?.node ?? "";
@@ -75,7 +74,7 @@ export function arranged(told: OverlayTold): OverlayNow {
   return { ...told, nodes, links };
 }
 
-/** What a disc has room for: of nodes on one machine the port, of nodes with one port the end of the host. */
+/** Shortens addresses to fit a disc: to the port on a single host, or to part of the host if ports are equal. */
 export function shortener(names: readonly string[]): (name: string) => string {
   const split = (name: string): [string, string] => {
     const at = name.lastIndexOf(":");

@@ -1,4 +1,4 @@
-// The picture of an overlay: the same discs, links and hands as in the graph of a run.
+// The graph of an overlay, with the same rendering and pointer input as the graph of a run.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { readPalette } from "../graph/colors";
@@ -17,12 +17,11 @@ import { costWords, linksWords } from "./words";
 
 interface Props {
   now: OverlayNow;
-  /** The node that is looked at. */
+  /** The selected node. */
   chosen: string | null;
   choose(node: string | null): void;
 }
 
-/** A picture that is on the page. */
 interface Shown {
   drawing: Drawing;
   stage: Stage;
@@ -150,7 +149,7 @@ function handsOf(
   };
 }
 
-/** What a link costs, and the one that leads back, if there is one. */
+/** Builds a link's tooltip with the cost of each direction that exists. */
 function linkTip({ nodes, links }: OverlayNow, a: number, b: number, at: [number, number]): Tip {
   const name = (unit: number) => nodes[unit - 1]?.node ?? "";
   const lines = [

@@ -1,23 +1,23 @@
-// Where nodes of an overlay stand: as far apart as the cheapest way between them costs.
+// Lays out an overlay so that the distance between nodes reflects the cost of the shortest path.
 
 import { apart } from "../graph/layout/around";
 import { scale } from "../graph/layout/mds";
 import { circle } from "../graph/layout/ring";
 
-/** Of more nodes, the ways between all take too long to be found each second: they stand on circles. */
+/** With more nodes, all-pairs shortest paths are too slow to compute every second, so the ring layout is used. */
 const NODES_MAX = 160;
-/** Who cannot be reached is so many times as far away as the farthest who can. */
+/** Distance to an unreachable node, as a multiple of the longest shortest path. */
 const UNREACHED = 1.5;
-/** The picture is at least so high, of its width, if that takes no more than so much stretching. */
+/** Minimum ratio of height to width, and the maximum vertical stretch used to reach it. */
 const SLIM = 0.7;
 const STRETCH_MAX = 6;
-/** Discs reach so far from the middle, of the picture's half. */
+/** Extent of the layout, as a fraction of the available half-width. */
 const REACH = 0.9;
-/** Nodes keep so far apart, of the picture's half: one, and the least of many. */
+/** Node separation: the upper limit, and the factor that is divided by the square root of the node count. */
 const APART = 0.25;
 const APART_MANY = 1.2;
 
-/** Places (x, y, ...), each 0 to 1, of nodes with these links: from, to, cost. */
+/** Returns positions (x, y, ...) from 0 to 1 for nodes with the given [from, to, cost] links. */
 export function placesOf(count: number, links: readonly [number, number, number][]): Float32Array {
   const isByCost = count > 2 && count <= NODES_MAX && links.length > 0;
   const points = isByCost ? byCost(count, links) : circle(count);
@@ -29,13 +29,13 @@ function byCost(count: number, links: readonly [number, number, number][]): Floa
   const points = scale(ways(count, links), count);
   const reach = (axis: number) =>
     points.reduce((most, at, i) => (i % 2 === axis ? Math.max(most, Math.abs(at)) : most), 1e-9);
-  // Where all lie along one line, what little there is beside it tells them apart.
+  // Stretch a nearly collinear layout vertically to separate its nodes.
   const stretch = Math.max(1, Math.min(STRETCH_MAX, (SLIM * reach(0)) / reach(1)));
   for (let i = 1; i < points.length; i += 2) points[i] = (points[i] ?? 0) * stretch;
   return apart(points, Math.min(APART, APART_MANY / Math.sqrt(count)));
 }
 
-/** What the cheapest way between each two costs, row after row; a link is taken in both directions. */
+/** Returns the row-major matrix of shortest path costs (Floyd-Warshall), treating links as undirected. */
 export function ways(count: number, links: readonly [number, number, number][]): Float64Array {
   const out = new Float64Array(count * count).fill(Infinity);
   const at = (from: number, to: number) => out[from * count + to] ?? Infinity;

@@ -1,4 +1,4 @@
-// A tracker: who is in its overlay, the links and what they cost, and what happened.
+// The tracker view: the overlay's nodes, its links with their costs, and membership events.
 
 import { useState } from "preact/hooks";
 import { type OverlayTold, trackers } from "../api/trackers";
@@ -55,7 +55,7 @@ function Stage({ now }: { now: OverlayNow }) {
   );
 }
 
-/** How the picture is read. */
+/** The caption that explains the graph. */
 function Reading() {
   return (
     <figcaption class="quiet">
@@ -64,7 +64,7 @@ function Reading() {
   );
 }
 
-/** What the links of the chosen node cost. */
+/** The selected node's links with their costs. */
 function Links({ of: { node, links } }: { of: OverlayNode }) {
   return (
     <figcaption data-testid="tracker-chosen">
@@ -81,7 +81,7 @@ function Links({ of: { node, links } }: { of: OverlayNode }) {
   );
 }
 
-/** The most of those who have gone that are named. */
+/** Maximum number of removed nodes listed. */
 const NAMED_MAX = 5;
 
 function GoneWords({ now: { gone } }: { now: OverlayNow }) {

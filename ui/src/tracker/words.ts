@@ -1,4 +1,4 @@
-// What a tracker knows, in sentences.
+// Text that describes a tracker's overlay.
 
 import type { HappenedTold, NodeEvent } from "../api/trackers";
 import { plural, span } from "../words/format";
@@ -14,7 +14,7 @@ const HAPPENED: Record<NodeEvent, string> = {
   GONE: "removed after a timeout",
 };
 
-/** What happened to a node. */
+/** Describes a membership event. */
 export function happenedWords({ event, by }: Pick<HappenedTold, "event" | "by">): string {
   return by === null ? HAPPENED[event] : `reported by ${by}`;
 }
@@ -29,22 +29,22 @@ export function overlaySentence({ totals, nodes, links }: OverlayNow): string {
   return `${all}${doubt}${isPart ? part : ""}.`;
 }
 
-/** A cost: "20.5 ms". */
+/** Formats a cost: "20.5 ms". */
 export function costWords(cost_ms: number): string {
   return span(cost_ms / 1000);
 }
 
-/** What the links of a node cost: "3 links, 20.5 ms on average". */
+/** Summarizes a node's links: "3 links, 20.5 ms on average". */
 export function linksWords({ links }: Pick<OverlayNode, "links">): string {
   if (links.length === 0) return "no links";
   const mean = links.reduce((sum, { cost_ms }) => sum + cost_ms, 0) / links.length;
   return `${plural(links.length, "link")}, ${costWords(mean)}${links.length > 1 ? " on average" : ""}`;
 }
 
-/** The most nodes that are named when something has changed. */
+/** Maximum number of changes announced at once. */
 const NAMED_MAX = 4;
 
-/** What has changed between two looks, for who hears the page; null when nothing has. */
+/** Describes the changes between two polls for screen readers. Returns null if there are none. */
 export function changeWords(before: OverlayNow | null, now: OverlayNow): string | null {
   if (before === null) return null;
   const was = new Map(before.nodes.map(({ node, standing }) => [node, standing]));

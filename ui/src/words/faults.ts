@@ -1,17 +1,16 @@
-// A run's plan in words, as the lab itself says it, and spans of time as people type them.
+// Describes a run's plan in the same words as the lab, and parses durations entered by the user.
 
 import type { Conditions, DiskFault, Fault, Parameter, Peers, Span } from "../api/faults";
 import { exact, plural } from "./format";
 
-/** Numbers of peers named one by one, at most. */
+/** Maximum number of peers listed individually. */
 const SHOWN = 8;
 
-/** A span in seconds. */
 export function secondsOf(span: Span): number {
   return span.secs + span.nanos / 1e9;
 }
 
-/** Seconds as a plan writes them. */
+/** Converts seconds to the plan's duration format. */
 export function spanOf(seconds: number): Span {
   const secs = Math.floor(seconds);
   const nanos = Math.round((seconds - secs) * 1e9);
@@ -29,7 +28,7 @@ const UNITS: Record<string, number> = {
   h: 3600,
 };
 
-/** What somebody typed as a span ("250ms", "1.5 s", "2"): its seconds, or null when it is none. */
+/** Parses a duration such as "250ms", "1.5 s" or "2" into seconds. Returns null if it is invalid. */
 export function typedSpan(text: string): number | null {
   const parts = /^\s*(-?\d+(?:\.\d+)?)\s*([a-zµ]*)\s*$/.exec(text);
   const unit = UNITS[parts?.[2] ?? "?"];
@@ -41,7 +40,7 @@ function trimmed(number: number): string {
   return String(Number(number.toFixed(3)));
 }
 
-/** A span in the unit that leaves few digits: 250 ms, 1.5 s. */
+/** Formats a duration in the most compact unit: 250 ms, 1.5 s. */
 export function spanWords(seconds: number): string {
   const size = Math.abs(seconds);
   if (size === 0) return "0 s";
@@ -52,7 +51,7 @@ export function spanWords(seconds: number): string {
   return `${trimmed(seconds / 3600)} h`;
 }
 
-/** Some peers: "peers 1, 2, 3". */
+/** Describes a peer selector: "peers 1, 2, 3". */
 export function peersWords(peers: Peers): string {
   if (peers === "all") return "all peers";
   if ("numbers" in peers) {
@@ -72,7 +71,7 @@ function rateWords(bits: number): string {
   return bits >= 1e6 ? `${trimmed(bits / 1e6)} Mbit/s` : `${trimmed(bits / 1e3)} kbit/s`;
 }
 
-/** What holds on a link: "30 % loss, 5 ms slower". */
+/** Describes link conditions: "30 % loss, 5 ms slower". */
 export function conditionsWords(of: Conditions): string {
   const words = [
     of.loss > 0 ? `${trimmed(of.loss * 100)} % loss` : "",
@@ -87,7 +86,7 @@ export function conditionsWords(of: Conditions): string {
   return words.join(", ") || "good";
 }
 
-/** The value of a resolved parameter. */
+/** Formats the value of a resolved parameter. */
 function parameterWords(value: Parameter): string {
   if ("count" in value) return String(value.count);
   if ("number" in value) return String(value.number);
@@ -102,20 +101,20 @@ function parameterWords(value: Parameter): string {
 
 const KINDS = ["count", "number", "flag", "text", "span", "per_peer"];
 
-/** Is this a resolved parameter, rather than what somebody typed? */
+/** Distinguishes a resolved parameter from a raw form value. */
 function isParameter(value: unknown): value is Parameter {
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
   return keys.length === 1 && KINDS.includes(keys[0] ?? "");
 }
 
-/** A parameter's value; long lists by their beginning. */
+/** Formats a parameter's value, truncating long ones. */
 export function shortly(value: unknown): string {
   if (isParameter(value)) return parameterWords(value);
   const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "");
   return text.length > 160 ? `${text.slice(0, 160)}…` : text;
 }
 
-/** What peers do, with the verb's form for several or for one. */
+/** Builds a clause about some peers, choosing the plural or singular form of the verb. */
 function act(peers: Peers, [several, one]: [string, string], rest = ""): string {
   const isOne =
     typeof peers === "object" &&
@@ -126,7 +125,7 @@ function act(peers: Peers, [several, one]: [string, string], rest = ""): string 
 
 const HALVES = "peers from 0 to 50 % | peers from 50 to 100 %";
 
-/** What a fault does, in a line. */
+/** Describes a fault in one line. */
 export function faultWords(fault: Fault): string {
   if (fault === "heal") return "all links are healed";
   if (fault === "drop_in_flight") return "partitions also drop messages in flight";

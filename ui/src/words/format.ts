@@ -1,8 +1,8 @@
-// Numbers for people: SI prefixes, units always, three significant digits, no surprise in width.
+// Formats numbers for display with SI prefixes, units, three significant digits and predictable widths.
 
 const PREFIXES = ["", "k", "M", "G", "T", "P"];
 
-/** Three significant digits without a trailing exponent: 0.42 gives "0.420". */
+/** Formats to three significant digits without an exponent: 0.42 gives "0.420". */
 export function significant(value: number, digits = 3): string {
   if (value === 0) return "0";
   const rounded = Number(value.toPrecision(digits));
@@ -13,7 +13,7 @@ export function significant(value: number, digits = 3): string {
 function scaled(value: number): [string, string] {
   let size = Math.abs(value);
   let step = 0;
-  // 999.5 would print as 1000 of the smaller unit.
+  // 999.5 would round to 1000 of the smaller unit.
   while (size >= 999.5 && step < PREFIXES.length - 1) {
     size /= 1000;
     step += 1;
@@ -32,10 +32,10 @@ export function count(value: number): string {
   return prefix ? `${digits} ${prefix}` : digits;
 }
 
-// Made once: a format made for each number would take most of the time of drawing a page.
+// Created once, because building a formatter per number would dominate the rendering time.
 const GROUPED = new Intl.NumberFormat("en-US", { maximumFractionDigits: 3 });
 
-/** An exact count with groups of three digits: 1,000,000. */
+/** An exact count with thousands separators: 1,000,000. */
 export function exact(value: number): string {
   return GROUPED.format(value);
 }
@@ -52,10 +52,10 @@ export function rate(value: number): string {
   return `${digits}${prefix ? ` ${prefix}` : ""}/s`;
 }
 
-/** A length of time: 420 µs, 12.3 ms, 0.420 s, 73.1 s, 2 min 03 s, 1 h 02 min. */
+/** A duration: 420 µs, 12.3 ms, 0.420 s, 73.1 s, 2 min 03 s, 1 h 02 min. */
 export function span(seconds: number): string {
   if (seconds === 0) return "0 s";
-  // 0.9999 ms would print as 1000 of the smaller unit.
+  // 0.9999 ms would round to 1000 of the smaller unit.
   if (seconds < 0.9995e-3) return `${significant(seconds * 1e6)} µs`;
   if (seconds < 0.1) return `${significant(seconds * 1e3)} ms`;
   if (seconds < 100) return `${significant(seconds)} s`;
@@ -65,7 +65,7 @@ export function span(seconds: number): string {
   return `${Math.floor(whole / 3600)} h ${two(Math.floor((whole % 3600) / 60))} min`;
 }
 
-/** The run's clock in the header, of steady width: 00:07.3. */
+/** The fixed-width run clock in the header: 00:07.3. */
 export function clock(seconds: number): string {
   const tenths = Math.floor(seconds * 10 + 1e-6);
   const two = (n: number) => String(n).padStart(2, "0");
@@ -75,12 +75,12 @@ export function clock(seconds: number): string {
   return `${hours ? `${hours}:` : ""}${two(minutes)}:${two(Math.floor(rest / 10))}.${rest % 10}`;
 }
 
-/** A time in the event log, seconds with microseconds: of one width in a column. */
+/** A log timestamp: seconds with six decimals, so that columns align. */
 export function stamp(seconds: number): string {
   return seconds.toFixed(6);
 }
 
-/** A share: 0 %, 42 %, 100 % only when it is all. */
+/** A percentage, rounded down so that 100 % means complete. */
 export function percent(share: number): string {
   const rounded = Math.floor(share * 1000 + 1e-9) / 10;
   return `${share >= 1 ? 100 : rounded >= 10 ? Math.floor(rounded) : rounded} %`;
@@ -111,7 +111,7 @@ export function nameAndText(name: string, text: string, separator: string): stri
   return startsWithName(text, name) ? text : [name, text].filter(Boolean).join(separator);
 }
 
-/** A moment, as a person would say it: the time today, the date before. */
+/** Formats a timestamp as a time of day, with the date unless it is today. */
 export function moment(rfc3339: string, now = new Date()): string {
   const at = new Date(rfc3339);
   if (Number.isNaN(at.getTime())) return rfc3339;

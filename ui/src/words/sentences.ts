@@ -1,4 +1,4 @@
-// What the page says in whole sentences: how a run ended, what is wrong with a value.
+// Sentences shown on the page, such as run outcomes and validation errors.
 
 import type { FieldError, Run, TargetCount } from "../api/types";
 import { isNetwork } from "../network/remarks";
@@ -37,7 +37,7 @@ export function violationWords(property: string): string {
   return `property ${quoted(property)} violated`;
 }
 
-/** How a run ended, and what to do when it did not end well. */
+/** Describes how a run ended, with advice if it hit the time limit. */
 export function outcomeSentence(run: Run): string {
   const after = `after ${span(run.virtual_seconds)}`;
   const targets = targetsSentence(run);
@@ -59,27 +59,27 @@ export function outcomeSentence(run: Run): string {
   }
 }
 
-/** The word for what a run does now. */
+/** Returns a run's state, or its outcome once it has ended. */
 export function stateWord(run: Run): string {
   if (run.state !== "ended") return run.state;
   return run.outcome ?? "ended";
 }
 
-/** "line 1, column 14: expected ...", without the place when the lab names none. */
+/** "line 1, column 14: expected ...". The position is omitted if the lab gives none. */
 export function errorSentence(error: FieldError): string {
   const place = [
     error.line != null ? `line ${error.line}` : "",
     error.column != null ? `column ${error.column}` : "",
   ].filter(Boolean);
   const message = error.next ? `${error.message}; ${error.next}` : error.message;
-  // The lab may have put the place into the message already.
+  // The message may already contain the position.
   if (place.length === 0 || message.includes(place.join(", "))) return message;
   return `${place.join(", ")}: ${message}`;
 }
 
 /** "flood · seed 42 · 10 processes" */
 export function runTitle(run: Run): string {
-  // What programs elsewhere do, nobody seeds.
+  // Remote programs have no seed.
   if (isNetwork(run)) return plural(run.peers, "chart");
   const seed = run.seed == null ? [] : [`seed ${run.seed}`];
   return [...seed, sizeWords(run), modeWords(run.mode)].filter(Boolean).join(" · ");

@@ -1,5 +1,5 @@
-// Renders Rust's debug text for a reader: `Got { call: 3, result: Ok(Some("x")) }` becomes
-// `Got: call 3, result "x"`. The text may have been cut off anywhere.
+// Formats Rust `Debug` output for display: `Got { call: 3, result: Ok(Some("x")) }` becomes `Got: call 3, result "x"`.
+// The text may be truncated anywhere.
 
 const TOKEN = /"(?:\\.|[^"\\])*"?|[A-Za-z_]\w*(?: \{ |\(|: )?| \}|./gsu;
 
@@ -14,7 +14,7 @@ export function rendered(text: string): string {
     .replace(/,\n *\}/g, " }")
     .replace(/([([])\n */g, "$1")
     .replace(/\n */g, " ");
-  /** What closes each bracket that is open. */
+  /** The closing text for each open bracket. */
   const closers: string[] = [];
   let out = "";
   for (const [token] of line.matchAll(TOKEN)) {

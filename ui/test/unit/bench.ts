@@ -1,4 +1,4 @@
-// A run on the bench for tests: peers, and links given as [from, to, kind, run time].
+// Builds a run model for tests from a peer count and links given as [from, to, kind, run time].
 
 import type { Run } from "../../src/api/types";
 import { Bench } from "../../src/model/run";

@@ -1,4 +1,4 @@
-// Whom peers know, the circle on which they stand, and the hops that led to something.
+// Tests of the key ring, neighbor relations and the hops that led to an event.
 
 import { describe, expect, it } from "vitest";
 import type { LogLine } from "../../src/api/types";
@@ -8,7 +8,7 @@ import { areOnCircle, pointAt, turnOf } from "../../src/model/circle";
 import { revive, snapshot } from "../../src/model/snapshot";
 import { benchOf } from "./bench";
 
-/** Where a protocol says that a peer stands which is so far around the circle. */
+/** Returns the position that a protocol reports for a peer at this angle, in turns. */
 function placeOf(turn: number): [number, number] {
   const [x, y] = pointAt(turn);
   return [(x + 1) / 2, (y + 1) / 2];

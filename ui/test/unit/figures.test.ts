@@ -1,4 +1,4 @@
-// Comparisons, explorations and sweeps: what is drawn is what the lab computed.
+// Tests that metrics, comparisons, explorations and sweeps plot the values that the lab computed.
 
 import { describe, expect, it } from "vitest";
 import type { Metrics, Series, Sweep } from "../../src/api/figures";

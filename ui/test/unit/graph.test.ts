@@ -1,4 +1,4 @@
-// The graph's layouts and what is found in it: places, trees, groups, partitions, paths, lassos.
+// Tests of the graph's layouts, groups, partitions, paths and hit testing.
 
 import { describe, expect, it } from "vitest";
 import type { PeerRow } from "../../src/api/types";
@@ -64,7 +64,7 @@ describe("places", () => {
     if (!sites) throw new Error("there are regions");
     const peers = Array.from({ length: 30 }, (_, i) => i + 1);
     const points = geographic(sites, peers);
-    // Three more points: the middles of the places.
+    // Append three points for the centroids of the sites.
     const all = Float32Array.from([...points, 0, 0, 0, 0, 0, 0]);
     for (let i = 0; i < 30; i++)
       for (const axis of [0, 1])
@@ -303,7 +303,7 @@ describe("what is under the pointer", () => {
       hitLink(links.list, scene, ...look, at, curved) !== null;
     expect(hit([200, 103], false)).toBe(true);
     expect(hit([200, 110], false)).toBe(false);
-    // The curve bows by half of 0.09 of its length in its middle.
+    // At its midpoint, the curve deviates by 0.09 / 2 of its length.
     expect(hit([200, 109], true)).toBe(true);
     expect(hit([200, 100], true)).toBe(false);
   });

@@ -1,4 +1,4 @@
-// Breaking by hand: what is typed becomes a fault of the plan, and a fault reads as a sentence.
+// Tests of parsing and describing manual faults, and of the inspector's state tree and hex dump.
 
 import { describe, expect, it } from "vitest";
 import type { Tree } from "../../src/api/past";

@@ -1,4 +1,4 @@
-// The legend follows the run, also in what was there when it was first drawn.
+// Tests that existing legend entries update as the run advances.
 
 import { h, render } from "preact";
 import { afterAll, expect, it, vi } from "vitest";

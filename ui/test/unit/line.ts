@@ -1,4 +1,4 @@
-// A line of the event log for tests, with everything else empty.
+// Builds a log event for tests, with defaults for all other fields.
 
 import type { LogLine } from "../../src/api/types";
 

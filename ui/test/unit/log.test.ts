@@ -1,4 +1,4 @@
-// The log view: joining what the lab found with what was heard live.
+// Tests of merging the lab's log results with events received live.
 
 import { expect, it } from "vitest";
 import { append, join } from "../../src/log/lines";

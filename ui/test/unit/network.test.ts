@@ -1,11 +1,11 @@
-// Networks of statecharts: what is said of them when something is wrong.
+// Tests of runs that record a statechart network.
 
 import { expect, it } from "vitest";
 import { pictured, troubleOf } from "../../src/network/remarks";
 import { benchOf } from "./bench";
 import { line } from "./line";
 
-/** What is wrong with a network of so many charts after these remarks. */
+/** Returns the problem shown for a network with `charts` charts after the given notes. */
 function trouble(charts: number, ...remarks: string[]): string | null {
   const bench = benchOf(charts, []);
   Object.assign(bench.run, { mode: "reporter", experiment: "snoop" });

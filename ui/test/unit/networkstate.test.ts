@@ -1,4 +1,4 @@
-// What is wrong with the network at a moment, and the signs of it on a picture's links.
+// Tests of the network faults active at a given time, and of their markers on links.
 
 import { describe, expect, it } from "vitest";
 import type { Fault } from "../../src/api/faults";

@@ -1,4 +1,4 @@
-// How links are summed up and paced, and which cells dissolve into their peers.
+// Tests of the link density map, the link budget and the expansion of cells.
 
 import { describe, expect, it } from "vitest";
 import { cellsInSight } from "../../src/graph/looking";
@@ -11,7 +11,7 @@ const BLUE = pack("#0000ff");
 const RED = pack("#ff0000");
 const SIDE = 20;
 
-/** What is put onto a picture: the cover of each pixel, by colour. */
+/** Returns the alpha that the density map gives each pixel, by colour. */
 function covers(density: Density, strength = 1): Map<Rgb, number[]> {
   const out = new Map<Rgb, number[]>();
   const raster = {
@@ -85,7 +85,7 @@ it("draws fewer links when pictures take too long, and more when there is time",
 });
 
 describe("cells", () => {
-  /** A grid of 1,000 cells of a side, 40 a row, with the first in the corner of the picture. */
+  /** A grid of 1,000 cells of size `cell`, 40 per row, starting at the top left corner. */
   function stageOf(cell: number): Stage {
     const stage = {
       ...{ cell, size: { width: 800, height: 600 }, bench: { groups: { count: 1000 } } },
@@ -103,7 +103,7 @@ describe("cells", () => {
     expect(cellsInSight(stageOf(400))).toEqual([0, 1, 40, 41]);
     const near = cellsInSight(stageOf(120));
     expect(near).toHaveLength(16);
-    // The middle of the picture is in the third row of cells, between the third and the fourth.
+    // The centre of the viewport is in the third row, in the fourth cell.
     expect(near).toContain(83);
     expect(near).not.toContain(0);
   });

@@ -1,4 +1,4 @@
-// The picture's geometry: layouts, camera, which links are drawn and how.
+// Tests of the graph's geometry: layouts, camera, and the selection and appearance of links.
 
 import { describe, expect, it } from "vitest";
 import { fitAll, toPicture, toScreen, zoomAt } from "../../src/graph/camera";
@@ -120,7 +120,7 @@ describe("links", () => {
     const links = linksOf(bench);
     expect(links.list).toHaveLength(3);
     expect(links.latest(3, 2, -1).map((l) => l.edges[0]?.from)).toEqual([3, 2]);
-    // Whatever touches the disc in focus is drawn besides, and lies on top.
+    // Links that touch the focused disc are drawn in addition, on top.
     expect(links.latest(3, 1, 0).map((l) => l.edges[0]?.from)).toEqual([2, 1]);
   });
 

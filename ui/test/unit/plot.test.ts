@@ -1,4 +1,4 @@
-// Plots as data: the table is what is drawn, and the place under the pointer is the right one.
+// Tests of plot scales, value lookup, units and CSV export.
 
 import { describe, expect, it } from "vitest";
 import { histogramCsv } from "../../src/plot/histogram";

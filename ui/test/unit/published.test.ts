@@ -1,4 +1,4 @@
-// What protocols publish, and how values and logs are laid out.
+// Tests of the data that protocols publish, and of how values and logs are displayed.
 
 import { describe, expect, it } from "vitest";
 import type { Frame } from "../../src/api/types";

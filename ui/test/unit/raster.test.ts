@@ -1,4 +1,4 @@
-// Drawing into memory: shapes land where they should, and never outside.
+// Tests that the software rasterizer draws shapes in the right place and clips them.
 
 import { beforeAll, describe, expect, it } from "vitest";
 import { pack, Raster } from "../../src/graph/paint/raster";
@@ -6,7 +6,7 @@ import { pack, Raster } from "../../src/graph/paint/raster";
 const PAPER = pack("#ffffff");
 const INK = pack("#000000");
 
-// Node has no ImageData; this is all of it that a raster needs.
+// Node has no ImageData. This stub provides all that the raster needs.
 beforeAll(() => {
   globalThis.ImageData ??= class {
     data: Uint8ClampedArray;
@@ -19,7 +19,7 @@ beforeAll(() => {
   } as unknown as typeof ImageData;
 });
 
-/** Draws on a picture of 20 by 10 pixels; how dark each pixel became, 0 to 1. */
+/** Draws on a 20 by 10 raster and returns a function that gives each pixel's darkness, from 0 to 1. */
 function drawn(draw: (raster: Raster) => void): (x: number, y: number) => number {
   const raster = new Raster();
   raster.begin(20, 10, PAPER);

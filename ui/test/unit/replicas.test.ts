@@ -1,4 +1,4 @@
-// The replicas: what they measured is how far the page says they are.
+// Tests of deriving replication progress from the replicas' gauges.
 
 import { describe, expect, it } from "vitest";
 import type { GaugeRow } from "../../src/api/types";
@@ -26,7 +26,7 @@ const label = String;
 describe("replicas", () => {
   it("are the peers that tell how far they are", () => {
     expect(hasReplicas(gauges([1, 9, 500]))).toBe(false);
-    // A log alone may be anybody's.
+    // A `log` gauge alone does not identify a replica.
     expect(hasReplicas(gauges([1, 6, 0]))).toBe(false);
     expect(hasReplicas(gauges([1, 6, 0], [1, 7, 0]))).toBe(true);
     expect(hasReplicas(gauges([1, 2, 1]))).toBe(true);

@@ -1,4 +1,4 @@
-// Addresses: every view has one, and it can be shared.
+// Tests of parsing and formatting the URL of every view.
 
 import { describe, expect, it } from "vitest";
 import { format, parse, type Route, runRoute } from "../../src/state/route";

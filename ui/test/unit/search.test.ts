@@ -1,4 +1,4 @@
-// What is typed into the search box, and what it asks for.
+// Tests of converting search box input into queries.
 
 import { describe, expect, it } from "vitest";
 import { EXAMPLES, isPattern, read } from "../../src/search/language";

@@ -1,4 +1,4 @@
-// What to run: small pictures of experiments, ranges of seeds, lists of values.
+// Tests of experiment thumbnails, seed ranges and value lists.
 
 import { describe, expect, it } from "vitest";
 import type { Experiment, Param } from "../../src/api/types";

@@ -1,4 +1,4 @@
-// The space-time diagram: where things lie, what is hit, what led to what.
+// Tests of the space-time diagram's geometry, hit testing and causal cones.
 
 import { describe, expect, it } from "vitest";
 import type { Spacetime } from "../../src/api/history";
@@ -28,7 +28,7 @@ import { line } from "./line";
 
 const frame: Frame = { span: [1, 3], width: 878, height: 438, row: 40, scroll: 0 };
 
-/** Peers 2 and 1: 2 starts, sends to 1, which hears and answers; the answer is lost. */
+/** Peer 2 starts and sends to peer 1, whose reply is lost. */
 const answer: Spacetime = {
   ...{ from: 1, to: 3, total: 5, peers: [2, 1], hidden_peers: 0, quiet_peers: 0, detail: true },
   events: [

@@ -1,8 +1,8 @@
-// As much of a browser as a component needs to be put on a page: elements are kept, nothing is drawn.
+// A minimal fake browser for rendering components. It keeps an element tree and draws nothing.
 
 import { vi } from "vitest";
 
-/** An element or a text, with its place in the tree. */
+/** An element or a text node. */
 class Element {
   parentNode: Element | null = null;
   readonly childNodes: Element[] = [];
@@ -45,7 +45,7 @@ class Element {
 
   addEventListener(): void {}
 
-  /** The first element in it that tests look for by this name. */
+  /** Returns the first element in this subtree with the given test id. */
   named(name: string): Element | undefined {
     if (this.attributes.get("data-testid") === name) return this;
     for (const child of this.childNodes) {
@@ -56,7 +56,7 @@ class Element {
   }
 }
 
-/** The lab's end of a WebSocket that a page has opened. */
+/** The lab's end of a WebSocket that the page has opened. */
 export class Socket {
   static last: Socket | undefined;
   onmessage: ((message: { data: string }) => void) | undefined;
@@ -65,17 +65,17 @@ export class Socket {
     Socket.last = this;
   }
 
-  /** Tells the page something, and lets it draw. */
+  /** Delivers a message to the page and waits for it to re-render. */
   async say(word: unknown): Promise<void> {
     this.onmessage?.({ data: JSON.stringify(word) });
-    // Several turns of the event loop rather than one long timer, which load could let overtake a redraw.
+    // Wait several event loop turns, because under load a single long timer could fire before the redraw.
     for (let turn = 0; turn < 10; turn++) await new Promise((done) => setTimeout(done, 2));
   }
 
   close(): void {}
 }
 
-/** Makes the page's surroundings; components are to be imported afterwards. Returns where to put them. */
+/** Stubs the browser globals and returns the body element. Import components only after calling it. */
 export function setStage(answers: Record<string, unknown>): Element {
   vi.stubGlobal("document", {
     createElement: (name: string) => new Element(name),

@@ -1,4 +1,4 @@
-// Statecharts: how they are arranged, which transitions flash.
+// Tests of statechart layout, live updates and transition detection.
 
 import { describe, expect, it } from "vitest";
 import type { Chart } from "../../src/api/history";
@@ -129,7 +129,7 @@ describe("a run that goes on", () => {
       ["up 2", "follower 1", "leader 1"],
       ["up", "leader"],
     ]);
-    // A state elsewhere leaves the one around the last.
+    // Entering a state outside a composite state also exits the composite state.
     expect(now(...led, of("exited", 1, "leader"), of("entered", 1, "down"))[1]).toEqual(["down"]);
   });
 

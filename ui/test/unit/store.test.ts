@@ -1,4 +1,4 @@
-// The store: what frames say is what the page knows.
+// Tests of building the run model from the lab's frames.
 
 import { describe, expect, it } from "vitest";
 import type { Frame, Hello, Run } from "../../src/api/types";

@@ -1,4 +1,4 @@
-// A store of real servers: what its replicas tell from look to look is how far and how fast the page says they are.
+// Tests of deriving a running store's progress and rates from successive status polls.
 
 import { describe, expect, it } from "vitest";
 import type { ServiceLine } from "../../src/api/services";
@@ -36,7 +36,7 @@ function replica(number: number, more: Partial<ReplicaTold> = {}): ReplicaTold {
   };
 }
 
-/** As a spare tells of itself. */
+/** The status that a spare reports. */
 const spare = (number: number, more: Partial<ReplicaTold> = {}) =>
   replica(number, { member: false, fenced: true, lines: [], executed: 0, ...more });
 
@@ -60,7 +60,7 @@ describe("a store", () => {
     expect(watch.now()).toBeNull();
     watch.take(0, [
       replica(1, { lines: [line(null, 4), line(2, 3, 2), line(1, 1), line(1, 5, 5, 0x3fa)] }),
-      // Another replica has left; and lines that have ended are no updates.
+      // Includes a removed replica's stream, and the retired-stream counter, which holds no updates.
       replica(2, { lines: [line(2, 7), line(null, 9, 8, 0xb), line(3, 0), line(null, 2, 2, 1)] }),
     ]);
     expect(now(watch).lines.map(({ slot, most }) => [slot, most])).toEqual([
@@ -87,7 +87,7 @@ describe("a store", () => {
     const watch = new Watch();
     watch.take(1000, [replica(1, { gossip_sent: 100, queries: 5 }), replica(2)]);
     expect(row(watch, 1).now?.gossip_sent).toBeNull();
-    // One that is not reached is waited for; that is not the others' time.
+    // The poll waits for the unreachable replica, which must not distort the others' rates.
     watch.take(2000, [replica(1, { gossip_sent: 140, queries: 5, after_ms: 1000 }), lost(2)]);
     expect(row(watch, 1).now).toEqual({
       ...{ gossip_sent: 20, gossip_received: 0, executed: 0, queries: 0 },
@@ -185,7 +185,7 @@ describe("a store", () => {
     expect(asideWords(row(watch, 2), 1000, null)).toBe("6 updates behind");
     watch.take(2000, [replica(1), has(10)]);
     expect(row(watch, 2).standing).toBe("online");
-    // What it counted before it was let go says nothing of it now: nobody has started it again.
+    // Counters from before its removal are discarded, so their drop is not taken for a restart.
     watch.take(3000, [replica(1, { lines: [line(1, 20)] }), spare(2)]);
     watch.take(4000, [replica(1, { lines: [line(1, 20)] }), has(20, { executed: 1 })]);
     expect([row(watch, 2).standing, row(watch, 2).again]).toEqual(["online", null]);
@@ -211,7 +211,7 @@ describe("a store", () => {
     watch.take(1000, [replica(1, { fenced: true }), replica(2, { stopped: true })]);
     expect(standingWords(row(watch, 1))).toBe("catching up");
     expect(asideWords(row(watch, 1), 1000, null)).toBe("rejects calls");
-    // Replicas stop for a moment all the time; longer, somebody is waited for.
+    // Brief barriers are normal, so a replica counts as blocked only from the second poll on.
     expect(standingWords(row(watch, 2))).toBe("up");
     watch.take(2000, [replica(1, { out_of_touch: true }), replica(2, { stopped: true })]);
     expect(standingWords(row(watch, 1))).toBe("isolated");
@@ -331,7 +331,7 @@ describe("words of a store", () => {
     expect(addCommand(5, "127.0.0.1:1", [here])).toBe("rumormill store add 5");
     const whole = "rumormill store add 5 --server http://127.0.0.1:1";
     expect(addCommand(5, "127.0.0.1:1", [here, other])).toBe(whole);
-    // One that somebody named may be anywhere.
+    // A manually added store could be anywhere.
     expect(addCommand(5, "127.0.0.1:1", [store("127.0.0.1:1", null)])).toBe(whole);
     expect(addCommand(5, "127.0.0.1:1", [store("127.0.0.1:1", null), other])).toBe(whole);
   });

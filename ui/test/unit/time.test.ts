@@ -1,4 +1,4 @@
-// Time: where the cursor goes, how fast it plays, what the timeline draws.
+// Tests of seek throttling, playback speeds and the timeline's drawing.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Mark } from "../../src/api/past";

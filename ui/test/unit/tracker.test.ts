@@ -1,4 +1,4 @@
-// The overlay of a tracker: where its nodes stand, what they are called, what is said when something changes.
+// Tests of a tracker overlay's layout, node labels and change announcements.
 
 import { describe, expect, it } from "vitest";
 import type { NodeTold, OverlayTold } from "../../src/api/trackers";

@@ -1,4 +1,4 @@
-// Words and numbers, as people read them.
+// Tests of number formatting and of the page's sentences.
 
 import { describe, expect, it } from "vitest";
 import type { Run } from "../../src/api/types";

@@ -1,12 +1,12 @@
-// Places peers around the groups they belong to, and keeps groups apart.
+// Places peers around the centres of their groups, and separates overlapping groups.
 
 import { GOLDEN, sunflower } from "./places";
 
-/** Of the distance between the closest two middles, the share that the peers of one may fill. */
+/** Group radius, as a fraction of the distance between the two closest centres. */
 const FILL = 0.42;
 const RADIUS_MIN = 0.05;
 
-/** Places each list of indices in a circle around its middle. */
+/** Places each list of indices within a circle around its centre. */
 export function around(
   middles: Float32Array,
   lists: readonly (readonly number[])[],
@@ -21,7 +21,7 @@ export function around(
   }
 }
 
-/** The least distance between two of the points; 1 for a single one. */
+/** Returns the minimum distance between any two points, or 1 if there are fewer than two. */
 function closest(points: Float32Array): number {
   let least = Infinity;
   for (let a = 0; a < points.length; a += 2)
@@ -36,10 +36,10 @@ function distance(points: Float32Array, a: number, b: number): number {
   );
 }
 
-/** Rounds of pushing; few points lie on each other to begin with. */
+/** Number of separation passes. Few points overlap initially. */
 const ROUNDS = 60;
 
-/** Pushes points apart that are closer than `least`. */
+/** Pushes apart points that are closer than `least`. */
 export function apart(points: Float32Array, least: number): Float32Array {
   for (let round = 0; round < ROUNDS; round++)
     for (let a = 0; a < points.length; a += 2)
@@ -54,7 +54,7 @@ function push(points: Float32Array, a: number, b: number, least: number): void {
     (points[b] ?? 0) - (points[a] ?? 0),
     (points[b + 1] ?? 0) - (points[a + 1] ?? 0),
   ];
-  // Points on the very same spot part in a direction that is the same each time.
+  // Separate coincident points in a deterministic direction.
   const angle = d > 1e-6 ? Math.atan2(dy, dx) : (a + b) * GOLDEN;
   const by = (least - d) / 2;
   points[a] = (points[a] ?? 0) - Math.cos(angle) * by;

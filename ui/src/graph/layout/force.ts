@@ -1,26 +1,23 @@
-// The page's end of the force layout: hands peers and links to a worker, hears positions.
+// Client of the force layout worker: sends peers and links, and receives positions.
 
-/** What the worker is told. */
 export interface ToForce {
-  /** Where peers stand at first (x, y, ...). */
+  /** Initial positions (x, y, ...). */
   points?: Float32Array;
-  /** Links (from, to, weight, ...), by index of peer. */
+  /** Links (from, to, weight, ...), by peer index. */
   links?: Float32Array;
   /** A peer that is being dragged. */
   pin?: { index: number; x: number; y: number; held: boolean };
 }
 
-/** What the worker says. */
 export interface FromForce {
   points: Float32Array;
-  /** Has the picture come to rest? */
+  /** Whether the layout has stopped iterating. */
   resting: boolean;
 }
 
-/** ForceAtlas2 works in a larger space than the circle's. */
+/** Scale factor from world coordinates to the larger space that ForceAtlas2 works in. */
 const SPREAD = 100;
 
-/** One picture's force layout. */
 export class Force {
   private readonly worker: Worker;
 
@@ -38,17 +35,16 @@ export class Force {
     this.worker.postMessage(word);
   }
 
-  /** Tells of the links that pull peers together. */
+  /** Sets the links that attract peers to each other. */
   link(links: Float32Array): void {
     this.tell({ links });
   }
 
-  /** Tells where a dragged peer is held, or let go. */
+  /** Pins a dragged peer to a position, or releases it. */
   pin(index: number, x: number, y: number, held: boolean): void {
     this.tell({ pin: { index, x: x * SPREAD, y: y * SPREAD, held } });
   }
 
-  /** Ends the worker. */
   end(): void {
     this.worker.terminate();
   }

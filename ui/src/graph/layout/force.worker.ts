@@ -1,9 +1,9 @@
-// Lets the picture settle under forces, away from the thread that draws it.
+// Worker that runs the ForceAtlas2 layout off the rendering thread.
 
 import iterate from "graphology-layout-forceatlas2/iterate";
 import type { FromForce, ToForce } from "./force";
 
-// Layout of ForceAtlas2's matrices: ten numbers a node, three an edge.
+// Layout of ForceAtlas2's matrices: ten numbers per node, three per edge.
 const PER_NODE = 10;
 const PER_EDGE = 3;
 const X = 0;
@@ -13,13 +13,13 @@ const CONVERGENCE = 7;
 const SIZE = 8;
 const FIXED = 9;
 
-/** Between two reports to the page. */
+/** Time spent iterating before positions are reported. */
 const REPORT_MS = 70;
-/** Between two turns: whoever else needs the machine gets it, the more the longer turns take. */
+/** Pause between batches, to leave CPU time for other work. Large graphs pause longer. */
 const PAUSE_MS = 10;
 const PAUSE_LARGE_MS = 60;
 const LARGE = 2000;
-/** After so many steps the picture rests, until links change. */
+/** Number of iterations for a new layout, and after a change of links or a drag. */
 const STEPS_FRESH = 500;
 const STEPS_MORE = 120;
 
@@ -56,7 +56,7 @@ function place(points: Float32Array): void {
   }
 }
 
-/** Takes links (from, to, weight, ...), by index of peer. */
+/** Sets the links (from, to, weight, ...), by peer index. */
 function link(links: Float32Array): void {
   edges = new Float32Array(links.length);
   for (let at = 0; at < nodes.length; at += PER_NODE) nodes[at + MASS] = 1;

@@ -1,6 +1,6 @@
-// The package ships no types for its inner step.
+// The package has no type declarations for its iteration function.
 declare module "graphology-layout-forceatlas2/iterate" {
-  /** One step of ForceAtlas2 over its matrices, in place. */
+  /** Runs one ForceAtlas2 iteration, updating the matrices in place. */
   export default function iterate(
     settings: Record<string, number | boolean>,
     nodes: Float32Array,

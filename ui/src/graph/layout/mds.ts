@@ -1,10 +1,10 @@
 // Places points so that their distances come close to given ones: classical multidimensional scaling
 // (Torgerson, "Multidimensional scaling: I. Theory and method", Psychometrika 17, 1952).
 
-/** Rounds of the power iteration; the two largest eigenvalues of latencies lie well apart. */
+/** Number of power iterations. The two largest eigenvalues of a latency matrix are well separated. */
 const ROUNDS = 200;
 
-/** Positions (x, y, ...) within the unit circle for `n` points with these distances, row after row. */
+/** Returns positions (x, y, ...) within the unit circle for an `n` by `n` row-major distance matrix. */
 export function scale(distances: Float64Array, n: number): Float32Array {
   const out = new Float32Array(2 * n);
   if (n < 2) return out;
@@ -14,7 +14,7 @@ export function scale(distances: Float64Array, n: number): Float32Array {
     const length = Math.sqrt(Math.max(0, value));
     for (let i = 0; i < n; i++) {
       out[2 * i + axis] = (vector[i] ?? 0) * length;
-      // What this axis explains is taken out, so that the next finds the rest.
+      // Deflate the matrix, so that the next pass finds the second eigenvector.
       for (let j = 0; j < n; j++)
         b[i * n + j] = (b[i * n + j] ?? 0) - value * (vector[i] ?? 0) * (vector[j] ?? 0);
     }
@@ -22,7 +22,7 @@ export function scale(distances: Float64Array, n: number): Float32Array {
   return fitted(out);
 }
 
-/** Squared distances with the mean of each row and column taken out, halved and negated. */
+/** Double-centres the squared distances and multiplies them by -1/2. */
 function centred(distances: Float64Array, n: number): Float64Array {
   const at = (i: number, j: number) =>
     i === j ? 0 : ((distances[i * n + j] ?? 0) + (distances[j * n + i] ?? 0)) / 2;
@@ -39,7 +39,7 @@ function centred(distances: Float64Array, n: number): Float64Array {
   return out;
 }
 
-/** The eigenvector with the largest eigenvalue, from a start that is the same each time. */
+/** Finds the dominant eigenvector by power iteration from a deterministic start. */
 function strongest(b: Float64Array, n: number, axis: number) {
   let vector: Float64Array = Float64Array.from({ length: n }, (_, i) =>
     Math.sin((i + 1) * (axis + 1.3)),

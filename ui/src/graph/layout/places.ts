@@ -1,13 +1,13 @@
-// Peers where the network has them: the sites as far apart as their latency, each with its peers around.
+// Layout by network site: the distance between sites reflects their latency, and peers surround their site.
 
 import { type Sites, siteOf } from "../../model/places";
 import { apart, around } from "./around";
 import { scale } from "./mds";
 
-/** A sunflower's angle: points that follow each other never line up. */
+/** The golden angle, at which successive points never line up. */
 export const GOLDEN = Math.PI * (3 - Math.sqrt(5));
 
-/** Positions within a circle around a point: even, dense, the same for the same count. */
+/** Spreads `count` points evenly and deterministically over a disc centred at (x, y). */
 export function sunflower(count: number, x: number, y: number, radius: number): Float32Array {
   const out = new Float32Array(2 * count);
   for (let i = 0; i < count; i++) {
@@ -18,13 +18,13 @@ export function sunflower(count: number, x: number, y: number, radius: number): 
   return out;
 }
 
-/** Where the sites are: as far apart as their latency, and none on another. */
+/** Positions the sites by latency, without overlap. */
 export function sitePoints(sites: Sites): Float32Array {
   const count = sites.names.length;
   return apart(scale(sites.latency, count), Math.min(0.35, 1.2 / Math.sqrt(count)));
 }
 
-/** Positions of these peers. */
+/** Returns the position of each peer near its site. */
 export function geographic(sites: Sites, peers: ArrayLike<number>): Float32Array {
   const at: number[][] = sites.names.map(() => []);
   for (let i = 0; i < peers.length; i++) at[siteOf(sites, peers[i] ?? 1)]?.push(i);

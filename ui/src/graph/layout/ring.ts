@@ -1,12 +1,12 @@
-// Where peers stand before anything is known of who talks to whom.
+// Ring and grid layouts, which do not depend on traffic.
 
-/** Up to so many peers stand on one circle; more stand on several, one in the other. */
+/** Maximum number of peers on a single circle. More are placed on concentric circles. */
 export const ONE_CIRCLE_MAX = 96;
 
-/** The innermost circle's radius; the outermost one's is 1. */
+/** Radius of the innermost circle. The outermost has radius 1. */
 const INNER = 0.3;
 
-/** Positions (x, y, x, y, ...) of `count` peers on circles, first one on top, clockwise. */
+/** Returns positions (x, y, x, y, ...) for `count` peers on circles, clockwise from the top. */
 export function circle(count: number): Float32Array {
   const out = new Float32Array(count * 2);
   if (count === 1) return out;
@@ -39,7 +39,7 @@ function rings(count: number): { radius: number; room: number }[] {
   }
 }
 
-/** Positions of `count` groups on a square grid, row by row: neighbors in number stand together. */
+/** Returns positions for `count` groups on a grid, row by row, so that consecutive groups are adjacent. */
 export function grid(count: number): Float32Array {
   const columns = Math.max(1, Math.ceil(Math.sqrt(count * 1.5)));
   const rows = Math.ceil(count / columns);
@@ -52,15 +52,15 @@ export function grid(count: number): Float32Array {
   return out;
 }
 
-/** Points whose nearest neighbor is looked for; enough to know what is typical. */
+/** Number of points sampled to estimate the nearest-neighbor distance. */
 const SAMPLES = 96;
 
-/** In a picture without order, so many may stand closer than is typical: they touch. Few are told apart. */
+/** The quantile taken as the typical distance. Closer discs may touch, so small graphs use a lower one. */
 const CROWDED = 0.8;
 const CROWDED_FEW = 0.6;
 const FEW = 120;
 
-/** A typical distance between neighbors, in the picture's units: how large discs may be. */
+/** Estimates the typical nearest-neighbor distance in world units, which determines the disc size. */
 export function spacing(points: Float32Array): number {
   const count = points.length / 2;
   if (count < 2) return 1;

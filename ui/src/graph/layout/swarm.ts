@@ -1,18 +1,18 @@
-// Peers on a circle, each where it truly is; those that would lie on each other step outward.
+// Beeswarm layout on a circle: each peer keeps its angle, and overlapping peers move outward.
 
 import { pointAt } from "../../model/circle";
 
-/** Space that a disc takes at most, of the circle's radius. */
+/** Maximum space per disc, as a fraction of the circle's radius. */
 const SPACE_MAX = 0.135;
-/** So many rows deep the discs lie on average, at most. */
+/** Maximum average number of rows of discs. */
 const ROWS = 3;
 
-/** The space that each of so many discs takes, of the circle's radius. */
+/** Returns the space for each of `count` discs, as a fraction of the circle's radius. */
 export function spaceFor(count: number): number {
   return Math.min(SPACE_MAX, (ROWS * 2 * Math.PI) / Math.max(1, count));
 }
 
-/** Places (x, y, x, y, ...) for peers at these turns of the circle. */
+/** Returns positions (x, y, x, y, ...) for peers at the given angles, measured in turns. */
 export function swarm(turns: readonly number[]): Float32Array {
   const space = spaceFor(turns.length);
   const order = turns.map((_, i) => i).sort((a, b) => (turns[a] ?? 0) - (turns[b] ?? 0));

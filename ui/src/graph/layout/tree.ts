@@ -1,14 +1,14 @@
-// The tree of first deliveries: who began is in the middle, each ring outwards is one message further.
+// Radial layout of the tree of first deliveries: the origin is at the centre, and each ring is one hop further.
 
-/** A branch: a peer, through whom it first heard something, and when. */
+/** A tree edge: a peer, the sender of the first message that it received, and the delivery time. */
 export interface Branch {
   peer: number;
   parent: number;
-  /** Seconds of the run. */
+  /** Run time in seconds. */
   t: number;
 }
 
-/** Reads branches as they travel between threads. */
+/** Unpacks tree edges that were packed for transfer between threads. */
 export function branchesOf(packed: Float64Array): Branch[] {
   const out: Branch[] = [];
   for (let i = 0; i + 2 < packed.length; i += 3)
@@ -17,8 +17,8 @@ export function branchesOf(packed: Float64Array): Branch[] {
 }
 
 /**
- * The same without circles. When several peers began, each may have heard first from another; then the one
- * of them that was reached first counts as a beginning.
+ * Removes cycles. With several origins, each may have received its first message from another. The peer in a
+ * cycle that was reached first then becomes a root.
  */
 export function forest(branches: readonly Branch[]): Branch[] {
   const byPeer = new Map(branches.map((branch) => [branch.peer, branch]));
@@ -42,7 +42,7 @@ function earliest(circle: readonly number[], byPeer: ReadonlyMap<number, Branch>
   return circle.reduce((a, b) => (time(b) < time(a) ? b : a));
 }
 
-/** Who stands on the way from the beginning to a peer, the first first. */
+/** Returns the path from the root to a peer. */
 export function wayTo(branches: readonly Branch[], peer: number): number[] {
   const parents = new Map(branches.map((branch) => [branch.peer, branch.parent]));
   const out: number[] = [];
@@ -54,7 +54,7 @@ export function wayTo(branches: readonly Branch[], peer: number): number[] {
   return out;
 }
 
-/** A crowded ring fills so much of the way to the next one inwards. */
+/** Width of a crowded ring's band, as a fraction of the gap to the next inner ring. */
 const BAND = 0.7;
 
 interface Node {
@@ -63,7 +63,7 @@ interface Node {
   leaves: number;
 }
 
-/** Positions of these peers; those that nobody reached stand in a ring outside. */
+/** Returns the peers' positions. Unreached peers go on an outer ring. */
 export function radial(branches: readonly Branch[], peers: ArrayLike<number>): Float32Array {
   const { nodes, roots, order } = grow(branches, peers);
   for (const peer of [...order].reverse()) {
@@ -98,7 +98,7 @@ export function radial(branches: readonly Branch[], peers: ArrayLike<number>): F
   return out;
 }
 
-/** How far inwards each peer of a crowded ring stands, in rings: such a ring becomes a band. */
+/** Spreads crowded rings into bands. Returns each peer's inward offset, measured in rings. */
 function staggered(
   nodes: Map<number, Node>,
   angles: Map<number, number>,
@@ -122,7 +122,7 @@ function staggered(
   return out;
 }
 
-/** Nodes with their depth, breadth first from the roots. */
+/** Builds the nodes and assigns their depths, breadth first from the roots. */
 function grow(branches: readonly Branch[], peers: ArrayLike<number>) {
   const shown = new Set(Array.from(peers));
   const nodes = new Map<number, Node>();
@@ -152,7 +152,7 @@ function grow(branches: readonly Branch[], peers: ArrayLike<number>) {
   return { nodes, roots, order };
 }
 
-/** An angle for each node, in the middle of the share that its leaves have of the circle. */
+/** Gives each node a sector proportional to its leaf count, and returns the sectors' centre angles. */
 function fan(nodes: Map<number, Node>, roots: readonly number[]): Map<number, number> {
   const all = roots.reduce((sum, root) => sum + (nodes.get(root)?.leaves ?? 0), 0);
   const angles = new Map<number, number>();

@@ -1,4 +1,4 @@
-// Where the discs of one picture stand: what the layout says, what forces do, and what a hand has moved.
+// Computes disc positions from the chosen layout, the force simulation and manual drags.
 
 import { turnOf } from "../../model/circle";
 import { sitesOf } from "../../model/places";
@@ -12,14 +12,13 @@ import { groupOfUnit, type Layout, type Unit } from "../talk";
 import { linksOf } from "./pull";
 import type { Scene } from "./scene";
 
-/** Forces are stirred again when there are so many times more links than at the last time. */
+/** The force layout is updated when the number of links has grown by this factor. */
 const STIR = 1.1;
-/** Discs on a circle nearly touch: they are as large as if they were so much farther apart. */
+/** Spacing multiplier that enlarges the discs on a key ring until they nearly touch. */
 const DENSE = 1.45;
-/** How far apart closed groups are kept, of the circle's radius, for one and for many. */
+/** Upper limit on the separation enforced between collapsed groups, as a fraction of the circle's radius. */
 const GROUPS_APART = 0.5;
 
-/** Keeps the places of one picture. */
 export class Arrangement {
   private force: Force | null = null;
   private fed = 0;
@@ -28,10 +27,10 @@ export class Arrangement {
   private scene: Scene | null = null;
   branches: Branch[] = [];
 
-  /** `moved` is called when forces have moved the discs. */
+  /** `moved` is called whenever the force layout moves the discs. */
   constructor(private readonly moved: () => void) {}
 
-  /** Gives every disc of a scene its place. True when it is another layout than before. */
+  /** Positions every disc of a scene. Returns whether the layout differs from the previous one. */
   place(scene: Scene, layout: Layout): boolean {
     const before = this.scene;
     const other = layout !== this.layout || before === null;
@@ -51,7 +50,7 @@ export class Arrangement {
     return other;
   }
 
-  /** Takes the tree of first deliveries; true when the discs have moved for it. */
+  /** Sets the tree of first deliveries. Returns whether the discs moved as a result. */
   grow(branches: Branch[]): boolean {
     this.branches = branches;
     if (this.layout !== "tree" || !this.scene) return false;
@@ -86,7 +85,7 @@ export class Arrangement {
     return sites ? geographic(sites, peers) : circle(peers.length);
   }
 
-  /** Groups in the middle of their peers. */
+  /** Places each collapsed group at the centroid of its peers. */
   private centred(scene: Scene, layout: Layout): Float32Array {
     const { bench, grouping, units } = scene;
     const peers = Int32Array.from({ length: bench.peers.size }, (_, i) => i + 1);
@@ -108,7 +107,7 @@ export class Arrangement {
     return out;
   }
 
-  /** Lets forces take over, from where the discs stood before as far as they are known. */
+  /** Starts the force layout, from the discs' previous positions where known. */
   private release(scene: Scene, before: Scene | null): void {
     if (scene.count < 2) return;
     if (before) {
@@ -134,7 +133,7 @@ export class Arrangement {
     this.feed();
   }
 
-  /** Tells the forces of the links there are by now, when they are many more than before. */
+  /** Sends the current links to the force layout if their number has grown enough. */
   feed(): void {
     const { scene } = this;
     const count = scene?.bench.edges.list.length ?? 0;
@@ -143,7 +142,7 @@ export class Arrangement {
     this.force.link(linksOf(scene));
   }
 
-  /** Moves a disc by hand; `held` is false when it is let go. */
+  /** Moves a dragged disc. `held` is false on release. */
   drag(unit: Unit, x: number, y: number, held: boolean): void {
     const index = this.scene?.indexOfUnit(unit) ?? -1;
     if (index < 0) return;
@@ -157,13 +156,13 @@ export class Arrangement {
   }
 }
 
-/** Where a peer is on the circle; one of which nothing is known yet is at its top. */
+/** Returns a peer's angle in turns, or 0 (the top) if it has reported no position. */
 function turnAt(positions: ReadonlyMap<number, [number, number]>, peer: number): number {
   const at = positions.get(peer);
   return at ? turnOf(at) : 0;
 }
 
-/** Where the protocol says that its peers are; those of which it says nothing stand below. */
+/** Uses the positions reported by the protocol. Peers without one are placed below the rest. */
 function ownPlaces(
   positions: ReadonlyMap<number, [number, number]>,
   peers: ArrayLike<number>,
@@ -178,7 +177,7 @@ function ownPlaces(
   return out;
 }
 
-/** Groups on a circle; the peers of an opened one around where it was. */
+/** Places groups on a circle or grid, with the peers of an expanded group around its position. */
 function gathered(scene: Scene, layout: Layout): Float32Array {
   const { units, grouping } = scene;
   const lists = new Map<string, number[]>();
@@ -195,7 +194,7 @@ function gathered(scene: Scene, layout: Layout): Float32Array {
   return out;
 }
 
-/** Puts the peers that are looked at into the cells of their groups. */
+/** Places the peers of zoomed-in groups inside their cells. */
 function inside(scene: Scene): void {
   const { bench, units, places } = scene;
   if (!bench.aggregated) return;
@@ -214,14 +213,14 @@ function inside(scene: Scene): void {
 
 const columnsOf = (peers: number) => Math.max(1, Math.ceil(Math.sqrt(peers)));
 
-/** The distance between the peers inside a cell; null when none are looked at. */
+/** Returns the spacing of the peers inside a cell, or null if no cell is expanded. */
 export function innerGap(scene: Scene): number | null {
   const { bench } = scene;
   if (!bench.aggregated || scene.count <= bench.groups.count) return null;
   return (outerGap(scene) * 0.84) / columnsOf(bench.groups.each);
 }
 
-/** A typical distance between neighbors of a scene, less where discs are large. */
+/** Returns the typical spacing between discs, reduced if some discs are enlarged. */
 export function outerGap(scene: Scene): number {
   const { bench, sizes, places } = scene;
   if (bench.aggregated) return spacing(places.subarray(0, 2 * bench.groups.count));

@@ -1,5 +1,4 @@
-// Draws what is wrong with single links: a cut one is broken in its middle, one that loses or delays
-// messages has a small diamond there.
+// Draws fault markers on links: a break for a cut link, and a diamond for a degraded one.
 
 import type { Conditions } from "../../api/faults";
 import { linkStateOf, type NetworkState } from "../../model/networkstate";
@@ -8,28 +7,26 @@ import type { NetworkReport } from "../talk";
 import type { Link } from "./links";
 import { bend, type Pen } from "./strokes";
 
-/** Signs of a picture; more would hide what they are about. The report counts all. */
+/** Maximum number of markers, as more would hide the links. The report still counts all faults. */
 const SIGNS_MAX = 600;
-/** A link shorter than this on the screen, from rim to rim, has no room for a sign, pixels. */
+/** Minimum on-screen length of a link, from rim to rim, for a marker to fit. */
 const ROOM_PX = 16;
-/** Straight links bear their signs this far to their own right: the way back lies on the same line. */
+/** Markers on straight links are offset to the right, because both directions share one line. */
 const ASIDE_PX = 4;
 
-/** A link with a sign on it. */
 export interface BrokenLink {
-  /** Indices of the discs at its ends. */
+  /** Indices of the discs at both ends. */
   from: number;
   to: number;
   isCut: boolean;
 }
 
-/** The links on which something is wrong. */
 export interface Broken {
   marks: BrokenLink[];
   report: Omit<NetworkReport, "everywhere">;
 }
 
-/** Looks through the links of a picture with so many discs. A link between groups is cut when all of it is. */
+/** Finds the faulty links among `count` discs. A link between groups is cut only if all its edges are. */
 export function brokenOf(
   links: readonly Link[],
   count: number,
@@ -69,16 +66,14 @@ function note({ report }: Broken, ways: Set<string>, own: Conditions): void {
   report.conditions = ways.size === 1 ? own : null;
 }
 
-/** Where the discs are, and how links run between them. */
 interface Ground {
   at: (index: number) => [number, number];
   radius: (index: number) => number;
-  /** Are links bowed? */
+  /** Whether links are drawn as curves. */
   bowed: boolean;
   palette: Palette;
 }
 
-/** Draws the signs. */
 export function drawBroken(g: Pen, links: readonly BrokenLink[], ground: Ground): void {
   const { palette } = ground;
   for (const { from, to, isCut } of links) {
@@ -92,7 +87,7 @@ export function drawBroken(g: Pen, links: readonly BrokenLink[], ground: Ground)
   }
 }
 
-/** The middle of a curve. */
+/** Returns the midpoint of a curved link. */
 function onCurve(a: [number, number], b: [number, number]): [number, number] {
   const m = bend(a, b);
   return [(a[0] + 2 * m[0] + b[0]) / 4, (a[1] + 2 * m[1] + b[1]) / 4];
@@ -106,11 +101,11 @@ function beside(
   return [(a[0] + b[0]) / 2 - uy * ASIDE_PX, (a[1] + b[1]) / 2 + ux * ASIDE_PX];
 }
 
-/** A gap in the line, and a bar at each side of it. */
+/** Draws a gap in the line with a bar on each side. */
 function cut(g: Pen, [x, y]: [number, number], [ux, uy]: [number, number], palette: Palette): void {
   const bar = (at: number, half: number) => {
     g.beginPath();
-    // A little aslant, as breaks are drawn on maps.
+    // Slanted, like the break symbol on a map.
     g.moveTo(x + ux * (at - 1) - uy * half, y + uy * (at - 1) + ux * half);
     g.lineTo(x + ux * (at + 1) + uy * half, y + uy * (at + 1) - ux * half);
     g.stroke();

@@ -1,5 +1,5 @@
-// Draws groups of a very large run: each a cell that fills from below as its peers' targets do. The
-// level carries the meaning alone; the hue says the same.
+// Draws each group of a very large run as a cell that fills from the bottom as its peers progress. The colour only
+// repeats what the fill level shows.
 
 import { type Camera, type Size, toScreen } from "../camera";
 import { type Palette, progressColor } from "../colors";
@@ -7,15 +7,15 @@ import { CELL_SHARE } from "../radius";
 import { pack, type Raster } from "./raster";
 import type { Scene } from "./scene";
 
-/** Cells from this side on, pixels, have a rim and, beyond, words. */
+/** Minimum cell size for drawing a border. */
 const RIM_PX = 8;
 
-/** The side of a cell on the screen, pixels. */
+/** Returns the side length of a cell in pixels. */
 export function cellSide(gap: number, camera: Camera): number {
   return Math.max(2, gap * camera.scale * CELL_SHARE);
 }
 
-/** Draws all cells of a scene. Those of groups whose peers are shown one by one are outlines. */
+/** Draws all cells. A cell whose peers are shown individually gets only a faint fill. */
 export function drawCells(
   raster: Raster,
   scene: Scene,

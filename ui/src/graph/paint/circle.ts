@@ -1,5 +1,5 @@
-// The circle of keys under a protocol's peers: its line, what the selected peer answers for, where copies of that
-// lie, and a bar at each peer for what it measures.
+// Draws the key ring: its outline, the range owned by the selected peer, the ranges of its replicas, and a gauge bar
+// at each peer.
 
 import { pointAt, turnOf } from "../../model/circle";
 import type { Range } from "../../model/relations";
@@ -9,30 +9,29 @@ import type { Style } from "../talk";
 import type { Scene } from "./scene";
 import type { Pen } from "./strokes";
 
-/** The relation by which a peer says who holds copies of what it answers for. */
+/** The relation in which a peer lists the replicas of its owned range. */
 export const COPIES = "copy";
-/** How wide the parts of the circle are drawn that somebody answers for, pixels. */
+/** Line width of an owned range. */
 const BAND_PX = 7;
-/** With more discs, stems between them would be seen nowhere. */
+/** With more discs than this, the stems would be hidden. */
 const STEMS_MAX = 300;
-/** The longest bar, pixels. */
+/** Length of the longest bar. */
 const BAR_PX = 38;
-/** Space between the outermost discs and the bars, pixels. */
+/** Gap between the outermost discs and the bars. */
 const GAP_PX = 5;
 
-/** What is drawn around a circle. */
 export interface Ring {
   scene: Scene;
   camera: Camera;
   size: Size;
   style: Style;
-  /** The peer that is pointed at, else the selected one; null for none. */
+  /** The hovered peer, otherwise the selected one, otherwise null. */
   meant: number | null;
   /** Radius of a peer's disc. */
   radius: number;
 }
 
-/** Draws the circle and the parts that matter now. */
+/** Draws the ring and the highlighted ranges. */
 export function drawCircle(g: Pen, ring: Ring): void {
   const { palette } = ring.style;
   g.lineWidth = 1.5;
@@ -54,7 +53,7 @@ export function drawCircle(g: Pen, ring: Ring): void {
   }
 }
 
-/** Ties discs that have stepped outward to their true places. */
+/** Connects discs that were moved outward to their true positions on the ring. */
 function stems(g: Pen, { scene, camera, size }: Ring): void {
   if (scene.count > STEMS_MAX) return;
   g.lineWidth = 1;
@@ -69,7 +68,6 @@ function stems(g: Pen, { scene, camera, size }: Ring): void {
   g.stroke();
 }
 
-/** A part of the circle's line. */
 function arc(g: Pen, { camera, size }: Ring, [from, to]: Range): void {
   const [x, y] = toScreen(camera, size, 0, 0);
   const end = to > from ? to : to + 1;
@@ -78,7 +76,7 @@ function arc(g: Pen, { camera, size }: Ring, [from, to]: Range): void {
   g.stroke();
 }
 
-/** A faint slice down to the middle: a narrow part is found by it. */
+/** Draws a faint sector to the centre, which makes a narrow range easy to find. */
 function slice(g: Pen, { camera, size, style }: Ring, [from, to]: Range): void {
   const [x, y] = toScreen(camera, size, 0, 0);
   const end = to > from ? to : to + 1;
@@ -93,7 +91,7 @@ function slice(g: Pen, { camera, size, style }: Ring, [from, to]: Range): void {
 
 const angle = (turn: number) => (turn - 0.25) * 2 * Math.PI;
 
-/** Draws at each peer how much it has measured, outside of all discs; says how much the longest bar is. */
+/** Draws each peer's gauge as a bar outside the discs. Returns the value of the longest bar. */
 export function drawBars(g: Pen, ring: Ring): number {
   const { scene, camera, size, style, radius, meant } = ring;
   const { bench, places } = scene;

@@ -1,25 +1,25 @@
-// Messages on their way: short comets along the links. Those that were lost stop half-way, in red.
+// Animates messages in flight as particles along their links. A lost message stops halfway and turns red.
 
 import type { EdgeRow } from "../../api/types";
 import { pack, type Raster, type Sprite } from "./raster";
 import { spot } from "./spot";
 import { bend } from "./strokes";
 
-/** Comets in flight at once; messages beyond are seen on their links and in the counts. */
+/** Maximum number of particles at once. Further messages appear only in the links and counts. */
 const COMETS_MAX = 220;
-/** A machine that cannot keep up gets fewer, but never less than these. */
+/** Lower bound to which the limit drops on a slow machine. */
 const COMETS_MIN = 24;
-/** Between two pictures: more is too slow, less leaves room. */
+/** Frame intervals above which the limit is lowered, and below which it is raised. */
 const SLOW_MS = 45;
 const FAST_MS = 24;
-/** At most so many comets for one link and frame. */
+/** Maximum number of particles per link and frame. */
 const PER_ROW_MAX = 2;
 const FLIGHT_MS = 420;
-/** Comets of one frame start within this time, so that they do not march in step. */
+/** Start times are spread over this interval, so that particles do not move in lockstep. */
 const STAGGER_MS = 110;
-/** The tail is so much of the way. */
+/** Tail length, as a fraction of the link. */
 const TAIL = 0.09;
-/** Heads that are kept ready-made: kinds, themes and sizes. */
+/** Maximum number of cached head sprites, over all colours and sizes. */
 const HEADS_MAX = 64;
 
 interface Comet {
@@ -27,31 +27,29 @@ interface Comet {
   to: number;
   color: string;
   lost: boolean;
-  /** When it starts, milliseconds of the page's clock. */
+  /** Start time in milliseconds, as from `performance.now()`. */
   start: number;
 }
 
 type Point = [number, number];
 
-/** What comets fly through. */
 export interface Sky {
   red: string;
   paper: string;
   /** Radius of a peer's disc. */
   radius: number;
-  /** Radius of a disc, which may stand for many peers. */
+  /** Returns the radius of a disc, which may be a group. */
   reach: (index: number) => number;
-  /** Pixels of the screen for one of the page. */
+  /** Device pixels per CSS pixel. */
   ratio: number;
-  /** Only comets of this disc are drawn, when not -1. */
+  /** Unless -1, only the messages to and from this disc are drawn. */
   focus: number;
-  /** Do links bow? Then comets do. */
+  /** Whether links are curved, in which case particles follow the curve. */
   bowed: boolean;
-  /** Where a disc is. */
+  /** Returns the screen position of a disc. */
   at: (index: number) => Point;
 }
 
-/** The comets of one picture. */
 export class Comets {
   private flying: Comet[] = [];
   private max = COMETS_MAX;
@@ -63,12 +61,12 @@ export class Comets {
     return this.flying.length > 0;
   }
 
-  /** Forgets all of them: the discs are others now. */
+  /** Removes all particles, because their disc indices are no longer valid. */
   clear(): void {
     this.flying = [];
   }
 
-  /** Launches comets for a frame's messages. */
+  /** Starts particles for the messages of a frame. */
   launch(
     rows: readonly EdgeRow[],
     now: number,
@@ -90,7 +88,7 @@ export class Comets {
     }
   }
 
-  /** Draws all comets where they are now, and forgets those that have arrived. */
+  /** Draws the particles at their current positions and removes those that have arrived. */
   draw(raster: Raster, now: number, sky: Sky): void {
     this.pace(now);
     this.flying = this.flying.filter((c) => now - c.start < FLIGHT_MS);
@@ -107,7 +105,7 @@ export class Comets {
   private pace(now: number): void {
     const since = now - this.drawnAt;
     this.drawnAt = now;
-    // A longer pause is no sign of slowness: nothing flew.
+    // A long interval means that the animation was idle, not slow.
     if (since > 400) return;
     const factor = since > SLOW_MS ? 0.85 : since < FAST_MS ? 1.03 : 1;
     this.max = Math.min(COMETS_MAX, Math.max(COMETS_MIN, this.max * factor));
@@ -117,7 +115,7 @@ export class Comets {
 function drawOne(raster: Raster, comet: Comet, share: number, sky: Sky, heads: Heads): void {
   const { radius, ratio } = sky;
   const [a, b] = [sky.at(comet.from), sky.at(comet.to)];
-  // From rim to rim. A lost one slows down to its end in the middle of the way.
+  // Particles travel from rim to rim. A lost one decelerates and stops halfway.
   const length = Math.max(1, Math.hypot(b[0] - a[0], b[1] - a[1]));
   const rim = Math.min(0.45, sky.reach(comet.from) / length);
   const end = Math.min(0.45, sky.reach(comet.to) / length);
@@ -133,12 +131,11 @@ function drawOne(raster: Raster, comet: Comet, share: number, sky: Sky, heads: H
   raster.blit(heads.of(color, radius, ratio), x * ratio, y * ratio, alpha);
 }
 
-/** Half the width of a comet's head. */
 function headRadius(radius: number): number {
   return Math.max(1.2, Math.min(3.2, radius * 0.3));
 }
 
-/** Ready-made heads: a dot of the kind's colour with a rim of paper, so that it stands out from its link. */
+/** Cache of head sprites: a coloured dot, outlined in the background colour to stand out from its link. */
 class Heads {
   private readonly made = new Map<string, Sprite>();
 

@@ -1,18 +1,17 @@
-// Draws more links than there is room for: each pixel sums up the links that cross it, and the sum, not
-// its order of drawing, decides how dark it is. So a hundred thousand links show where traffic is
-// instead of hiding each other (after Cottam, Lumsdaine and Wang, "Abstract rendering: out-of-core
+// Draws very many links as a density map. Each pixel's opacity depends on the sum of the links that cross it, not on
+// drawing order, so links do not hide each other (after Cottam, Lumsdaine and Wang, "Abstract rendering: out-of-core
 // rendering for information visualization", 2014).
 
 import type { Raster, Rgb } from "./raster";
 
-/** The darkest that links together become. */
+/** Opacity of the densest pixel. */
 const STRENGTH_MAX = 0.72;
-/** Sums up to here are drawn in proportion to what is densest, as the logarithm. */
+/** Size of the lookup table that maps density to opacity on a logarithmic scale. */
 const STEPS = 256;
-/** Kinds of message that have a sum of their own; the rest share the last. */
+/** Maximum number of colour layers. Further message kinds share the last layer. */
 const LAYERS_MAX = 4;
 
-/** Sums of links for each colour. */
+/** Accumulates link weights per pixel and colour. */
 export class Density {
   private readonly layers: { color: Rgb; sums: Float32Array }[] = [];
 
@@ -21,7 +20,7 @@ export class Density {
     private readonly height: number,
   ) {}
 
-  /** Adds a link of a weight, which thins out towards its end. Places are in pixels of the screen. */
+  /** Adds a link whose weight fades toward its end. Coordinates are in device pixels. */
   add(x0: number, y0: number, x1: number, y1: number, weight: number, color: Rgb): void {
     const { sums } = this.layer(color);
     const steps = Math.max(1, Math.round(Math.max(Math.abs(x1 - x0), Math.abs(y1 - y0))));
@@ -48,7 +47,7 @@ export class Density {
     return fresh;
   }
 
-  /** Which part of a line, 0 to 1, can be in sight. */
+  /** Clips a line to the canvas. Returns the visible interval, from 0 to 1. */
   private clip(x0: number, y0: number, x1: number, y1: number): [number, number] {
     let [from, to] = [0, 1];
     const cut = (start: number, delta: number, limit: number) => {
@@ -62,13 +61,13 @@ export class Density {
     return [Math.max(0, from), Math.min(1, to)];
   }
 
-  /** Puts the sums onto a picture; `strength` 1 is in full. */
+  /** Composites the layers onto a raster, with their opacity scaled by `strength`. */
   put(raster: Raster, strength: number): void {
     let densest = 0;
     for (const { sums } of this.layers)
       for (let i = 0; i < sums.length; i++) if ((sums[i] ?? 0) > densest) densest = sums[i] ?? 0;
     if (densest === 0) return;
-    // Looked up: a logarithm for each of half a million pixels would take longer than the links.
+    // Use a lookup table: a logarithm per pixel would take longer than drawing the links.
     const most = Math.log1p(densest);
     const shades = Uint16Array.from({ length: STEPS + 1 }, (_, i) =>
       Math.round((256 * STRENGTH_MAX * strength * Math.log1p((densest * i) / STEPS)) / most),

@@ -1,5 +1,5 @@
-// Draws peers: a small disc with a ring gauge around it that fills as the targets do. Each look is
-// drawn once and copied from then on, so that ten thousand peers cost ten thousand copies.
+// Draws each peer as a disc with a progress ring. Every distinct appearance is rendered once and cached as a sprite,
+// so drawing a peer is a single copy.
 
 import { Status } from "../../model/peers";
 import { mix, type Palette, progressColor } from "../colors";
@@ -7,24 +7,24 @@ import type { Raster, Sprite } from "./raster";
 import type { Look } from "./scene";
 import type { Pen } from "./strokes";
 
-/** Steps of the gauge. */
+/** Number of distinct progress levels. */
 const STEPS = 48;
-/** From this radius on, there is room for the tick; below, done peers are filled. */
+/** Minimum radius for the tick. Smaller discs show completion with a stronger fill. */
 const TICK_RADIUS = 11;
-/** From this radius on, there is room for a gauge; below, the colour alone tells. */
+/** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** How dark the empty gauge is, from a line to quiet ink: it must be seen on the ground of a side, too. */
+/** Mix of the line and muted text colours for the empty ring, which must be visible on a partition background. */
 const TRACK = 0.4;
-/** Sizes of discs that are kept ready-made. */
+/** Maximum number of disc sizes cached. */
 const SIZES_MAX = 24;
 
-/** One look, ready-made: as a bitmap for a canvas and as pixels for a raster. */
+/** A cached disc, as a bitmap for the canvas and as pixels for the raster. */
 interface Made {
   bitmap: ImageBitmap;
   sprite: Sprite;
 }
 
-/** Ready-made pictures of discs, for one radius, theme and screen. */
+/** Sprite cache for one radius, theme and pixel ratio. */
 export class Discs {
   private readonly made = new Map<number, Made>();
   private readonly half: number;
@@ -37,13 +37,13 @@ export class Discs {
     this.half = Math.ceil(radius + (radius < GAUGE_RADIUS ? 1 : 3));
   }
 
-  /** Draws one disc with its middle at (x, y). */
+  /** Draws a disc on the canvas, centred at (x, y). */
   draw(g: Pen, look: Look, x: number, y: number): void {
     const { bitmap } = this.of(look);
     g.drawImage(bitmap, x - this.half, y - this.half, this.half * 2, this.half * 2);
   }
 
-  /** Draws one disc into memory. */
+  /** Draws a disc into the raster. */
   raster(into: Raster, look: Look, x: number, y: number, alpha: number): void {
     into.blit(this.of(look).sprite, x * this.ratio, y * this.ratio, alpha);
   }
@@ -72,7 +72,7 @@ export class Discs {
     return { bitmap: canvas.transferToImageBitmap(), sprite: { side, pixels } };
   }
 
-  /** Too small for a gauge: the colour alone; what is not up is hollow. */
+  /** Draws a disc that is too small for a progress ring. It is hollow unless the peer is up or stopped. */
   private dot(g: Pen, look: Look): void {
     const { palette, radius } = this;
     const color = look.progress < 0 ? palette.quiet : progressColor(look.progress, palette);
@@ -104,7 +104,7 @@ export class Discs {
     if (look.progress > 0 && !crashed)
       ring(g, rim, 0, look.progress, progressColor(look.progress, palette));
     const color = progressColor(Math.max(0, look.progress), palette);
-    // A quiet wash of the same hue, so that the whole is seen from afar.
+    // A light fill in the same hue keeps progress readable when zoomed out.
     const wash = look.done && radius < TICK_RADIUS ? 0.4 : 0.16;
     if (look.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, wash);
     if (look.status === Status.Paused) bars(g, radius);
@@ -128,7 +128,7 @@ function ring(g: Pen, radius: number, from: number, to: number, color: string) {
   g.stroke();
 }
 
-/** A paused peer's sign, at its lower right. */
+/** Draws the pause symbol at the lower right. */
 function bars(g: Pen, radius: number): void {
   const at = radius * 0.6;
   g.fillStyle = "#d9a441";
@@ -136,7 +136,7 @@ function bars(g: Pen, radius: number): void {
   g.fillRect(at + 4.5, at - 1, 2.5, 7);
 }
 
-/** A done peer's tick, at its lower right. */
+/** Draws the tick of a finished peer at the lower right. */
 function tick(g: Pen, radius: number, palette: Palette): void {
   if (radius < TICK_RADIUS) return;
   const at = radius * 0.7;
@@ -154,7 +154,7 @@ function tick(g: Pen, radius: number, palette: Palette): void {
   g.stroke();
 }
 
-/** Ready-made discs of every size that a picture has. */
+/** Sprite caches for all disc sizes in a graph. */
 export class DiscSizes {
   private readonly made = new Map<number, Discs>();
 
@@ -163,9 +163,9 @@ export class DiscSizes {
     readonly ratio: number,
   ) {}
 
-  /** The discs of about this radius, pixels. */
+  /** Returns the cache for approximately this radius in pixels. */
   of(radius: number): Discs {
-    // Half pixels are told apart while discs are small, whole ones beyond.
+    // Round small radii to quarter pixels and larger ones to whole pixels.
     const step = radius < 8 ? Math.round(radius * 4) / 4 : Math.round(radius);
     let discs = this.made.get(step);
     if (!discs) {

@@ -1,4 +1,4 @@
-// Puts one picture together: grounds, links, discs, marks, and comets above them.
+// Renders one frame in layers: partition backgrounds, links, discs, labels, and messages in flight on top.
 
 import type { Sides } from "../../model/partition";
 import { type Camera, type Size, toScreen } from "../camera";
@@ -19,50 +19,50 @@ import { groundRadius, sideColor } from "./sides";
 import { spot } from "./spot";
 import { drawCurves, LineRaster, type Pen } from "./strokes";
 
-/** Up to so many links are curved, and up to so many discs drawn by the canvas. */
+/** Limits for drawing with canvas paths and curved links. Larger graphs use the software raster. */
 const CURVED_MAX = 300;
 const CANVAS_DISCS_MAX = 120;
 
-/** A branch of the tree of first deliveries, from disc to disc. */
+/** An edge of the tree of first deliveries, as disc indices. */
 export interface ViewBranch {
   from: number;
   to: number;
-  /** Does it lead to the selected peer? */
+  /** Whether it lies on the path to the selected peer. */
   onWay: boolean;
 }
 
-/** What a picture shows at one moment. */
+/** Everything needed to render one frame. */
 export interface View {
   scene: Scene;
   camera: Camera;
   size: Size;
-  /** Pixels of the screen for one of the page. */
+  /** Device pixels per CSS pixel. */
   ratio: number;
-  /** Distance between neighbors, and between the peers inside a cell, in the picture's units. */
+  /** Spacing between discs, and between the peers inside a cell, in world units. */
   gap: number;
   inner: number | null;
   context: StrokeContext;
-  /** The sides of the partition in force. */
+  /** The sides of the active partition. */
   sides: Sides | null;
-  /** Links with a sign on them: they are cut, or worse than others. */
+  /** Cut or degraded links, which get a marker. */
   broken: readonly BrokenLink[];
-  /** Discs that are not dimmed; null for all. */
+  /** The discs that are not dimmed, or null if none is dimmed. */
   lit: ReadonlySet<number> | null;
-  /** Discs with a ring around them, and its colour. */
+  /** Discs with a highlight ring, and the ring's colour. */
   rings: readonly [number, string][];
-  /** Lines from disc to disc that lie over the links: the tree of first deliveries. */
+  /** The tree of first deliveries, drawn over the links. */
   branches: readonly ViewBranch[];
   captions: boolean;
   style: Style;
-  /** The peer whose relations matter, if any does. */
+  /** The peer whose relations are highlighted, if any. */
   meant: number | null;
-  /** Do the discs stand on a circle of keys? */
+  /** Whether the discs are placed on a key ring. */
   isCircle: boolean;
-  /** Names written into the picture, and where. */
+  /** Site labels and their positions. */
   names: readonly [string, [number, number]][];
 }
 
-/** Discs that are not meant, and discs of which nobody knows yet, are this faint. */
+/** Opacity of dimmed discs, and of discs whose state is still loading after a seek. */
 const FAINT = 0.25;
 
 function alphaOf(scene: Scene, lit: ReadonlySet<number> | null, index: number): number {
@@ -70,10 +70,10 @@ function alphaOf(scene: Scene, lit: ReadonlySet<number> | null, index: number): 
   return isMeant && !scene.isUntold(scene.units[index] ?? 0) ? 1 : FAINT;
 }
 
-/** One picture's canvas and memory. */
+/** Owns the canvas and raster buffers of one graph. */
 export class Easel {
   readonly comets = new Comets();
-  /** The lines of the overlay in the last picture, and what its longest bar stands for. */
+  /** Statistics of the last frame: the relation lines, and the value of the longest bar. */
   related: RelationReport = { drawn: 0, known: 0 };
   longest = 0;
   private readonly canvas = new OffscreenCanvas(1, 1);
@@ -90,7 +90,7 @@ export class Easel {
     this.pen = pen;
   }
 
-  /** Draws a picture with these links at once. */
+  /** Renders a frame synchronously. */
   paint(view: View, links: readonly Link[]): void {
     this.begin(view, links.length);
     if (this.curved(view, links.length)) drawCurves(this.pen, links, view.context);
@@ -100,7 +100,7 @@ export class Easel {
 
   private lines: LineRaster | null = null;
 
-  /** Draws a picture with all these links, a few milliseconds at a time; the last step has it done. */
+  /** Renders a frame incrementally, yielding after every `batch` links. */
   *inSteps(view: View, links: readonly Link[], batch: number): Generator<void> {
     this.begin(view, CURVED_MAX + 1 + links.length);
     for (const [i, link] of links.entries()) {
@@ -110,7 +110,7 @@ export class Easel {
     this.end(view, CURVED_MAX + 1 + links.length);
   }
 
-  /** Are links drawn as curves, and discs by the canvas? */
+  /** Returns whether links are drawn as curves and discs with the canvas API. */
   curved(view: View, links: number): boolean {
     return (
       links <= CURVED_MAX && view.scene.count <= CANVAS_DISCS_MAX && !view.scene.bench.aggregated
@@ -135,7 +135,7 @@ export class Easel {
     if (this.curved(view, links)) this.flush();
   }
 
-  /** What has been drawn into memory goes onto the canvas; what follows is drawn there. */
+  /** Copies the raster to the canvas. Later layers are drawn directly on the canvas. */
   private flush(): void {
     this.pen.setTransform(1, 0, 0, 1, 0, 0);
     this.raster.put(this.pen);
@@ -148,7 +148,7 @@ export class Easel {
     const visible = this.inSight(view);
     const isCurved = this.curved(view, links);
     const hasOverlay = view.isCircle || view.scene.bench.relations.links > 0;
-    // It lies under the discs, and is drawn by the canvas alone.
+    // The overlay lies under the discs and can only be drawn on the canvas.
     if (hasOverlay && !isCurved) this.flush();
     if (hasOverlay) this.overlay(view);
     if (isCurved || hasOverlay) {
@@ -164,7 +164,7 @@ export class Easel {
     this.marks(view, visible);
   }
 
-  /** Whom peers know, and the circle on which they stand. */
+  /** Draws the neighbor relations and the key ring. */
   private overlay(view: View): void {
     const { scene, camera, size, style, isCircle, meant, context } = view;
     const at = (peer: number): [number, number] | null => {
@@ -221,14 +221,14 @@ export class Easel {
     }
   }
 
-  /** The signs on links that are cut or worse. */
+  /** Draws the markers on cut and degraded links. */
   private signs({ broken, context }: View, bowed: boolean): void {
     const at = (index: number) => this.at(index);
     const radius = (index: number) => this.radius(index);
     drawBroken(this.pen, broken, { at, radius, bowed, palette: context.palette });
   }
 
-  /** Where a disc is on the screen. */
+  /** Returns the screen position of a disc. */
   private at(index: number): [number, number] {
     const { view } = this;
     if (!view) return [0, 0];
@@ -237,7 +237,7 @@ export class Easel {
     return toScreen(view.camera, view.size, x, y);
   }
 
-  /** How large a disc is on the screen. */
+  /** Returns the radius of a disc in pixels. */
   private radius(index: number): number {
     const { view } = this;
     if (!view) return 0;
@@ -246,7 +246,7 @@ export class Easel {
     return radiusFor(view.gap * camera.scale) * (scene.sizes?.[index] ?? 1);
   }
 
-  /** The discs in sight; cells are no discs. */
+  /** Returns the indices of the visible discs, excluding cells. */
   private inSight({ scene, size }: View): number[] {
     const out: number[] = [];
     const first = scene.bench.aggregated ? scene.bench.groups.count : 0;
@@ -289,7 +289,7 @@ export class Easel {
     placeNames(this.pen, view.names, palette.quiet);
   }
 
-  /** The picture as it is, with comets where they are at `now`; it can be had once. */
+  /** Returns the rendered frame with the messages in flight at `now`. Can be called only once per frame. */
   bitmap(now: number): ImageBitmap {
     const { view } = this;
     if (view && this.comets.busy) {
@@ -299,7 +299,7 @@ export class Easel {
     return this.canvas.transferToImageBitmap();
   }
 
-  /** The last picture with its comets further on. */
+  /** Returns the last frame again, with the messages in flight advanced to `now`. */
   fly(now: number): ImageBitmap {
     const { view, sky } = this;
     sky.copy(this.still);

@@ -1,4 +1,4 @@
-// Which link is at a place on the screen.
+// Hit testing for links.
 
 import { type Camera, type Size, toScreen } from "../camera";
 import type { LinkCard } from "../talk";
@@ -6,12 +6,12 @@ import type { Link } from "./links";
 import type { Scene } from "./scene";
 import { bend } from "./strokes";
 
-/** How close a pointer must be, pixels. */
+/** Maximum distance from the pointer to a link. */
 const REACH_PX = 5;
 
 type Point = [number, number];
 
-/** The nearest link within reach; the one drawn last among equals. */
+/** Returns the nearest link within reach. On a tie, the one drawn last wins. */
 export function hitLink(
   links: readonly Link[],
   scene: Scene,
@@ -36,9 +36,9 @@ export function hitLink(
   return found;
 }
 
-/** Is a place far from all of a link? */
+/** Returns whether the point lies outside the link's padded bounding box. */
 function beside(a: Point, b: Point, at: Point): boolean {
-  // A curve bows by less than a tenth of its length.
+  // A curve deviates from the straight line by less than a tenth of its length.
   const margin = REACH_PX + 0.1 * (Math.abs(b[0] - a[0]) + Math.abs(b[1] - a[1]));
   return (
     at[0] < Math.min(a[0], b[0]) - margin ||
@@ -74,7 +74,7 @@ function fromCurve(a: Point, b: Point, at: Point): number {
   return best;
 }
 
-/** What the page is told of a link. */
+/** Summarizes a link for the main thread. */
 export function linkCard(link: Link, scene: Scene, hidden: readonly number[]): LinkCard {
   const kinds = new Map<number, [number, number, number]>();
   let lost = 0;

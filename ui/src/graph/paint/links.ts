@@ -1,42 +1,42 @@
-// Which links a picture has, which of them are drawn, and how each of them looks.
+// Collects the links of a graph, selects those to draw, and computes their opacity and width.
 
 import type { Edge } from "../../model/edges";
 import type { Bench } from "../../model/run";
 import type { Measure } from "../talk";
 import type { Scene } from "./scene";
 
-/** A faded link stays just visible, so that the shape of the network does. */
+/** Faded links stay faintly visible, to show the shape of the network. */
 export const OPACITY_MIN = 0.07;
 export const OPACITY_MAX = 0.8;
-/** Older than this, seconds of run time, a link has faded to the least. */
+/** Age, in seconds of run time, at which a link reaches its minimum opacity. */
 const FADED_S = 4;
-/** Ages are told apart in so many steps when the latest links are chosen. */
+/** Number of age buckets used to select the most recent links. */
 const STEPS = 512;
 
-/** A link as drawn: between two discs of the picture. */
+/** A drawn link between two discs. */
 export interface Link {
   from: number;
   to: number;
-  /** What it stands for: several links when one of its ends is a group. */
+  /** The underlying edges. There can be several if one end is a group. */
   edges: Edge[];
-  /** Messages and bytes of the kinds that are shown. */
+  /** Messages and bytes of the visible kinds. */
   count: number;
   bytes: number;
-  /** The kind that most of them are. */
+  /** The most frequent kind. */
   kind: number;
-  /** Run time of the latest message that arrived, seconds. */
+  /** Run time of the last delivered message, in seconds. */
   last: number;
-  /** Whether a cut or a partition is in its way. */
+  /** Whether a cut or a partition blocks it. */
   isBlocked?: boolean;
 }
 
-/** The links of a picture, gathered anew when the run or the picture has changed. */
+/** The links of a graph, rebuilt whenever the run or the scene changes. */
 export class Links {
   list: Link[] = [];
-  /** Where a disc is a group, the links between the same two are one: by both discs' indices. */
+  /** With grouping, links between the same two discs are merged. Keyed by the pair of disc indices. */
   private merged = new Map<number, Link>();
 
-  /** Gathers all links between the discs of a scene, without the kinds that are not shown. */
+  /** Collects all links between the discs of a scene, ignoring hidden message kinds. */
   gather(bench: Bench, scene: Scene, community: number | null, hidden: ReadonlySet<number>): void {
     this.list = [];
     this.merged.clear();
@@ -69,7 +69,7 @@ export class Links {
     known.last = Math.max(known.last, link.last);
   }
 
-  /** The latest links, at most `max` and all that touch `focus`; the latest comes last. */
+  /** Returns up to `max` of the most recent links, oldest first, followed by all links that touch `focus`. */
   latest(now: number, max: number, focus: number): Link[] {
     const steps = this.list.map((link) => step(now - link.last));
     const counts = new Uint32Array(STEPS);
@@ -80,7 +80,7 @@ export class Links {
       ends[s] = Math.min(room, counts[s] ?? 0);
       room -= ends[s] ?? 0;
     }
-    // Old ones first, so that the latest lie on top.
+    // Oldest first, so that recent links are drawn on top.
     const out: Link[][] = Array.from({ length: STEPS }, () => []);
     const near: Link[] = [];
     for (const [i, link] of this.list.entries()) {
@@ -92,7 +92,7 @@ export class Links {
   }
 }
 
-/** Which step of age a link is in: fine for fresh ones. */
+/** Returns the bucket for an age. Buckets are finer for recent links. */
 function step(age_s: number): number {
   const share = 1 - 2 ** -Math.max(0, age_s);
   return Math.min(STEPS - 1, Math.floor(share * STEPS));
@@ -112,21 +112,20 @@ function shown(edge: Edge, from: number, to: number, hidden: ReadonlySet<number>
   return kind < 0 ? null : { from, to, edges: [edge], count, bytes, kind, last: edge.last };
 }
 
-/** Does a link begin or end at a disc? */
 export function touches(link: Link, index: number): boolean {
   return index >= 0 && (link.from === index || link.to === index);
 }
 
-/** How visible a link is: halves with each second of run time since its last message. */
+/** Returns a link's opacity, which halves with each second of run time since its last message. */
 export function opacity(age_s: number): number {
   if (age_s >= FADED_S) return OPACITY_MIN;
   return OPACITY_MIN + (OPACITY_MAX - OPACITY_MIN) * 2 ** -Math.max(0, age_s);
 }
 
-/** Bytes that weigh as much as one message. */
+/** Number of bytes that widen a link as much as one message does. */
 const BYTES_A_MESSAGE = 128;
 
-/** Width at the sender's end, pixels: the logarithm of the messages, or of the bytes. */
+/** Returns the width at the sender's end in pixels, logarithmic in the message or byte count. */
 export function width(link: { count: number; bytes: number }, by: Measure): number {
   return 0.8 + 0.55 * Math.log2(1 + (by === "count" ? link.count : link.bytes / BYTES_A_MESSAGE));
 }

@@ -1,4 +1,4 @@
-// How links are drawn in one picture: what all strokes of it have in common.
+// Computes the geometry, colour and opacity of each link's stroke.
 
 import { type Camera, type Size, toScreen } from "../camera";
 import { kindColor, type Palette } from "../colors";
@@ -6,47 +6,46 @@ import type { Measure } from "../talk";
 import { type Link, OPACITY_MAX, OPACITY_MIN, opacity, touches, width } from "./links";
 import type { Scene } from "./scene";
 
-/** So many links may be drawn in full; more are drawn fainter, or they would hide each other. */
+/** With more links than this, all are drawn fainter so that they do not hide each other. */
 const SPARSE = 160;
 
-/** A selected peer's links never fade below this. */
+/** Minimum opacity of the selected peer's links. */
 const SELECTED_MIN = 0.9;
 
-/** What the strokes of a picture depend on. */
 export interface StrokeContext {
   scene: Scene;
   camera: Camera;
   size: Size;
   palette: Palette;
   by: Measure;
-  /** The moment that is looked at, seconds of the run. */
+  /** The displayed run time, in seconds. */
   now: number;
-  /** Only links that touch this disc are drawn in full, when not -1. */
+  /** Unless -1, only the links that touch this disc are drawn at full opacity. */
   focus: number;
-  /** Links that touch the selected disc are seen well, when not -1. */
+  /** Unless -1, the links that touch this disc are highlighted. */
   selected: number;
   /** The links that are emphasised, if any. */
   chosen: ReadonlySet<Link>;
-  /** Faints what is not emphasised, 0 to 1. */
+  /** Opacity factor for links that are not emphasised, from 0 to 1. */
   dim: number;
   /** Radius of a peer's disc. */
   radius: number;
 }
 
-/** A link on the screen, from rim to rim. One is reused for all. */
+/** A link in screen coordinates, from rim to rim. A single instance is reused for all links. */
 export interface Stroke {
   start: [number, number];
   end: [number, number];
-  /** The discs' middles. */
+  /** The centres of the two discs. */
   a: [number, number];
   b: [number, number];
   color: string;
   alpha: number;
-  /** Width at the start, pixels. */
+  /** Width at the start, in pixels. */
   wide: number;
 }
 
-/** Says of one link after the other how it is drawn; remembers what is the same for all. */
+/** Computes the strokes of one frame and caches the values that they share. */
 export class Strokes {
   private readonly colors: string[] = [];
   private readonly thin: number;
@@ -64,7 +63,7 @@ export class Strokes {
     this.crowd = Math.min(1, Math.sqrt(SPARSE / Math.max(1, count)));
   }
 
-  /** Where and how a link is drawn; null when it is out of sight, or too short to be seen. */
+  /** Returns a link's stroke, or null if the link is off screen or too short to see. */
   of(link: Link): Stroke | null {
     const { scene, camera, size, palette, radius } = this.context;
     const { places, sizes } = scene;

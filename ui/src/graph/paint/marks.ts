@@ -1,11 +1,11 @@
-// Draws what lies over the discs: numbers inside them, captions beside them, rings around those chosen.
+// Draws the annotations of discs: numbers inside, captions beside, and highlight rings around them.
 
 import { kindColor, mix } from "../colors";
 import type { Discs } from "./discs";
 import type { Scene } from "./scene";
 import type { Pen } from "./strokes";
 
-/** From this radius on, pixels, there is room for the number inside. */
+/** Minimum radius in pixels for a number to fit inside a disc. */
 const NUMBER_RADIUS = 9;
 /** How strongly a role colours the middle of its disc. */
 const ROLE_TINT = 0.55;
@@ -14,18 +14,16 @@ const FONT = "system-ui, sans-serif";
 type Point = [number, number];
 type Side = "left" | "right" | "above" | "below";
 
-/** What marks are drawn over. */
 export interface Ground {
   scene: Scene;
-  /** Discs in sight. */
+  /** Indices of the visible discs. */
   visible: readonly number[];
-  /** Where a disc is on the screen, and how large. */
+  /** The screen position and radius of a disc. */
   at: (index: number) => Point;
   radius: (index: number) => number;
   palette: Discs["palette"];
 }
 
-/** Draws a ring around a disc. */
 export function halo(g: Pen, at: Point, radius: number, color: string, wide = 2): void {
   g.strokeStyle = color;
   g.lineWidth = wide;
@@ -58,7 +56,7 @@ export function numbers(g: Pen, { scene, visible, at, radius, palette }: Ground)
   }
 }
 
-/** A caption, where it is written, and the room that it takes: left, top, right, bottom. */
+/** A positioned caption. Its bounding box is [left, top, right, bottom]. */
 interface Caption {
   text: string;
   x: number;
@@ -67,7 +65,7 @@ interface Caption {
   box: [number, number, number, number];
 }
 
-/** Writes captions beside the discs, away from the middle of them all; none over another or a disc. */
+/** Draws captions on the outward side of the discs, skipping any that would overlap a disc or a caption. */
 export function captions(g: Pen, ground: Ground): void {
   const { scene, visible, at, palette } = ground;
   g.font = `11px ${FONT}`;
@@ -113,7 +111,7 @@ function overlap(a: Caption["box"], b: Caption["box"]): boolean {
   return a[0] < b[2] && b[0] < a[2] && a[1] < b[3] && b[1] < a[3];
 }
 
-/** The middle of the discs in sight, and how far they reach from it. */
+/** Returns the centroid of the points and their maximum distance from it. */
 function middleOf(places: readonly Point[]): [number, number, number] {
   const count = Math.max(1, places.length);
   const cx = places.reduce((sum, [x]) => sum + x, 0) / count;
@@ -122,14 +120,14 @@ function middleOf(places: readonly Point[]): [number, number, number] {
   return [cx, cy, reach];
 }
 
-/** On which side of a disc there is most room for its caption: away from the middle, if far out. */
+/** Chooses the side for a caption: outward for discs far from the centre, otherwise below. */
 function sideOf(dx: number, dy: number): Side {
   if (Math.hypot(dx, dy) < 0.6) return "below";
   if (Math.abs(dx) > Math.abs(dy) * 0.35) return dx < 0 ? "left" : "right";
   return dy < 0 ? "above" : "below";
 }
 
-/** Names of places or groups, in the middle of their peers. */
+/** Draws the site labels. */
 export function placeNames(g: Pen, names: readonly [string, Point][], color: string): void {
   g.font = `600 12px ${FONT}`;
   g.textAlign = "center";

@@ -1,23 +1,22 @@
-// How many links there is time to draw at once: fewer when they take too long, more when there is time.
+// Adapts the number of links per frame to the measured rendering time.
 
 const LINKS_MIN = 400;
 const LINKS_MAX = 60_000;
-/** Between groups of peers, links are a hint of where traffic is, no more. */
+/** Links between groups only indicate where the traffic is, so fewer are enough. */
 const GROUP_LINKS_MAX = 800;
 
-/** Follows how long pictures take. */
 export class Pace {
   private max = 2000;
 
-  /** Pictures should take no longer than this, milliseconds. */
+  /** `paint_ms` is the target rendering time per frame. */
   constructor(private readonly paint_ms: number) {}
 
-  /** Links to draw now. */
+  /** Returns the number of links to draw in the next frame. */
   links(aggregated: boolean): number {
     return aggregated ? Math.min(GROUP_LINKS_MAX, this.max) : this.max;
   }
 
-  /** Takes how long a picture took. */
+  /** Records the rendering time of a frame. */
   took(ms: number): void {
     const factor = ms > this.paint_ms * 1.5 ? 0.75 : ms < this.paint_ms / 2 ? 1.15 : 1;
     this.max = Math.min(LINKS_MAX, Math.max(LINKS_MIN, Math.round(this.max * factor)));

@@ -1,14 +1,14 @@
-// Ways from peer to peer over the links seen.
+// Shortest paths between peers over the observed links.
 
 import type { Edge } from "../../model/edges";
 
-/** A way, and whether all its links go the way of the messages. */
+/** `forward` is set if every link of the path points in the direction of its messages. */
 export interface Path {
   peers: number[];
   forward: boolean;
 }
 
-/** The shortest way along the messages; when there is none, against some of them; null when there is none. */
+/** Returns the shortest directed path, otherwise the shortest undirected one, otherwise null. */
 export function shortest(edges: readonly Edge[], from: number, to: number): Path | null {
   const forward = search(edges, from, to, false);
   if (forward) return { peers: forward, forward: true };
@@ -16,7 +16,7 @@ export function shortest(edges: readonly Edge[], from: number, to: number): Path
   return any && { peers: any, forward: false };
 }
 
-/** Breadth first; among equally short ways, the one that was seen first. */
+/** Breadth-first search. Ties go to the link that was observed first. */
 function search(edges: readonly Edge[], from: number, to: number, both: boolean): number[] | null {
   const next = new Map<number, number[]>();
   const join = (a: number, b: number) => {

@@ -1,5 +1,5 @@
-// One picture, on the thread that paints: keeps its scene in step with the run, and paints it when
-// something has changed and the page has shown the one before.
+// The worker's side of one graph. Keeps the scene in sync with the run, and renders a frame when something has changed
+// and the main thread has displayed the previous frame.
 
 import type { EdgeRow, Word } from "../../api/types";
 import { type Grouping, grouping } from "../../model/grouping";
@@ -21,20 +21,20 @@ import { type Path, shortest } from "./paths";
 import { Scene, unitsOf } from "./scene";
 import { type Chosen, chosenOf, viewOf } from "./view";
 
-/** Between two pictures, unless a hand moves something; more when painting takes long: others need the machine. */
+/** Minimum frame interval, except during user interaction. It grows with the rendering time to limit CPU use. */
 const DRAW_EVERY_MS = 50;
 const DRAW_SHARE = 3;
-/** Groups of connected peers are found anew at most so often. */
+/** Minimum interval between recomputations of the groups. */
 const REGROUP_EVERY_MS = 400;
-/** After a jump in time, the picture stands until all peers are told again, or so long. */
+/** After a seek, rendering pauses until all peers have been resent, for at most this long. */
 const HOLD_MS = 200;
-/** But while somebody jumps on and on, not longer than this. */
+/** Maximum time without a frame during repeated seeks. */
 const STAND_MS = 400;
-/** Once nothing has changed for so long, all links are drawn, however many. */
+/** After this idle time, a complete frame with all links is rendered. */
 const REST_MS = 200;
-/** How long a step of that may take. */
+/** Time slice for rendering the complete frame. */
 const STEP_MS = 10;
-/** Links drawn between two looks at the clock. */
+/** Number of links drawn between checks of the clock. */
 const BATCH = 250;
 
 export class Picture {
@@ -46,9 +46,9 @@ export class Picture {
   private readonly easel = new Easel();
   private readonly links = new Links();
   private readonly book = new NetworkHistory();
-  /** The links on which something is wrong. */
+  /** Cache of the cut and degraded links. */
   private broken: Broken | null = null;
-  /** While a hand moves something, pictures come as fast as screens show them. */
+  /** Frames have a smaller time budget during user interaction, to keep up with the display. */
   private readonly paces = { moving: new Pace(12), still: new Pace(28) };
   private moving = false;
   private paint_ms = 0;
@@ -59,13 +59,13 @@ export class Picture {
   private path: Path | null = null;
   private glide: Glide | null = null;
   private stale = true;
-  /** Do peers stand elsewhere than before, by the protocol's own account? */
+  /** Whether the protocol has reported new peer positions. */
   private hasMoved = false;
   private wanted = false;
-  /** Has the page not shown the last picture yet? */
+  /** Whether the main thread has yet to display the last frame. */
   private waiting = false;
   private holdUntil = 0;
-  /** The peers as told since the last jump, and as they were before it while it is being told. */
+  /** The peers received since the last seek and, until those are complete, the peers from before it. */
   private peers: Peers;
   private before: Peers | null = null;
   private heard = 0;
@@ -87,7 +87,7 @@ export class Picture {
     this.regroup();
   }
 
-  /** Ends timers and forces. */
+  /** Stops the timers and the force layout. */
   end(): void {
     this.arrangement.end();
     clearTimeout(this.timer);
@@ -95,7 +95,7 @@ export class Picture {
     clearTimeout(this.grouping_timer);
   }
 
-  /** The run has news; `rows` are the messages that travel before the eyes. */
+  /** Handles an update of the run. `rows` are the messages to animate. */
   news(rows: readonly EdgeRow[], word: Word): void {
     this.hold(word);
     this.stale = true;
@@ -111,13 +111,13 @@ export class Picture {
     this.want(false);
   }
 
-  /** After a jump, waits until all peers are told again, so that nothing flickers. */
+  /** After a seek, suspends rendering until all peers have been resent, to avoid flicker. */
   private hold(word: Word): void {
     if (word.type === "hello") {
       this.holdUntil = Math.min(performance.now() + HOLD_MS, this.drawnAt + STAND_MS);
       const was = this.before ?? this.peers;
       this.peers = this.bench.peers;
-      // At the beginning, or of another run, there is nothing to go by.
+      // The previous state is no use if it is empty or has a different number of peers.
       this.before = was.size > 0 && was.size === this.peers.size ? was : null;
       this.heard = 0;
       this.easel.comets.clear();
@@ -138,7 +138,7 @@ export class Picture {
     return { from: a, to: b, color: kindColor(this.scene.kindSlot(kind), this.style.palette.dark) };
   }
 
-  /** Follows peers that join, groups that form, and partitions that begin and end. */
+  /** Updates the scene for new peers, changed groups, and partitions that start or end. */
   private refresh(): void {
     const { collapse } = this.style;
     const parted = this.foresee();
@@ -151,7 +151,7 @@ export class Picture {
         this.refresh();
         this.want(false);
       }, wait + 1);
-    // Who is in which community is not known yet while a jump is being told.
+    // Community membership is incomplete while a seek is loading.
     if (this.before === null) this.follow();
     if (this.hasMoved && this.style.layout === "own")
       this.placed(this.arrangement.place(this.scene, "own"));
@@ -159,7 +159,7 @@ export class Picture {
     this.arrangement.feed();
   }
 
-  /** Looks at the network's faults in force; true when they are others than before. */
+  /** Updates the active network faults. Returns whether they changed. */
   private foresee(): boolean {
     const { bench } = this;
     const isOther = this.book.look(bench.run.plan, bench.now, bench.aggregated ? 0 : bench.size);
@@ -167,7 +167,7 @@ export class Picture {
     return isOther;
   }
 
-  /** Makes a new scene when there are other units than those shown. */
+  /** Rebuilds the scene if the set of units has changed. */
   private follow(): void {
     const units = unitsOf(this.bench, this.community, this.grouping, this.style.opened);
     const same =
@@ -194,7 +194,7 @@ export class Picture {
     this.placed(this.arrangement.place(this.scene, this.style.layout));
   }
 
-  /** Tells the page where everything is now. */
+  /** Sends the current positions to the main thread. */
   private placed(anew: boolean): void {
     const { scene } = this;
     this.gaps = { gap: outerGap(scene), inner: innerGap(scene) };
@@ -207,7 +207,7 @@ export class Picture {
     this.want(false);
   }
 
-  /** Does what the page says. */
+  /** Handles a message from the main thread. */
   obey(word: ToStudio): void {
     if (word.type === "look") this.look(word.size, word.ratio, word.camera);
     else if (word.type === "style") this.restyle(word.style);
@@ -236,13 +236,13 @@ export class Picture {
 
   private relayout(): void {
     const { scene, style } = this;
-    // Forces move the discs themselves.
+    // The force layout has its own animation.
     const glides = !style.still && style.layout !== "force";
     this.glide = glides ? Glide.from(scene.places, performance.now()) : null;
     this.placed(this.arrangement.place(scene, style.layout));
   }
 
-  /** The run's plan has become another: places and partitions may have. */
+  /** Handles a change of the run's plan, which can affect sites and partitions. */
   replan(): void {
     this.regroup();
     this.refresh();
@@ -262,7 +262,7 @@ export class Picture {
     this.post({ type: "probed", picture: this.id, ask, link: card });
   }
 
-  /** Asks for a new picture: at once when a hand moves something, else at a steady pace. */
+  /** Schedules a frame: immediately if `urgent` (user interaction), otherwise at the throttled rate. */
   private want(urgent: boolean): void {
     this.wanted = true;
     this.moving ||= urgent;
@@ -273,7 +273,7 @@ export class Picture {
     else this.later(Math.max(now, this.holdUntil, this.drawnAt + this.every));
   }
 
-  /** Time between two pictures that nobody waits for. */
+  /** The interval between non-urgent frames. */
   private get every(): number {
     return Math.max(DRAW_EVERY_MS, DRAW_SHARE * this.paint_ms);
   }
@@ -283,7 +283,7 @@ export class Picture {
     this.timer = setTimeout(() => this.draw(), Math.max(0, at - performance.now()));
   }
 
-  /** The page has shown the last picture. */
+  /** Called when the main thread has displayed the last frame. */
   private shown(): void {
     this.waiting = false;
     if (this.wanted) this.want(this.moving);
@@ -322,7 +322,7 @@ export class Picture {
     if (!isComplete && !this.wanted) this.rest = setTimeout(() => this.complete(), REST_MS);
   }
 
-  /** Nothing changes: all links are drawn, step by step, unless something does. */
+  /** Renders all links in time slices while idle. Any change cancels it. */
   private complete(): void {
     const chosen = this.choose(Number.MAX_SAFE_INTEGER);
     const steps = this.easel.inSteps(this.view(chosen), chosen.links, BATCH);
@@ -362,7 +362,7 @@ export class Picture {
     });
   }
 
-  /** The links on which something is wrong: gathered anew when the links or the faults have changed. */
+  /** Returns the cut and degraded links, recomputed when the links or the faults have changed. */
   private wrong(): Broken {
     const { networkState } = this.book;
     this.broken ??= brokenOf(

@@ -1,11 +1,10 @@
-// The links that pull discs together in the force layout.
+// Builds the weighted links for the force layout.
 
 import type { Scene } from "./scene";
 
-/** Links that the force layout takes in. */
 const LINKS_MAX = 40_000;
 
-/** Links (from, to, weight, ...), by index of disc; those between the same two are one. */
+/** Returns links as (from, to, weight, ...) by disc index, merging those between the same two discs. */
 export function linksOf(scene: Scene): Float32Array {
   const weights = new Map<number, number>();
   const { count } = scene;

@@ -1,7 +1,7 @@
-// Draws very many links and dots into memory, pixel by pixel: where a browser has no graphics
-// processor, its canvas takes some fifty microseconds a shape, and this takes one or two.
+// Software rasterizer for very many links and dots. Without a GPU, a canvas takes about 50 microseconds per shape,
+// whereas this takes one or two.
 
-/** A colour as the buffer holds it: alpha, blue, green, red from the highest byte. */
+/** A packed colour: alpha, blue, green and red, from the most significant byte. */
 export type Rgb = number;
 
 /** Packs "#rrggbb" or "rgb(r, g, b)". */
@@ -12,20 +12,20 @@ export function pack(color: string): Rgb {
   return 0xff000000 | ((b ?? 0) << 16) | ((g ?? 0) << 8) | (r ?? 0);
 }
 
-/** A small square picture with transparency. */
+/** A small square image with transparency. */
 export interface Sprite {
   side: number;
   pixels: Int32Array;
 }
 
-/** An opaque picture in memory. All lengths are in pixels of the screen, not of the page. */
+/** An opaque pixel buffer. All lengths are in device pixels, not CSS pixels. */
 export class Raster {
   private image = new ImageData(1, 1);
   private pixels = new Int32Array(this.image.data.buffer);
   private width = 1;
   private height = 1;
 
-  /** Starts a picture of one colour. */
+  /** Resizes the buffer and fills it with the background colour. */
   begin(width: number, height: number, paper: Rgb): void {
     if (width !== this.width || height !== this.height) {
       this.image = new ImageData(width, height);
@@ -36,12 +36,12 @@ export class Raster {
     this.pixels.fill(paper);
   }
 
-  /** Puts the picture onto a canvas of the same size. */
+  /** Copies the buffer to a canvas of the same size. */
   put(g: OffscreenCanvasRenderingContext2D): void {
     g.putImageData(this.image, 0, 0);
   }
 
-  /** Starts with what is on a canvas. */
+  /** Replaces the buffer with the contents of a canvas. */
   take(g: OffscreenCanvasRenderingContext2D): void {
     this.image = g.getImageData(0, 0, g.canvas.width, g.canvas.height);
     this.pixels = new Int32Array(this.image.data.buffer);
@@ -49,14 +49,14 @@ export class Raster {
     this.height = this.image.height;
   }
 
-  /** Starts with what another one holds. */
+  /** Replaces the buffer with a copy of another. */
   copy(other: Raster): void {
     if (other.width !== this.width || other.height !== this.height)
       this.begin(other.width, other.height, 0);
     this.pixels.set(other.pixels);
   }
 
-  /** Covers every pixel with a colour, as much as `cover` says, from 0 to 256. */
+  /** Blends a colour into every pixel, with the alpha (0 to 256) that `cover` returns. */
   shade(color: Rgb, cover: (at: number) => number): void {
     for (let at = 0; at < this.pixels.length; at++) {
       const alpha = cover(at);
@@ -64,7 +64,7 @@ export class Raster {
     }
   }
 
-  /** Covers a rectangle with a colour; edges fall on whole pixels. */
+  /** Blends a rectangle, rounded to whole pixels. */
   rect(x: number, y: number, width: number, height: number, color: Rgb, alpha: number): void {
     const left = Math.max(0, Math.round(x));
     const right = Math.min(this.width, Math.round(x + width));
@@ -75,10 +75,10 @@ export class Raster {
         this.blend(at, color, cover);
   }
 
-  /** Covers a pixel with a colour, `alpha` from 0 to 256. */
+  /** Blends a colour into one pixel, with `alpha` from 0 to 256. */
   private blend(at: number, color: Rgb, alpha: number): void {
     const under = this.pixels[at] ?? 0;
-    // Red and blue together, then green: two multiplications for three channels.
+    // Blend red and blue together, then green: two multiplications for three channels.
     const rb = under & 0xff00ff;
     const g = under & 0x00ff00;
     const mixedRb = rb + ((((color & 0xff00ff) - rb) * alpha) >> 8);
@@ -86,15 +86,15 @@ export class Raster {
     this.pixels[at] = 0xff000000 | (mixedRb & 0xff00ff) | (mixedG & 0x00ff00);
   }
 
-  /** A straight line that is `wide` at its beginning and comes to a point at its end. */
+  /** Draws a straight line that tapers from width `wide` to a point. */
   taper(x0: number, y0: number, x1: number, y1: number, wide: number, color: Rgb, alpha: number) {
     const steep = Math.abs(y1 - y0) > Math.abs(x1 - x0);
-    // Walk along the longer axis; `u` runs along it, `v` across.
+    // Iterate over the major axis `u`. `v` is the minor axis.
     const [u0, v0, u1, v1] = steep ? [y0, x0, y1, x1] : [x0, y0, x1, y1];
     const length = u1 - u0;
     if (Math.abs(length) < 1) return;
     const slope = (v1 - v0) / length;
-    // A slanting line is cut across at an angle, where it is wider.
+    // Measured along the minor axis, a slanted line is wider than its perpendicular width.
     const across = wide * Math.hypot(1, slope);
     const limitU = steep ? this.height : this.width;
     const limitV = steep ? this.width : this.height;
@@ -117,7 +117,7 @@ export class Raster {
     }
   }
 
-  /** Copies a small picture with transparency, its middle at (x, y). */
+  /** Blends a sprite centred at (x, y). */
   blit({ side, pixels }: Sprite, x: number, y: number, alpha = 1): void {
     const left = Math.round(x - side / 2);
     const top = Math.round(y - side / 2);

@@ -1,5 +1,5 @@
-// Draws whom peers know: thin lines of the overlay under the discs. On a circle they are arcs that meet it
-// upright, so that neighbors hug its rim and far ones cross near its middle.
+// Draws neighbor relations as thin lines under the discs. On a key ring they are arcs perpendicular to the ring, so
+// that short links stay near the rim and long ones pass near the centre.
 
 import { type Camera, type Size, toScreen } from "../camera";
 import { relationColor } from "../colors";
@@ -8,36 +8,35 @@ import { COPIES } from "./circle";
 import type { Scene } from "./scene";
 import type { Pen } from "./strokes";
 
-/** So many lines can be told apart; of more, only those of the peer that is meant are drawn. */
+/** With more lines than this, only those of the highlighted peer are drawn. */
 const LINES_MAX = 700;
-/** The more lines, the fainter each: so many are drawn at full strength. */
+/** With more lines than this, they are drawn progressively fainter. */
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
-/** Lines to others than the first one, of the strength of that. */
+/** Opacity of the lines to further neighbors, relative to the line to the first. */
 const FURTHER = 0.4;
-/** Lines of other peers, while one is meant. */
+/** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;
 
-/** Where lines go, and whose matter. */
 export interface Web {
   scene: Scene;
   camera: Camera;
   size: Size;
   style: Style;
-  /** Where a peer is on the screen: on a circle its true place, whatever its disc has stepped aside for. */
+  /** Returns a peer's screen position. On a key ring this is its true position, even if its disc was moved. */
   at: (peer: number) => [number, number] | null;
-  /** The peer that is pointed at, else the selected one; null for none. */
+  /** The hovered peer, otherwise the selected one, otherwise null. */
   meant: number | null;
   isCircle: boolean;
 }
 
-/** Draws the lines of all relations that are shown; says how many. */
+/** Draws all visible relations and returns the line counts. */
 export function drawRelations(g: Pen, web: Web): RelationReport {
   const { scene, style, meant } = web;
   const { relations } = scene.bench;
   const hidden = new Set(style.hiddenRelations);
-  // On a circle, copies are seen on its line.
+  // On a key ring, replicas are shown as arcs of the ring instead.
   if (web.isCircle) hidden.add(relations.named(COPIES));
   const shown = relations.totals.reduce(
     (sum, [, links], name) => sum + (hidden.has(name) ? 0 : links),
@@ -87,7 +86,7 @@ function linesOf(
   web.scene.bench.relations.each(peer, (name, others) => {
     if (hidden.has(name)) return;
     g.strokeStyle = relationColor(name, palette.dark);
-    // The first one matters most.
+    // Emphasise the first neighbor.
     g.globalAlpha = alpha;
     draw(others.slice(0, 1));
     g.globalAlpha = alpha * (peer === web.meant ? 1 : FURTHER);
@@ -96,7 +95,7 @@ function linesOf(
   return drawn;
 }
 
-/** An arc between two points of the circle that meets it at right angles. */
+/** Draws an arc that meets the ring at right angles at both ends. */
 function upright(g: Pen, from: [number, number], to: [number, number], { camera, size }: Web) {
   const middle = toScreen(camera, size, 0, 0);
   const [a, b] = [
@@ -104,7 +103,7 @@ function upright(g: Pen, from: [number, number], to: [number, number], { camera,
     Math.atan2(to[1] - middle[1], to[0] - middle[0]),
   ];
   const half = Math.abs(Math.atan2(Math.sin(b - a), Math.cos(b - a))) / 2;
-  // Opposite each other, they are joined by a straight line.
+  // Nearly opposite points get a straight line.
   if (half > 1.55) g.lineTo(...to);
   else g.arcTo(...middle, ...to, camera.scale * Math.tan(half));
 }

@@ -1,4 +1,4 @@
-// What one picture shows: peers, groups of peers, or both; and how each of them looks now.
+// The contents of one graph: its peers and groups, and their current appearance.
 
 import { captionOf, isDown, isName } from "../../model/caption";
 import type { Grouping } from "../../model/grouping";
@@ -15,27 +15,26 @@ import {
   unitOfGroup,
 } from "../talk";
 
-/** How a disc looks. */
 export interface Look {
   status: number;
-  /** 0 to 1, or -1 without a target. */
+  /** From 0 to 1, or -1 if there is no target. */
   progress: number;
   done: boolean;
 }
 
-/** A group's disc is so much larger than a peer's: its area grows with the root of its peers. */
+/** Maximum size of a group's disc relative to a peer's. The size grows sublinearly with the peer count. */
 const GROUP_SIZE_MAX = 5;
 
-/** The discs of one picture, in the order of drawing. */
+/** The discs of one graph, in drawing order. */
 export class Scene {
   readonly units: Int32Array;
-  /** How many times larger than a peer's disc each is; null when all are peers. */
+  /** The size of each disc relative to a peer's, or null if there are no groups. */
   readonly sizes: Float32Array | null;
-  /** Where each disc is: x, y, x, y, ... */
+  /** Disc positions: x, y, x, y, ... */
   places: Float32Array;
-  /** The distance between neighbors, where the layout knows it better than a look at the places. */
+  /** The disc spacing if the layout defines it. Otherwise it is estimated from the positions. */
   gap: number | null = null;
-  /** The peers as they were before a jump in time that is still being told. */
+  /** The peers' state before a seek that is still loading. */
   before: Peers | null = null;
   slots: Style["slots"];
   private readonly indexByPeer: Int32Array;
@@ -44,7 +43,7 @@ export class Scene {
   constructor(
     readonly bench: Bench,
     units: Int32Array,
-    /** The groups of a picture that gathers peers. */
+    /** Null unless peers are grouped. */
     readonly grouping: Grouping | null,
   ) {
     this.units = units;
@@ -80,18 +79,18 @@ export class Scene {
     return this.units.length;
   }
 
-  /** The disc that a link to a peer ends at; -1 when the peer is not in this picture. */
+  /** Returns the disc at which a peer's links end, or -1 if the peer is not in this graph. */
   indexOf(peer: number): number {
     if (this.bench.aggregated) return this.bench.groups.of(peer);
     return this.indexByPeer[peer] ?? -1;
   }
 
-  /** Do the discs stand on the circle on which the protocol has them? */
+  /** Returns whether the discs are placed on the protocol's key ring. */
   isCircle(layout: Layout): boolean {
     return layout === "own" && this.bench.isCircle && !this.grouping && !this.bench.aggregated;
   }
 
-  /** The disc of a unit; -1 when it is not shown. */
+  /** Returns the index of a unit's disc, or -1 if it is not shown. */
   indexOfUnit(unit: Unit): number {
     if (unit > 0) {
       const index = this.indexByPeer[unit] ?? -1;
@@ -100,7 +99,7 @@ export class Scene {
     return this.units.indexOf(unit);
   }
 
-  /** Counts what the peers of each closed group have reached. */
+  /** Sums the status and progress of each group's peers. */
   tally(): void {
     const { bench, grouping } = this;
     if (!grouping || bench.aggregated) return;
@@ -120,13 +119,12 @@ export class Scene {
     }
   }
 
-  /** What is known of a group's unit. */
   group(unit: Unit): Group | undefined {
     const group = groupOfUnit(unit);
     return this.bench.aggregated ? this.bench.groups.list[group] : this.tallies[group];
   }
 
-  /** How a disc looks now. */
+  /** Returns the current appearance of a disc. */
   look(index: number): Look {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return lookOfGroup(this.group(unit));
@@ -144,28 +142,28 @@ export class Scene {
     };
   }
 
-  /** Is a jump in time being told, and not yet what it means for this peer? Then it looks as before, but faint. */
+  /** Returns whether this peer's state is still loading after a seek. It is then drawn faintly in its old state. */
   isUntold(unit: Unit): boolean {
     if (!this.before || unit < 0) return false;
     const { peers } = this.bench;
     return peers.status[unit] === Status.Waiting && (peers.progress[unit] ?? -1) < 0;
   }
 
-  /** What is written inside a disc. */
+  /** Returns the text inside a disc. */
   short(index: number): string {
     const unit = this.units[index] ?? 0;
     if (unit > 0) return isName(this.bench.peers.label(unit)) ? "" : this.bench.peers.label(unit);
     return exact(this.group(unit)?.peers ?? 0);
   }
 
-  /** What is written beside a disc: a name, which has no room in it, and "messages: 10/50". */
+  /** Returns the text beside a disc: a name, which would not fit inside, and progress such as "messages: 10/50". */
   caption(index: number): string {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return this.name(unit);
     return captionOf(this.bench, unit);
   }
 
-  /** The place in the palette of a peer's role. */
+  /** Returns the palette slot of a peer's role. */
   roleSlot(index: number): number | undefined {
     const unit = this.units[index] ?? 0;
     if (unit < 0 || isDown(this.bench, unit)) return undefined;
@@ -173,7 +171,7 @@ export class Scene {
     return this.slots?.roles.find(([name]) => name === role)?.[1];
   }
 
-  /** The same of a kind of message. */
+  /** Returns the palette slot of a message kind. */
   kindSlot(kind: number): number {
     return this.slots?.kinds[kind] ?? kind;
   }
@@ -185,7 +183,7 @@ export class Scene {
     return `${exact(first)} to ${exact(last)}`;
   }
 
-  /** The groups among the units. */
+  /** Returns a summary of each group in the scene. */
   cards(): GroupCard[] {
     const out: GroupCard[] = [];
     for (const unit of this.units) {
@@ -207,7 +205,7 @@ function lookOfGroup(group: Group | undefined): Look {
   };
 }
 
-/** What belongs into a picture now. A group of one peer, and an opened group, are their peers. */
+/** Returns the units to show. Expanded groups and groups of one appear as individual peers. */
 export function unitsOf(
   bench: Bench,
   community: number | null,

@@ -1,11 +1,11 @@
-// A small filled disc, ready to be copied into a picture.
+// Renders a small filled circle as a sprite.
 
 import type { Sprite } from "./raster";
 
-/** How wide a rim is, pixels of the page. */
+/** Outline width in CSS pixels. */
 const RIM_PX = 1.2;
 
-/** A filled disc of one colour, with a rim of another if there is one. */
+/** `rim` is the colour of an optional outline. */
 export function spot(radius: number, color: string, ratio: number, rim?: string): Sprite {
   const reach = radius + (rim ? RIM_PX : 0);
   const side = Math.ceil(reach * 2 * ratio) + 2;

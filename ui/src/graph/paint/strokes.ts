@@ -1,23 +1,22 @@
-// Draws who talks to whom: a link tapers from sender to receiver, is as wide as the logarithm of
-// its count, and fades by half with each second of run time.
+// Draws links. A link tapers from sender to receiver, its width is logarithmic in its message count, and its opacity
+// halves with each second of run time.
 
 import { Density } from "./density";
 import { type Link, opacity, touches } from "./links";
 import { type Stroke, type StrokeContext, Strokes } from "./look";
 import { pack, type Raster, type Rgb } from "./raster";
 
-/** How far a curved link bows to its right, as a share of its length: the way back bows apart. */
+/** How far a link curves to its right, as a fraction of its length. This separates the two directions. */
 const BOW = 0.09;
 
-/** What a worker's canvas is drawn on with. */
 export type Pen = OffscreenCanvasRenderingContext2D;
 
-/** The middle of a link's curve. */
+/** Returns the control point of a link's curve. */
 export function bend(a: [number, number], b: [number, number]): [number, number] {
   return [(a[0] + b[0]) / 2 - (b[1] - a[1]) * BOW, (a[1] + b[1]) / 2 + (b[0] - a[0]) * BOW];
 }
 
-/** Draws links as curves: few of them, in full beauty. */
+/** Draws links as curves, which is only fast enough for small graphs. */
 export function drawCurves(g: Pen, links: readonly Link[], context: StrokeContext): void {
   const strokes = new Strokes(context, links.length);
   for (const link of links) {
@@ -30,7 +29,7 @@ export function drawCurves(g: Pen, links: readonly Link[], context: StrokeContex
   g.globalAlpha = 1;
 }
 
-/** A shape that is wide at the sender's rim and comes to a point at the receiver's. */
+/** Returns a shape that tapers from the sender's rim to a point at the receiver's. */
 function curve({ start, end, a, b, wide }: Stroke): Path2D {
   const length = Math.hypot(b[0] - a[0], b[1] - a[1]);
   const [nx, ny] = [(-(b[1] - a[1]) / length) * (wide / 2), ((b[0] - a[0]) / length) * (wide / 2)];
@@ -43,17 +42,17 @@ function curve({ start, end, a, b, wide }: Stroke): Path2D {
   return path;
 }
 
-/** From so many links on, they are summed up instead of drawn one over the other. */
+/** With more links than this, they are drawn as a density map. */
 const SUMMED_FROM = 1500;
-/** How strong the sums are while something else stands out. */
+/** Opacity factor of the density map while a disc is hovered. */
 const DIMMED = 0.3;
 
-/** Draws links as straight lines into memory: thousands of them, in a few milliseconds. */
+/** Draws links as straight lines into the raster. Thousands take only a few milliseconds. */
 export class LineRaster {
   private readonly packed = new Map<string, Rgb>();
   private readonly strokes: Strokes;
   private readonly density: Density | null;
-  /** Links that stand out, and lie on top. */
+  /** Highlighted links, which are drawn on top of the density map. */
   private readonly above: Link[] = [];
 
   constructor(
@@ -68,7 +67,6 @@ export class LineRaster {
     this.density = count > SUMMED_FROM ? new Density(wide, high) : null;
   }
 
-  /** Takes one link. */
   draw(link: Link): void {
     const { focus, selected, chosen } = this.context;
     const standsOut = touches(link, focus) || touches(link, selected) || chosen.has(link);
@@ -76,7 +74,7 @@ export class LineRaster {
     else this.line(link, this.density);
   }
 
-  /** All links have been taken. */
+  /** Draws the density map and the highlighted links. Call it after the last link. */
   end(): void {
     const { focus, dim } = this.context;
     this.density?.put(this.raster, dim * (focus >= 0 ? DIMMED : 1));
@@ -95,7 +93,7 @@ export class LineRaster {
       density.add(x0, y0, x1, y1, fresh * wide, color);
       return;
     }
-    // Each way runs a little to its own right, so that both are seen.
+    // Offset each direction to its right, so that both are visible.
     const length = Math.hypot(end[0] - start[0], end[1] - start[1]);
     const dx = (-(end[1] - start[1]) / length) * (wide / 2);
     const dy = ((end[0] - start[0]) / length) * (wide / 2);

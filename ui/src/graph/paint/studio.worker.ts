@@ -1,5 +1,5 @@
-// The thread that paints graphs: follows the run like the page does, so that layout and drawing never
-// keep the page from answering a hand.
+// The render worker. It keeps its own copy of the run model, so that layout and drawing never block input on the main
+// thread.
 
 import type { Word } from "../../api/types";
 import type { Bench } from "../../model/run";

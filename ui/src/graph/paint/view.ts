@@ -1,4 +1,4 @@
-// What a style means for a picture: which links are drawn, which discs stand out, what is written.
+// Applies a style to a scene: decides which links are drawn, which discs are highlighted, and which labels appear.
 
 import type { Sides } from "../../model/partition";
 import { siteOf, sitesOf } from "../../model/places";
@@ -13,27 +13,27 @@ import type { StrokeContext } from "./look";
 import type { Path } from "./paths";
 import type { Scene } from "./scene";
 
-/** With more places than these, their names would lie on each other. */
+/** With more sites than this, their labels would overlap. */
 const NAMES_MAX = 60;
-/** Zoomed in so far that discs are so far apart, captions are there too, pixels. */
+/** Captions also appear once zooming has spread the discs this far apart. */
 const CAPTION_SPACING_PX = 64;
-/** With more neighbors than these, rings around them would say nothing. */
+/** With more neighbors than this, highlight rings would be meaningless. */
 const RINGS_MAX = 400;
-/** In the tree, links that are no branch are there for those who look closely. */
+/** Opacity factor for links in the tree layout, where the tree edges matter most. */
 const TREE_DIM = 0.25;
-/** Where peers say whom they know, that is the picture, and messages pass over it. */
+/** Opacity factor for links when peers report neighbor relations, which take precedence. */
 const OVERLAY_DIM = 0.15;
-/** Over cells, links are a hint of where traffic is; what the cells say matters more. */
+/** Opacity factor for links over cells, which must stay readable. */
 const CELLS_DIM = 0.5;
 
-/** The links of a picture, and those that stand out. */
+/** The links to draw, and the emphasised ones among them. */
 export interface Chosen {
   links: Link[];
   chosen: Set<Link>;
   hover: number;
 }
 
-/** Chooses the links to draw, at most `max` besides those that must be seen. */
+/** Selects up to `max` links to draw, plus those that must always be visible. */
 export function chosenOf(
   links: Links,
   scene: Scene,
@@ -54,7 +54,7 @@ export function chosenOf(
   return { links: [...drawn, ...more], chosen, hover };
 }
 
-/** Pairs of discs whose links stand out: along the path, and the selected link. */
+/** Returns the disc pairs whose links are emphasised: those on the path, and the selected link. */
 function wantedPairs(scene: Scene, { link }: Style, path: Path | null): Set<number> {
   const out = new Set<number>();
   const add = (from: number, to: number) => {
@@ -70,13 +70,12 @@ function wantedPairs(scene: Scene, { link }: Style, path: Path | null): Set<numb
   return out;
 }
 
-/** What a view is made from. */
 interface Parts {
   scene: Scene;
   camera: Camera;
   size: Size;
   ratio: number;
-  /** Distance between neighbors, and between the peers inside a cell, in the picture's units. */
+  /** Spacing between discs, and between the peers inside a cell, in world units. */
   gap: number;
   inner: number | null;
   style: Style;
@@ -85,18 +84,18 @@ interface Parts {
   chosen: Chosen;
   path: Path | null;
   branches: readonly Branch[];
-  /** The moment that is looked at, seconds of the run. */
+  /** The displayed run time, in seconds. */
   now: number;
 }
 
-/** The view of a picture at this moment. */
+/** Builds the renderer's input for the current frame. */
 export function viewOf(parts: Parts): View {
   const { scene, camera, size, ratio, style, sides, chosen, now, gap, inner } = parts;
   const tree = style.layout === "tree" && !scene.bench.aggregated;
   const knows = scene.bench.relations.links > 0;
   const context: StrokeContext = {
     ...{ scene, camera, size, now, palette: style.palette, by: style.by },
-    // Where peers say whom they know, that is what stands out of one.
+    // If peers report neighbor relations, those are highlighted instead of a peer's links.
     ...{ focus: knows ? -1 : chosen.hover, chosen: chosen.chosen, dim: dimOf(scene, tree) },
     radius: scene.bench.aggregated ? 0 : radiusFor(gap * camera.scale),
     selected: style.selected === null || knows ? -1 : scene.indexOf(style.selected),
@@ -115,7 +114,7 @@ export function viewOf(parts: Parts): View {
   };
 }
 
-/** Whose relations matter now: the peer that is pointed at, else the selected one. */
+/** Returns the hovered peer, otherwise the selected one. */
 function meant({ hover, selected }: Style): number | null {
   return hover !== null && hover > 0 ? hover : selected;
 }
@@ -126,7 +125,7 @@ function dimOf(scene: Scene, tree: boolean): number {
   return tree ? TREE_DIM : 1;
 }
 
-/** What the pointer is on, whom it speaks with, and the stations of the path; null when nothing is dimmed. */
+/** Returns the hovered disc, its neighbors and the peers on the path, or null if nothing is dimmed. */
 function lit({ scene, style, chosen, path }: Parts): Set<number> | null {
   const onCell = scene.bench.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
   if (chosen.hover < 0 || onCell) return null;
@@ -142,7 +141,7 @@ function neighbors(links: readonly Link[], index: number): Set<number> {
   return out;
 }
 
-/** A peer and whom it knows, if peers say so; else whom it speaks with. */
+/** Returns a peer and its reported neighbors or, if the run has no relations, the peers it has links with. */
 function circleOf(scene: Scene, style: Style, { links }: Chosen, unit: Unit): Set<number> {
   const { relations } = scene.bench;
   const index = scene.indexOfUnit(unit);
@@ -155,7 +154,7 @@ function circleOf(scene: Scene, style: Style, { links }: Chosen, unit: Unit): Se
   return out;
 }
 
-/** Rings around the neighbors of the selected peer, the lassoed peers, and the stations of the path. */
+/** Returns rings for the selected peer's neighbors, the lassoed peers and the peers on the path. */
 function rings({ scene, style, chosen, path }: Parts): [number, string][] {
   const { accent, quiet } = style.palette;
   const out = new Map<number, string>();
@@ -170,7 +169,7 @@ function rings({ scene, style, chosen, path }: Parts): [number, string][] {
   return [...out];
 }
 
-/** The branches that had grown by now; the way to the selected peer comes last, and stands out. */
+/** Returns the tree edges that exist at `now`. The highlighted path to the selected peer comes last. */
 function branchPairs({ scene, branches, now, style }: Parts): ViewBranch[] {
   const grown = branches.filter((branch) => branch.t <= now);
   const way = new Set(style.selected === null ? [] : wayTo(grown, style.selected));
@@ -182,7 +181,7 @@ function branchPairs({ scene, branches, now, style }: Parts): ViewBranch[] {
   return out.sort((a, b) => Number(a.onWay) - Number(b.onWay));
 }
 
-/** The names of places, above their peers. */
+/** Returns the site labels, positioned above their peers. */
 function siteNames({ scene, camera, size, gap }: Parts): [string, [number, number]][] {
   const sites = sitesOf(scene.bench.run.plan);
   if (!sites || scene.bench.aggregated || sites.names.length > NAMES_MAX) return [];

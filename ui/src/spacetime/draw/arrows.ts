@@ -1,4 +1,4 @@
-// Messages: arrows in the colours of their kinds; a lost one ends half-way with a cross.
+// Draws messages as arrows coloured by kind. A lost message ends halfway with a cross.
 
 import { inFuture, inPast } from "../cones";
 import { type Frame, GUTTER_PX, top } from "../geometry";
@@ -6,21 +6,21 @@ import { type Line, lineOf } from "../hit";
 import type { Arrow, Picture } from "../picture";
 import { arrowColor, faded, type Look } from "./look";
 
-/** With more arrows in sight than this, they have no heads. */
+/** With more visible arrows than this, heads are omitted. */
 const HEADS_MAX = 900;
 const HEAD_PX = 5;
 const CROSS_PX = 3;
 
-/** How a message stands to the chosen event, or to the chosen link; `none` when none is chosen. */
+/** A message's relation to the selected event or link, or `none` if nothing is selected. */
 export type Side = "none" | "past" | "future" | "link" | "beside";
 
-/** Did the message help to bring the event about, or follow from it? Did it go along the link? */
+/** Classifies a message as in the event's causal past or future, on the selected link, or unrelated. */
 export function sideOf({ cones, link }: Pick<Look, "cones" | "link">, arrow: Arrow): Side {
-  // A link is two peers; the page tells of both ways.
+  // A selected link covers both directions.
   if (!cones && link)
     return link.includes(arrow.from) && link.includes(arrow.to) ? "link" : "beside";
   if (!cones) return "none";
-  // One that did not arrive brought nothing about.
+  // Only a delivered message can be part of the causal past.
   if (arrow.fate === "delivered" && inPast(cones, arrow.end ?? arrow.sent)) return "past";
   return inFuture(cones, arrow.sent) ? "future" : "beside";
 }
@@ -34,7 +34,7 @@ interface Stroke {
   dashed: boolean;
 }
 
-/** Draws at most `max` of the arrows, evenly chosen; says how many were in sight and how many it drew. */
+/** Draws an even sample of at most `max` arrows. Returns how many were visible and how many were drawn. */
 export function drawArrows(
   g: CanvasRenderingContext2D,
   frame: Frame,
@@ -52,7 +52,7 @@ export function drawArrows(
   const strokes = gather(
     seen.filter((_, i) => i % every === 0),
     look,
-    // A sample stands for many more.
+    // Base the opacity on the true message count, not on the sample.
     picture.density ? Math.max(seen.length, picture.of) : seen.length,
   );
   for (const stroke of strokes) drawStroke(g, stroke);
@@ -64,7 +64,7 @@ function inSight(frame: Frame, [x0, y0, x1, y1]: Line): boolean {
   return Math.max(y0, y1) >= top && Math.min(y0, y1) <= frame.height;
 }
 
-/** Lines of one look are drawn at once: a path for each costs many times as much. */
+/** Batches lines by style, because one path per line is many times slower. */
 function gather(arrows: readonly [Arrow, Line][], look: Look, seen: number): Stroke[] {
   const strokes = new Map<string, Stroke>();
   const base = seen < 150 ? 0.85 : seen < 600 ? 0.6 : seen < 1500 ? 0.4 : seen < 5000 ? 0.25 : 0.16;
@@ -78,7 +78,7 @@ function gather(arrows: readonly [Arrow, Line][], look: Look, seen: number): Str
     }
     stroke.lines.push(line);
   }
-  // What belongs to the chosen event lies over what does not.
+  // Draw highlighted arrows, which are wider, on top.
   return [...strokes.values()].sort((a, b) => a.width - b.width);
 }
 
@@ -92,7 +92,7 @@ function strokeOf(arrow: Arrow, side: Side, look: Look, base: number, seen: numb
     lines: [],
     heads: arrow.fate === "delivered" && seen <= HEADS_MAX,
     crossed: lost && seen <= HEADS_MAX * 2,
-    // Its end is not known yet.
+    // The message's outcome is not known yet.
     dashed: arrow.fate === "under way",
   };
 }
@@ -123,7 +123,7 @@ function drawStroke(g: CanvasRenderingContext2D, stroke: Stroke) {
   g.fill();
 }
 
-/** The head of an arrow, with its point on the receiver's line. */
+/** Adds an arrowhead with its tip on the receiver's line. */
 export function head(g: CanvasRenderingContext2D, [x0, y0, x1, y1]: Line, size = HEAD_PX) {
   const length = Math.hypot(x1 - x0, y1 - y0);
   if (length < size * 1.5) return;

@@ -1,9 +1,8 @@
-// The times along the top, and a line through all rows at each of them.
+// Draws the time axis along the top, and a vertical grid line at each tick.
 
 import { AXIS_PX, type Frame, GUTTER_PX, ticks, tickText, top, xOf } from "../geometry";
 import { faded, type Look, SMALL_FONT } from "./look";
 
-/** Draws the lines that stand at round times. */
 export function drawGrid(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
   g.fillStyle = faded(look.theme.line, 0.6);
   for (const t of ticks(frame).at) {
@@ -12,7 +11,7 @@ export function drawGrid(g: CanvasRenderingContext2D, frame: Frame, look: Look) 
   }
 }
 
-/** Draws the times, over whatever came too far up. */
+/** Draws the axis, covering anything that has scrolled under it. */
 export function drawAxis(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
   const { theme } = look;
   g.fillStyle = theme.paper;

@@ -1,11 +1,11 @@
-// Too many events to draw one by one: each row shows how many there are in each column of time.
+// Draws each row as a histogram over time when there are too many events to draw individually.
 
 import { type Frame, GUTTER_PX, xOf, yOf } from "../geometry";
 import type { Picture } from "../picture";
 import { rowsInSight } from "./lanes";
 import { faded, type Look } from "./look";
 
-/** Draws a bar a column: its height is the logarithm of the count. */
+/** Draws one bar per column, with a height logarithmic in its count. */
 export function drawDensity(
   g: CanvasRenderingContext2D,
   frame: Frame,
@@ -34,7 +34,7 @@ export function drawDensity(
   g.fill();
 }
 
-/** How many events a column of a row holds, and its span; null outside. */
+/** Returns the event count and time range of a row's column at `t`, or null if out of range. */
 export function countAt(
   picture: Picture,
   row: number,

@@ -1,5 +1,4 @@
-// What concerns the whole run, as flags above the rows with their words: faults of the network, and
-// properties that did not hold.
+// Draws network faults and property violations as labelled flags above the rows.
 
 import type { LogLine } from "../../api/types";
 import { nameAndText } from "../../words/format";
@@ -8,15 +7,15 @@ import { flags } from "../landmarks";
 import { faded, fitted, type Look, SMALL_FONT } from "./look";
 import { hexagon } from "./shapes";
 
-/** Half the width of a flag, and the space before its words. */
+/** Half the width of a flag, and the gap before its label. */
 const FLAG_PX = 6;
 const WORDS_PX = 8;
-/** A flag with less room than this to its right has its words to its left. */
+/** A violation with less room than this to its right is labelled on its left. */
 const ROOM_PX_MIN = 90;
-/** How near to a flag is on it. */
+/** Hit radius of a flag. */
 const REACH_PX = 7;
 
-/** A flag in sight, with its words and where they stand. */
+/** A visible flag with its label and position. */
 interface Placed {
   event: LogLine;
   x: number;
@@ -24,7 +23,7 @@ interface Placed {
   left: boolean;
 }
 
-/** Draws each as a line through all rows, its words above, as far as the next one leaves room. */
+/** Draws each flag as a line through all rows, with its label truncated before the next flag. */
 export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
   const { theme } = look;
   g.font = SMALL_FONT;
@@ -48,7 +47,7 @@ export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, look: Look)
   }
 }
 
-/** The flags in sight from left to right. A property that did not hold is said before any fault. */
+/** Lays out the visible flags from left to right. A violation's label takes precedence over a fault's. */
 function placed(g: CanvasRenderingContext2D, frame: Frame, look: Look): Placed[] {
   const [from, to] = frame.span;
   const seen = flags(look.landmarks).filter(({ t }) => t >= from && t <= to);
@@ -63,7 +62,7 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, look: Look): Placed[]
     const after = out.slice(i + 1).find((next) => next.x > flag.x);
     if (flag.left) flag.words = fitted(g, words, flag.x - before - 2 * WORDS_PX);
     else {
-      // Words to the left of the next flag need that room themselves.
+      // Leave room for the next flag's label if that is on its left.
       const taken = after?.left ? g.measureText(wordsOf(after.event)).width + WORDS_PX : 0;
       const room = (after?.x ?? frame.width) - taken - flag.x - 14;
       flag.words = fitted(g, words, room);
@@ -77,7 +76,7 @@ function wordsOf({ kind, name, text }: LogLine): string {
   return nameAndText(name, text, ": ");
 }
 
-/** A triangle, as on the timeline. */
+/** The same triangle as on the timeline. */
 function triangle(g: CanvasRenderingContext2D, x: number, y: number, color: string) {
   g.fillStyle = color;
   g.beginPath();
@@ -87,7 +86,7 @@ function triangle(g: CanvasRenderingContext2D, x: number, y: number, color: stri
   g.fill();
 }
 
-/** The event whose flag is at a place; of several, the one on top. */
+/** Returns the event of the topmost flag at a position. */
 export function flagAt(look: Look, frame: Frame, x: number, y: number): LogLine | null {
   if (y < AXIS_PX || y >= top) return null;
   const near = flags(look.landmarks).filter(({ t }) => Math.abs(xOf(frame, t) - x) <= REACH_PX);

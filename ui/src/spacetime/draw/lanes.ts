@@ -1,19 +1,19 @@
-// The rows: a line for each peer's time, broken while it is down, hatched while it is paused, with its
-// name at the left and the cones' tints behind it.
+// Draws the rows: each peer's line, dotted while it is down and hatched while it is paused, with its label on the left
+// and the causal cones shaded behind it.
 
 import { reaches } from "../cones";
 import { type Frame, GUTTER_PX, type Span, top, xOf, yOf } from "../geometry";
 import type { Picture } from "../picture";
 import { faded, fitted, LABEL_FONT, type Look, SMALL_FONT } from "./look";
 
-/** Rows in sight, first and one past the last. */
+/** Returns the visible rows as a half-open range. */
 export function rowsInSight(frame: Frame, rows: number): [number, number] {
   const first = Math.max(0, Math.floor(frame.scroll / frame.row));
   const last = Math.ceil((frame.scroll + frame.height - top) / frame.row);
   return [first, Math.min(rows, last)];
 }
 
-/** Tints the part of each row that led to the event, and the part that followed. */
+/** Shades the causal past and future on each row. */
 export function drawCones(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
   const { cones, theme } = look;
   if (!cones) return;
@@ -36,7 +36,6 @@ export function drawCones(g: CanvasRenderingContext2D, frame: Frame, picture: Pi
   }
 }
 
-/** Draws the line of each row in sight. */
 export function drawLanes(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
   const [first, last] = rowsInSight(frame, picture.peers.length);
   g.lineWidth = 1;
@@ -64,7 +63,7 @@ function line(g: CanvasRenderingContext2D, frame: Frame, y: number, from: number
   g.stroke();
 }
 
-/** What is left of a span without others: when a peer was up. */
+/** Returns the intervals between the gaps, during which the peer was up. */
 function between(whole: Span, gaps: readonly Span[]): Span[] {
   const out: Span[] = [];
   let from = 0;
@@ -76,7 +75,7 @@ function between(whole: Span, gaps: readonly Span[]): Span[] {
   return out;
 }
 
-/** A paused peer's line becomes a bar with strokes across. */
+/** Draws a pause as a hatched bar. */
 function hatch(g: CanvasRenderingContext2D, frame: Frame, y: number, span: Span, look: Look) {
   const x0 = Math.max(GUTTER_PX, xOf(frame, span[0]));
   const x1 = Math.min(frame.width, xOf(frame, Math.min(span[1], frame.span[1] * 2)));
@@ -93,7 +92,7 @@ function hatch(g: CanvasRenderingContext2D, frame: Frame, y: number, span: Span,
   g.stroke();
 }
 
-/** Draws the peers' names over whatever came too far to the left. */
+/** Draws the peers' labels, covering anything that has scrolled under them. */
 export function drawNames(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
   const { theme } = look;
   g.fillStyle = theme.paper;

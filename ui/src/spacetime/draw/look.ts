@@ -1,17 +1,17 @@
-// What the diagram is drawn with: colours, and what a person has chosen to see.
+// The diagram's drawing options: colours, filters and highlights.
 
 import { kindColor, type Palette, readPalette } from "../../graph/colors";
 import type { Cones } from "../cones";
 import type { Landmarks } from "../landmarks";
 
-/** The page's palette, and the tints of the cones: blue and orange, which everybody tells apart. */
+/** The page's palette plus the cone colours, a blue and an orange that are safe for colour-blind users. */
 export interface Theme extends Palette {
   violation: string;
   past: string;
   future: string;
 }
 
-/** Reads the present theme from the style sheet. */
+/** Reads the current theme from the style sheet. */
 export function readTheme(dark: boolean): Theme {
   const style = getComputedStyle(document.documentElement);
   return {
@@ -24,31 +24,30 @@ export function readTheme(dark: boolean): Theme {
 
 export interface Look {
   theme: Theme;
-  /** Kinds of message that are not drawn. */
+  /** The hidden message kinds. */
   hidden: ReadonlySet<number>;
-  /** What is lit: that of the selected event, or of the one under the pointer. */
+  /** The cones of the selected or hovered event. */
   cones: Cones | null;
   landmarks: Landmarks;
-  /** Name of a peer. */
   label: (peer: number) => string;
-  /** Number of a kind of message. */
+  /** Returns the index of a message kind. */
   kindOf: (name: string) => number;
-  /** Its place in the palette. */
+  /** Returns the palette slot of a message kind. */
   slotOf?: (kind: number) => number | undefined;
-  /** Rows that a person has chosen. */
+  /** The rows that the user has chosen explicitly. */
   pinned: ReadonlySet<number>;
-  /** The peers of the link that is selected on the page. */
+  /** The ends of the selected link. */
   link: readonly [number, number] | null;
-  /** The peer that is selected on the page. */
+  /** The selected peer. */
   peer: number | null;
 }
 
-/** The colour of a message, the same as in every view. */
+/** Returns the colour of a message kind, which is the same in every view. */
 export function arrowColor(look: Look, kind: number): string {
   return kindColor(look.slotOf?.(kind) ?? kind, look.theme.dark);
 }
 
-/** A colour of the palette, made transparent. */
+/** Adds an alpha channel to a #rrggbb colour. */
 export function faded(color: string, alpha: number): string {
   const digits = Math.round(Math.max(0, Math.min(1, alpha)) * 255)
     .toString(16)
@@ -59,7 +58,7 @@ export function faded(color: string, alpha: number): string {
 export const SMALL_FONT = "11px system-ui, -apple-system, 'Segoe UI', 'Noto Sans', sans-serif";
 export const LABEL_FONT = "12px system-ui, -apple-system, 'Segoe UI', 'Noto Sans', sans-serif";
 
-/** The text, cut so that it fits; empty when not even a few letters do. */
+/** Truncates text to a width with an ellipsis. Returns "" if fewer than two characters fit. */
 export function fitted(g: CanvasRenderingContext2D, text: string, width: number): string {
   if (width < 18) return "";
   if (g.measureText(text).width <= width) return text;

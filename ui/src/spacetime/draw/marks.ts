@@ -1,4 +1,4 @@
-// Events on their peers' lines. Each kind has a shape of its own, so that nobody needs the colours.
+// Draws events on their peers' lines. Kinds differ in shape, so they can be distinguished without colour.
 
 import { type Frame, GUTTER_PX, secondsPerPixel, top, xOf, yOf } from "../geometry";
 import { firstFrom } from "../hit";
@@ -7,11 +7,11 @@ import { rowsInSight } from "./lanes";
 import { arrowColor, fitted, type Look, SMALL_FONT } from "./look";
 import { check, diamond, dot, hexagon, ring, strokes, triangle } from "./shapes";
 
-/** Marks of the same shape nearer to each other than this are one. */
+/** Markers of the same shape that are closer than this are drawn as one. */
 const APART_PX = 2.5;
-/** In rows this high, a state's flag stands above the line. */
+/** Minimum row height at which a state's label is drawn above the line. */
 const FLAG_ROW_PX = 34;
-/** A state's name is written where it has so much room. */
+/** Minimum space for a state's name. */
 const NAME_PX_MIN = 26;
 
 type Shape =
@@ -29,7 +29,7 @@ type Shape =
   | "stop"
   | "violated";
 
-/** What an event looks like; null when it is not drawn. */
+/** Returns an event's shape, or null if it is not drawn. */
 export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
   const { kind, name, value = 0, goal = 0 } = mark.event;
   switch (kind) {
@@ -46,7 +46,7 @@ export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
     case "indicated":
       return "report";
     case "note":
-      // Where a peer stands is for the graph.
+      // Positions and ranges are only shown in the graph.
       return name === "position" || name === "ranges" ? null : "note";
     case "fault":
       return "note";
@@ -68,13 +68,12 @@ export function shapeOf(mark: Pick<Mark, "event">): Shape | null {
   }
 }
 
-/** What is rare lies over what is common. */
+/** Drawing order: rare shapes go on top of common ones. */
 const ORDER: readonly Shape[] = [
   ...(["end", "tick", "progress", "report", "start", "note", "enter"] as const),
   ...(["done", "met", "stop", "ring", "cross", "violated"] as const),
 ];
 
-/** Draws the marks in sight. */
 export function drawMarks(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
   const [first, last] = rowsInSight(frame, picture.peers.length);
   const layers = new Map<Shape, [Mark, number, number][]>();
@@ -101,7 +100,7 @@ function drawLayer(
   }
 }
 
-/** The marks of a row, without those that would lie on another of their shape. */
+/** Yields a row's visible markers, skipping any that would overlap the previous one of the same shape. */
 function* visible(
   frame: Frame,
   picture: Picture,
@@ -111,7 +110,7 @@ function* visible(
   const marks = picture.byRow[row] ?? [];
   const margin = secondsPerPixel(frame) * 8;
   const lastAt = new Map<Shape, number>();
-  // Rows too low for the ends of arrows show them without.
+  // Omit arrow endpoints in very low rows.
   const ends = frame.row >= 14;
   for (let i = firstFrom(marks, frame.span[0] - margin); i < marks.length; i++) {
     const mark = marks[i];
@@ -181,7 +180,7 @@ function drawShape(
   }
 }
 
-/** A state that begins: a flag on the line, with the state's name while there is room. */
+/** Draws a state entry as a flag, labelled with the state's name if it fits. */
 function state(
   g: CanvasRenderingContext2D,
   mark: Mark,
@@ -195,7 +194,7 @@ function state(
   const text = frame.row >= 15 ? fitted(g, mark.event.name, room - 10) : "";
   const wide = text ? g.measureText(text).width + 8 : 4;
   if (text && wide < NAME_PX_MIN - 12) return;
-  // Above the line where there is room, so that it covers nothing that happens at the same time.
+  // Draw above the line if there is room, so that simultaneous events are not covered.
   const middle = frame.row >= FLAG_ROW_PX ? y - 7 - high / 2 : y;
   g.fillStyle = theme.surface;
   g.strokeStyle = theme.quiet;

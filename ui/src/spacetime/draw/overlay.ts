@@ -1,5 +1,5 @@
-// What moves over the diagram: the cursor, what is under the pointer, the selected event, the path that
-// led to it, and what a search has found.
+// Draws the diagram's dynamic layer: the cursor, the hovered item, the selected event with its causal chain, and
+// search results.
 
 import type { LogLine } from "../../api/types";
 import { AXIS_PX, type Frame, GUTTER_PX, ticks, tickText, top, xOf, yOf } from "../geometry";
@@ -9,18 +9,18 @@ import { head } from "./arrows";
 import { faded, type Look, SMALL_FONT } from "./look";
 
 export interface Overlay {
-  /** The page's cursor, seconds. */
+  /** The cursor time in seconds. */
   cursor: number | null;
   hover: Hit | null;
   selected: LogLine | null;
-  /** Causes from the root to the selected event. */
+  /** The causal chain from its root to the selected event. */
   path: readonly LogLine[];
   found: readonly LogLine[];
-  /** The one of them that is looked at. */
+  /** The id of the current search result. */
   foundAt: string | null;
 }
 
-/** Draws it on a canvas of its own. */
+/** Draws the overlay on its own canvas. */
 export function drawOverlay(
   g: CanvasRenderingContext2D,
   frame: Frame,
@@ -44,7 +44,7 @@ function rowOf(picture: Picture, peer: number): number {
   return picture.rowOf.get(peer) ?? -1;
 }
 
-/** The chain of causes: along a peer's line, and across with each message. */
+/** Draws the causal chain along the peers' lines and across each message. */
 function drawPath(
   g: CanvasRenderingContext2D,
   frame: Frame,
@@ -146,7 +146,7 @@ function drawHover(
     g.fill();
     return;
   }
-  // Where a click would put the cursor, or the moment of a flag.
+  // Mark the time that a click would seek to, or the time of a flag.
   const t = hover.at === "flag" ? hover.event.t : hover.t;
   const x = Math.round(xOf(frame, t));
   g.fillStyle = faded(look.theme.accent, 0.4);
@@ -162,7 +162,7 @@ function drawCursor(g: CanvasRenderingContext2D, frame: Frame, look: Look, curso
   label(g, frame, look, cursor, x, look.theme.accent);
 }
 
-/** A moment in words, on the axis. */
+/** Draws a time label on the axis. */
 function label(
   g: CanvasRenderingContext2D,
   frame: Frame,

@@ -1,4 +1,4 @@
-// The shapes that events are told apart by.
+// The marker shapes for events.
 
 export function dot(g: CanvasRenderingContext2D, x: number, y: number, radius: number) {
   g.beginPath();
@@ -85,7 +85,7 @@ export function hexagon(
   g.fillRect(x - 0.8, y + r * 0.3, 1.6, 1.6);
 }
 
-/** A tick: done. */
+/** The tick that marks a finished peer. */
 export function check(g: CanvasRenderingContext2D, x: number, y: number, r: number, color: string) {
   strokes(g, color, 2, [x - r, y, x - r / 3, y + r * 0.7, x + r, y - r]);
 }
