@@ -5,19 +5,19 @@ import { BranchDialog } from "./frame/branch";
 import { Centre } from "./frame/centre";
 import { Header } from "./frame/header";
 import { Help } from "./frame/help";
-import { isGalleryAlone, Left } from "./frame/left";
+import { isGalleryAlone, LeftPanel } from "./frame/left-panel";
 import { SaveDialog } from "./frame/save";
 import { Toast } from "./frame/toast";
 import { Inspector } from "./inspector/panel";
 import { JoinDialog } from "./network/join";
-import { kindTitle } from "./services/words";
+import { kindTitle } from "./services/text";
 import { JobDialogs } from "./setup/jobs";
-import { bench, closeRun, openRun, watchRun } from "./state/bench";
+import { closeRun, openModel, openRun, watchRun } from "./state/open-run";
 import { leftFolded, leftTab, narrow, rightFolded } from "./state/preferences";
 import { route } from "./state/route";
 import { Strip } from "./strip/strip";
+import { stateLabel } from "./text/sentences";
 import { Tour } from "./tour/card";
-import { stateWord } from "./words/sentences";
 
 export function App() {
   useSignalEffect(() => {
@@ -31,19 +31,19 @@ export function App() {
   });
   useSignalEffect(() => {
     watchRun();
-    const run = bench.value?.present;
-    const what = run ? `${run.title || run.name} · ${stateWord(run)} – ` : "";
+    const run = openModel.value?.present;
+    const what = run ? `${run.title || run.name} · ${stateLabel(run)} – ` : "";
     const at = route.value;
     const service = "address" in at ? `${kindTitle(at.at)} ${at.address} – ` : "";
     document.title = `${what || service}Rumormill`;
   });
-  const run = bench.value ? "with-run" : "";
+  const run = openModel.value ? "with-run" : "";
   const left = isGalleryAlone() ? "no-left" : leftFolded.value ? "left-folded" : "";
   const right = rightFolded.value ? "right-folded" : "";
   return (
     <div class={`frame ${run} ${left} ${right}`}>
       <Header />
-      <Left />
+      <LeftPanel />
       <Centre />
       <Inspector />
       <Strip />

@@ -2,14 +2,14 @@
 
 import { render } from "preact";
 import { App } from "./app";
-import { followKeys } from "./frame/keys";
+import { installShortcuts } from "./frame/keys";
 import { followCursor } from "./state/cursor";
-import { followDraft } from "./state/draft";
-import { followLab } from "./state/gallery";
-import { followOpening } from "./state/opening";
+import { followOpenedRun } from "./state/default-view";
+import { pollLab } from "./state/gallery";
 import { followPreferences } from "./state/preferences";
-import { followAddress, hideToken } from "./state/route";
-import { followServices } from "./state/services";
+import { followUrl, hideToken } from "./state/route";
+import { followDraft } from "./state/run-form";
+import { pollServices } from "./state/services";
 import { followTimeline } from "./state/timeline";
 import { followTour } from "./tour/state";
 import "./style/tokens.css";
@@ -31,14 +31,14 @@ import "./style/strip.css";
 
 hideToken();
 followPreferences();
-followAddress();
+followUrl();
 followDraft();
-followLab();
-followOpening();
-followServices();
+pollLab();
+followOpenedRun();
+pollServices();
 followCursor();
 followTimeline();
-followKeys();
+installShortcuts();
 followTour();
 
 const page = document.getElementById("page");

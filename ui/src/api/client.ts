@@ -1,6 +1,6 @@
 // HTTP client for the lab. Every failure becomes a `LabError` with a readable message.
 
-import type { Check, Experiment, LogPage, Mode, Order, Run, Value } from "./types";
+import type { Check, Experiment, LogPage, Mode, Run, RunRequest, Value } from "./types";
 
 export class LabError extends Error {
   /** HTTP status, or 0 if the lab did not respond. */
@@ -27,15 +27,15 @@ export class LabError extends Error {
   }
 }
 
-const GONE = "The lab is not responding. Restart it with: rumormill lab";
+const UNREACHABLE = "The lab is not responding. Restart it with: rumormill lab";
 const SIGNED_OUT =
   "This page is not authorized. Open the URL that the lab printed in the terminal.";
 
 /** Sends a request and returns its JSON body. Throws a `LabError` on any failure other than an abort. */
-export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
-  let answer: Response;
+export async function request<T>(path: string, init: RequestInit = {}): Promise<T> {
+  let response: Response;
   try {
-    answer = await fetch(path, {
+    response = await fetch(path, {
       ...init,
       headers: { Accept: "application/json", ...init.headers },
       credentials: "same-origin",
@@ -43,20 +43,21 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
     });
   } catch (error) {
     if (error instanceof DOMException && error.name === "AbortError") throw error;
-    throw new LabError(0, GONE);
+    throw new LabError(0, UNREACHABLE);
   }
-  if (answer.ok) return (answer.status === 204 ? null : await answer.json().catch(() => null)) as T;
-  throw await refusal(answer);
+  if (response.ok)
+    return (response.status === 204 ? null : await response.json().catch(() => null)) as T;
+  throw await errorOf(response);
 }
 
-async function refusal(answer: Response): Promise<LabError> {
-  if (answer.status === 401) return new LabError(401, SIGNED_OUT);
-  if (answer.status === 502) return new LabError(0, GONE);
-  const body: unknown = await answer.json().catch(() => null);
+async function errorOf(response: Response): Promise<LabError> {
+  if (response.status === 401) return new LabError(401, SIGNED_OUT);
+  if (response.status === 502) return new LabError(0, UNREACHABLE);
+  const body: unknown = await response.json().catch(() => null);
   const error = (body as { error?: Partial<LabError> } | null)?.error;
   return new LabError(
-    answer.status,
-    error?.message ?? `The lab rejected the request (HTTP ${answer.status}).`,
+    response.status,
+    error?.message ?? `The lab rejected the request (HTTP ${response.status}).`,
     error ?? {},
   );
 }
@@ -93,20 +94,22 @@ function byLink(run: Run): Run {
 
 export const lab = {
   experiments: () =>
-    ask<{ experiments: Experiment[] }>("/api/experiments").then((a) => a.experiments),
+    request<{ experiments: Experiment[] }>("/api/experiments").then((a) => a.experiments),
   check: (
     order: { experiment: string; values: Record<string, Value>; as: Mode },
     signal: AbortSignal,
-  ) => ask<Check>("/api/check", post(order, signal)),
-  start: (order: Order) => ask<{ run: string }>("/api/runs", post(order)).then((a) => a.run),
-  runs: () => ask<{ runs: Run[] }>("/api/runs").then((a) => a.runs.map(byLink)),
-  run: (id: string) => ask<Run>(`/api/runs/${encodeURIComponent(id)}`).then(byLink),
+  ) => request<Check>("/api/check", post(order, signal)),
+  start: (order: RunRequest) =>
+    request<{ run: string }>("/api/runs", post(order)).then((a) => a.run),
+  runs: () => request<{ runs: Run[] }>("/api/runs").then((a) => a.runs.map(byLink)),
+  run: (id: string) => request<Run>(`/api/runs/${encodeURIComponent(id)}`).then(byLink),
   setSpeed: (id: string, speed: string) =>
-    ask<unknown>(`/api/runs/${encodeURIComponent(id)}/speed`, post({ speed })),
-  stop: (id: string) => ask<unknown>(`/api/runs/${encodeURIComponent(id)}/stop`, post({})),
-  remove: (id: string) => ask<unknown>(`/api/runs/${encodeURIComponent(id)}`, { method: "DELETE" }),
+    request<unknown>(`/api/runs/${encodeURIComponent(id)}/speed`, post({ speed })),
+  stop: (id: string) => request<unknown>(`/api/runs/${encodeURIComponent(id)}/stop`, post({})),
+  remove: (id: string) =>
+    request<unknown>(`/api/runs/${encodeURIComponent(id)}`, { method: "DELETE" }),
   log: (id: string, of: LogQuery, signal?: AbortSignal) =>
-    ask<LogPage>(`/api/runs/${encodeURIComponent(id)}/log?${query(of)}`, {
+    request<LogPage>(`/api/runs/${encodeURIComponent(id)}/log?${query(of)}`, {
       signal: signal ?? null,
     }),
 };

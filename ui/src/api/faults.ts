@@ -1,6 +1,6 @@
 // Manual fault injection, branching and saving. Faults have the same format here as in a run's plan.
 
-import { ask, post } from "./client";
+import { post, request } from "./client";
 import type { Value } from "./types";
 
 /** A duration, as serialized in a plan. */
@@ -75,7 +75,7 @@ export interface Timed {
 }
 
 /** Where a branch starts and how it differs from its parent. */
-export interface BranchOrder {
+export interface BranchRequest {
   at_s?: number;
   event?: string;
   faults: Fault[];
@@ -85,16 +85,18 @@ export interface BranchOrder {
   time_limit_s?: number;
 }
 
-const of = (run: string) => `/api/runs/${encodeURIComponent(run)}`;
+const runUrl = (run: string) => `/api/runs/${encodeURIComponent(run)}`;
 
 /** Injects a fault into a running run. The lab adds it to the plan at the returned time. */
 export function inject(run: string, fault: Fault): Promise<{ at_s: number; text: string }> {
-  return ask(`${of(run)}/faults`, post({ fault }));
+  return request(`${runUrl(run)}/faults`, post({ fault }));
 }
 
 /** Starts a run that replays its parent up to the branch point and then continues independently. */
-export function branch(run: string, order: BranchOrder): Promise<string> {
-  return ask<{ run: string }>(`${of(run)}/branch`, post(order)).then((answer) => answer.run);
+export function branch(run: string, order: BranchRequest): Promise<string> {
+  return request<{ run: string }>(`${runUrl(run)}/branch`, post(order)).then(
+    (answer) => answer.run,
+  );
 }
 
 /** Saves a run, including manual faults, as an experiment that reproduces it. */
@@ -102,5 +104,5 @@ export function save(
   run: string,
   as: { name: string; title?: string; overwrite?: boolean },
 ): Promise<{ name: string; file: string; source: string }> {
-  return ask(`${of(run)}/save`, post(as));
+  return request(`${runUrl(run)}/save`, post(as));
 }

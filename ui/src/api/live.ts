@@ -1,30 +1,30 @@
 // WebSocket connection to one run, with automatic reconnection.
 
-import type { ClientMessage, Word } from "./types";
+import type { ClientMessage, ServerMessage } from "./types";
 
-export type Line = "connecting" | "open" | "lost" | "closed";
+export type ConnectionState = "connecting" | "open" | "lost" | "closed";
 
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 4000;
 
 /** The raw JSON of each message. Posting a string to a worker is much cheaper than cloning an object. */
-export const textOf = new WeakMap<Word, string>();
+export const rawJson = new WeakMap<ServerMessage, string>();
 
 export interface Listener {
-  hear(word: Word): void;
-  changed(line: Line): void;
+  onMessage(message: ServerMessage): void;
+  onStateChange(line: ConnectionState): void;
   /** Whether all data has been received, in which case a closed connection is not an error. */
   complete(): boolean;
 }
 
 /** Streams a run's messages until closed. Every new connection starts with a hello. */
-export class LiveLine {
+export class LiveConnection {
   private socket: WebSocket | null = null;
   private retry_ms = RETRY_MS_MIN;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private closed = false;
   /** The last request made while disconnected. Each request supersedes the previous one. */
-  private waiting: ClientMessage | null = null;
+  private pendingRequest: ClientMessage | null = null;
 
   constructor(
     private readonly run: string,
@@ -34,43 +34,43 @@ export class LiveLine {
   }
 
   private connect(): void {
-    const socket = new WebSocket(address(this.run));
+    const socket = new WebSocket(socketUrl(this.run));
     this.socket = socket;
     socket.onopen = () => {
       this.retry_ms = RETRY_MS_MIN;
-      this.listener.changed("open");
-      if (this.waiting) this.say(this.waiting);
-      this.waiting = null;
+      this.listener.onStateChange("open");
+      if (this.pendingRequest) this.send(this.pendingRequest);
+      this.pendingRequest = null;
     };
-    socket.onmessage = (message) => {
-      const text = String(message.data);
-      const word = JSON.parse(text) as Word;
-      textOf.set(word, text);
-      this.listener.hear(word);
+    socket.onmessage = (event) => {
+      const text = String(event.data);
+      const message = JSON.parse(text) as ServerMessage;
+      rawJson.set(message, text);
+      this.listener.onMessage(message);
     };
-    socket.onclose = () => this.lost();
+    socket.onclose = () => this.onClose();
   }
 
-  private lost(): void {
+  private onClose(): void {
     this.socket = null;
     if (this.closed) return;
-    if (this.listener.complete() && !this.waiting) {
-      this.listener.changed("closed");
+    if (this.listener.complete() && !this.pendingRequest) {
+      this.listener.onStateChange("closed");
       return;
     }
-    this.listener.changed("lost");
+    this.listener.onStateChange("lost");
     this.timer = setTimeout(() => this.connect(), this.retry_ms);
     this.retry_ms = Math.min(this.retry_ms * 2, RETRY_MS_MAX);
   }
 
   /** Sends a request, or defers it until the connection is open. */
-  say(request: ClientMessage): void {
+  send(request: ClientMessage): void {
     if (this.closed) return;
     if (this.socket?.readyState === WebSocket.OPEN) {
       this.socket.send(JSON.stringify(request));
       return;
     }
-    this.waiting = request;
+    this.pendingRequest = request;
     // The lab closed the connection after its last frame, so reconnect to send the request.
     if (this.socket === null && this.listener.complete()) {
       clearTimeout(this.timer);
@@ -84,11 +84,11 @@ export class LiveLine {
     this.closed = true;
     clearTimeout(this.timer);
     this.socket?.close();
-    this.listener.changed("closed");
+    this.listener.onStateChange("closed");
   }
 }
 
-function address(run: string): URL {
+function socketUrl(run: string): URL {
   const url = new URL(`/api/runs/${encodeURIComponent(run)}/live`, location.href);
   url.protocol = url.protocol === "https:" ? "wss:" : "ws:";
   url.hash = "";

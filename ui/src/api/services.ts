@@ -1,10 +1,10 @@
 // API for the services (stores and trackers) that the lab knows on this machine.
 
-import { ask, post } from "./client";
+import { post, request } from "./client";
 
 export type ServiceKind = "store" | "tracker";
 
-export interface ServiceLine {
+export interface ServiceInfo {
   kind: ServiceKind;
   /** The first address, as host:port. */
   address: string;
@@ -16,18 +16,18 @@ export interface ServiceLine {
 }
 
 /** A service's current status, or the reason why it is unreachable. */
-export interface Answer<Told> {
+export interface StatusReply<Report> {
   address: string;
   answers: boolean;
   why: string | null;
-  told: Told | null;
+  told: Report | null;
 }
 
-const at = (address: string) => `/api/services/${encodeURIComponent(address)}`;
+const serviceUrl = (address: string) => `/api/services/${encodeURIComponent(address)}`;
 
 export const services = {
-  list: () => ask<{ services: ServiceLine[] }>("/api/services").then((a) => a.services),
+  list: () => request<{ services: ServiceInfo[] }>("/api/services").then((a) => a.services),
   watch: (kind: ServiceKind, address: string) =>
-    ask<{ address: string }>("/api/services", post({ kind, address })).then((a) => a.address),
-  forget: (address: string) => ask<unknown>(at(address), { method: "DELETE" }),
+    request<{ address: string }>("/api/services", post({ kind, address })).then((a) => a.address),
+  forget: (address: string) => request<unknown>(serviceUrl(address), { method: "DELETE" }),
 };

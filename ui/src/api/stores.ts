@@ -1,12 +1,12 @@
 // API for running stores: replica status and control.
 
-import { ask, post } from "./client";
-import type { Answer } from "./services";
+import { post, request } from "./client";
+import type { StatusReply } from "./services";
 
-export type Service = "online" | "offline" | "overloaded";
+export type Availability = "online" | "offline" | "overloaded";
 
 /** A replica's position in one update stream: the number of updates received and executed. */
-export interface LineTold {
+export interface StreamStatus {
   /** The originating replica. Null for forced updates, or for a replica that the store no longer lists. */
   replica: number | null;
   forced: boolean;
@@ -16,7 +16,7 @@ export interface LineTold {
 }
 
 /** A replica's status. The other fields are meaningless unless `reached` is set. */
-export interface ReplicaTold {
+export interface ReplicaStatus {
   replica: number;
   reached: boolean;
   /** True for a member, false for a spare, null if no replica could be queried. */
@@ -29,8 +29,8 @@ export interface ReplicaTold {
   stopped: boolean;
   /** Response time. */
   after_ms: number | null;
-  service: Service | null;
-  lines: LineTold[];
+  service: Availability | null;
+  lines: StreamStatus[];
   log: number;
   sessions: number;
   waiting: number;
@@ -41,18 +41,20 @@ export interface ReplicaTold {
   primary: number | null;
 }
 
-const at = (address: string) => `/api/stores/${encodeURIComponent(address)}`;
+const storeUrl = (address: string) => `/api/stores/${encodeURIComponent(address)}`;
 
 export const stores = {
-  status: async (address: string, signal: AbortSignal): Promise<Answer<ReplicaTold[]>> => {
-    const answer = await ask<Answer<{ replicas: ReplicaTold[] }>>(at(address), { signal });
+  status: async (address: string, signal: AbortSignal): Promise<StatusReply<ReplicaStatus[]>> => {
+    const answer = await request<StatusReply<{ replicas: ReplicaStatus[] }>>(storeUrl(address), {
+      signal,
+    });
     return { ...answer, told: answer.told?.replicas ?? null };
   },
-  switch: (address: string, replica: number, service: Service) =>
-    ask<ReplicaTold>(`${at(address)}/replicas/${replica}/service`, {
+  switch: (address: string, replica: number, service: Availability) =>
+    request<ReplicaStatus>(`${storeUrl(address)}/replicas/${replica}/service`, {
       ...post({ service }),
       method: "PUT",
     }),
   gossip: (address: string, replica: number) =>
-    ask<ReplicaTold>(`${at(address)}/replicas/${replica}/gossip`, post({})),
+    request<ReplicaStatus>(`${storeUrl(address)}/replicas/${replica}/gossip`, post({})),
 };

@@ -1,9 +1,9 @@
 // API for the status of trackers, the membership services of overlay networks.
 
-import { ask } from "./client";
-import type { Answer } from "./services";
+import { request } from "./client";
+import type { StatusReply } from "./services";
 
-export interface NodeTold {
+export interface NodeStatus {
   /** host:port */
   node: string;
   standing: "alive" | "suspect";
@@ -25,7 +25,7 @@ export type NodeEvent =
   | "GONE";
 
 /** An entry in the tracker's event log. */
-export interface HappenedTold {
+export interface MembershipEvent {
   ago_s: number;
   node: string;
   event: NodeEvent;
@@ -34,20 +34,20 @@ export interface HappenedTold {
 }
 
 /** A snapshot of an overlay. Nodes and links are truncated if it is very large. */
-export interface OverlayTold {
+export interface OverlayStatus {
   totals: { nodes: number; suspects: number; links: number };
-  nodes: NodeTold[];
+  nodes: NodeStatus[];
   /** [source index in `nodes`, destination index, cost in milliseconds] */
   links: [number, number, number][];
   /** Recently departed nodes, with the seconds since they left. */
   gone: [string, number][];
   /** Newest first. */
-  log: HappenedTold[];
+  log: MembershipEvent[];
   /** A node that is silent for longer than this is suspected of having failed. */
   silence_s: number;
 }
 
 export const trackers = {
   status: (address: string, signal: AbortSignal) =>
-    ask<Answer<OverlayTold>>(`/api/trackers/${encodeURIComponent(address)}`, { signal }),
+    request<StatusReply<OverlayStatus>>(`/api/trackers/${encodeURIComponent(address)}`, { signal }),
 };

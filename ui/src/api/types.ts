@@ -58,7 +58,7 @@ export interface Check {
 }
 
 /** A request to start a run. */
-export interface Order {
+export interface RunRequest {
   experiment: string;
   values: Record<string, Value>;
   as: Mode;
@@ -287,4 +287,4 @@ export type ClientMessage =
   | { type: "live" }
   | { type: "focus"; groups: number[] };
 
-export type Word = Hello | Frame;
+export type ServerMessage = Hello | Frame;

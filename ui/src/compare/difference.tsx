@@ -1,11 +1,11 @@
 // Shows where two runs first diverge: the preceding events, then each run's next event.
 
-import type { Comparison } from "../api/figures";
+import type { Comparison } from "../api/analysis";
 import type { LogLine } from "../api/types";
-import { describe } from "../log/words";
+import { describe } from "../log/format";
 import { format, runRoute } from "../state/route";
-import { exact, plural, stamp } from "../words/format";
-import { runLetter } from "./looks";
+import { exact, formatLogTime, plural } from "../text/format";
+import { runLetter } from "./run-styles";
 
 const ALIGNED = {
   "event by event":
@@ -15,7 +15,7 @@ const ALIGNED = {
 };
 
 /** Describes an event in one line. */
-export function eventWords(of: LogLine): string {
+export function eventSummary(of: LogLine): string {
   const where = of.peer === 0 ? "network" : `peer ${of.peer}`;
   return `${where} ${of.kind} ${describe(of, (peer) => `peer ${peer}`)}`
     .replaceAll(/\s+/g, " ")
@@ -32,7 +32,7 @@ function Side({ of, run, letter }: { of: LogLine | null; run: string; letter: st
   const there = runRoute(run, { view: "spacetime", event: of.id, t: of.t, peer: of.peer || null });
   return (
     <li data-side={letter} data-event={of.id}>
-      <strong>{letter}</strong> <span class="number">{stamp(of.t)}</span> {eventWords(of)}{" "}
+      <strong>{letter}</strong> <span class="number">{formatLogTime(of.t)}</span> {eventSummary(of)}{" "}
       <a href={format(there)}>Show in space-time</a>
     </li>
   );
@@ -56,7 +56,7 @@ export function FirstDifference({ of }: { of: Comparison }) {
             <ol class="difference-before quiet" aria-label="Events before the divergence">
               {difference.before.map((line) => (
                 <li key={line.id}>
-                  <span class="number">{stamp(line.t)}</span> {eventWords(line)}
+                  <span class="number">{formatLogTime(line.t)}</span> {eventSummary(line)}
                 </li>
               ))}
             </ol>

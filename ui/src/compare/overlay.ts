@@ -1,11 +1,11 @@
 // Plots the same metric of several runs on a shared time axis.
 
-import type { Metrics, Series } from "../api/figures";
+import type { Metrics, Series } from "../api/analysis";
 import type { PlotData } from "../plot/model";
-import { runColor, runDash, runLetter } from "./looks";
+import { runColor, runDash, runLetter } from "./run-styles";
 
 /** Number of sample intervals on the shared time axis. */
-const PLACES = 600;
+const SAMPLES = 600;
 
 /** Returns the union of the runs' metrics, by priority and then in order of first appearance. */
 export function measures(all: readonly (Metrics | null)[]): Series[] {
@@ -43,7 +43,7 @@ export function overlay(
   dark: boolean,
 ): PlotData {
   const to = Math.max(0, ...all.map((metrics) => metrics?.to ?? 0));
-  const x = Array.from({ length: PLACES + 1 }, (_, i) => (i * to) / PLACES);
+  const x = Array.from({ length: SAMPLES + 1 }, (_, i) => (i * to) / SAMPLES);
   const curves = all.flatMap((metrics, place) => {
     const series = metrics?.series.find((one) => one.id === measure.id);
     if (!metrics || !series) return [];

@@ -1,9 +1,9 @@
 // Tables of the compared runs' totals and of the parameters that differ.
 
-import type { Comparison, Total } from "../api/figures";
+import type { Comparison, Total } from "../api/analysis";
 import { inUnit } from "../plot/units";
-import { significant } from "../words/format";
-import { runLetter } from "./looks";
+import { significant } from "../text/format";
+import { runLetter } from "./run-styles";
 
 function cell(value: number | null, unit: string): string {
   return value === null ? "–" : inUnit(value, unit);

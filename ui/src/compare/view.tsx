@@ -1,22 +1,22 @@
 // The comparison view: several runs on a shared timeline, with thumbnails and tables.
 
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { figures, type Metrics } from "../api/figures";
+import { analysis, type Metrics } from "../api/analysis";
 import { PlotFigure } from "../plot/figure";
 import { runs as allRuns, loadRuns } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
 import { format, go, runRoute } from "../state/route";
-import { moment, plural, span } from "../words/format";
+import { formatDateTime, plural, span } from "../text/format";
+import { ComparedRun } from "./compared-run";
 import { FirstDifference } from "./difference";
-import { Compared } from "./lines";
-import { RUNS_MAX, runColor, runDash, runLetter } from "./looks";
 import { measures, overlay } from "./overlay";
-import { RunPicture } from "./picture";
+import { RUNS_MAX, runColor, runDash, runLetter } from "./run-styles";
 import { Differing, Totals } from "./tables";
+import { RunThumbnail } from "./thumbnail";
 import "../metrics/metrics.css";
 import "./compare.css";
-import { sizeWords, withSeed } from "../words/sentences";
+import { describeSize, withSeed } from "../text/sentences";
 
 const WIDTH = 600;
 const EVERY_MS = 2000;
@@ -27,25 +27,25 @@ export function CompareView({ runs }: { runs: string[] }) {
     return (
       <div class="page-view" data-testid="compare">
         <h1>Compare runs</h1>
-        <Chosen runs={runs} />
+        <RunSelector runs={runs} />
         <p class="empty">Select two or more runs to see them on one timeline.</p>
       </div>
     );
-  return <Comparing key={runs.join(",")} ids={runs} />;
+  return <ComparisonBody key={runs.join(",")} ids={runs} />;
 }
 
-function Comparing({ ids }: { ids: string[] }) {
+function ComparisonBody({ ids }: { ids: string[] }) {
   const isLive = () =>
     ids.some((id) => allRuns.peek()?.some((run) => run.id === id && run.state !== "ended"));
   const known = usePolled(
     ids.join(","),
-    (stop) => figures.compare(ids, stop),
+    (stop) => analysis.compare(ids, stop),
     EVERY_MS,
     () => !isLive(),
   );
   const all = usePolled(
     ids.join(","),
-    (stop) => Promise.all(ids.map((id) => figures.metrics(id, WIDTH, stop).catch(() => null))),
+    (stop) => Promise.all(ids.map((id) => analysis.metrics(id, WIDTH, stop).catch(() => null))),
     EVERY_MS,
     () => !isLive(),
   );
@@ -56,7 +56,7 @@ function Comparing({ ids }: { ids: string[] }) {
   return (
     <div class="page-view" data-testid="compare">
       <h1>Compare {ids.length} runs</h1>
-      <Chosen runs={ids} />
+      <RunSelector runs={ids} />
       {(known.error ?? all.error) && (
         <p class="notice" role="alert">
           {known.error ?? all.error}
@@ -64,7 +64,7 @@ function Comparing({ ids }: { ids: string[] }) {
       )}
       {!comparison && !known.error && <p class="empty">Comparing…</p>}
       {comparison && <FirstDifference of={comparison} />}
-      <Pictures ids={ids} at={at} to={to} move={setAt} />
+      <Thumbnails ids={ids} at={at} to={to} move={setAt} />
       <Overlays all={metrics} ids={ids} at={at} move={setAt} />
       {comparison && (
         <div class="compare-tables">
@@ -77,7 +77,7 @@ function Comparing({ ids }: { ids: string[] }) {
 }
 
 /** The list of compared runs, with controls to open, remove and add runs. */
-function Chosen({ runs }: { runs: string[] }) {
+function RunSelector({ runs }: { runs: string[] }) {
   const dark = theme.value === "dark";
   const known = allRuns.value ?? [];
   const others = known.filter((run) => !runs.includes(run.id) && !runs.includes(run.name));
@@ -103,7 +103,7 @@ function Chosen({ runs }: { runs: string[] }) {
             <a href={format(runRoute(id))}>{run?.title || run?.experiment || id}</a>
             {run && (
               <span class="quiet">
-                {withSeed(sizeWords(run), run)}, {moment(run.started)}
+                {withSeed(describeSize(run), run)}, {formatDateTime(run.started)}
               </span>
             )}
             <button
@@ -128,8 +128,8 @@ function Chosen({ runs }: { runs: string[] }) {
             <option value="">Add a run…</option>
             {others.slice(0, 200).map((run) => (
               <option key={run.id} value={run.id}>
-                {run.title || run.experiment}, {withSeed(sizeWords(run), run)},{" "}
-                {moment(run.started)}
+                {run.title || run.experiment}, {withSeed(describeSize(run), run)},{" "}
+                {formatDateTime(run.started)}
               </option>
             ))}
           </select>
@@ -146,18 +146,18 @@ interface AtProps {
 }
 
 /** A thumbnail of each run, and one scrubber that seeks them all. */
-function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
-  const lines = useMemo(() => ids.map((id) => new Compared(id)), []);
+function Thumbnails({ ids, at, to, move }: AtProps & { to: number }) {
+  const connections = useMemo(() => ids.map((id) => new ComparedRun(id)), []);
   useEffect(
     () => () => {
-      for (const line of lines) line.close();
+      for (const connection of connections) connection.close();
     },
     [],
   );
   useEffect(() => {
     // Debounce seeks while the scrubber is dragged.
     const soon = setTimeout(() => {
-      for (const line of lines) line.seek(at);
+      for (const connection of connections) connection.seek(at);
     }, 100);
     return () => clearTimeout(soon);
   }, [at]);
@@ -178,10 +178,10 @@ function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
         <span class="number">{span(at ?? to)}</span>
       </label>
       <div class="compare-pictures">
-        {lines.map((line, place) => (
-          <div key={line.id} data-picture={runLetter(place)}>
+        {connections.map((connection, place) => (
+          <div key={connection.id} data-picture={runLetter(place)}>
             <h3>{runLetter(place)}</h3>
-            <RunPicture of={line} title={`Run ${runLetter(place)}`} />
+            <RunThumbnail of={connection} title={`Run ${runLetter(place)}`} />
           </div>
         ))}
       </div>

@@ -1,19 +1,19 @@
 // The exploration view: the outcome of each seed, and the first failure after shrinking.
 
 import { useEffect, useState } from "preact/hooks";
-import { LabError, lab } from "../api/client";
 import {
+  analysis,
   type Coverage,
   type Exploration,
-  type Found,
-  figures,
   type Shrinking,
-} from "../api/figures";
+  type ShrunkFailure,
+} from "../api/analysis";
+import { LabError, lab } from "../api/client";
 import { loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
-import { exact, outOf, percent, plural } from "../words/format";
-import { Mark, outcomeWords, tally, Wall } from "./wall";
+import { exact, outOf, percent, plural } from "../text/format";
+import { Mark, OutcomeGrid, outcomeLabel, tally } from "./outcome-grid";
 import "../metrics/metrics.css";
 import "./explore.css";
 
@@ -22,21 +22,21 @@ const EVERY_MS = 300;
 export function ExploreView({ job }: { job: string }) {
   const { value, error } = usePolled(
     job,
-    () => figures.exploration(job),
+    () => analysis.exploration(job),
     EVERY_MS,
     (now) => now.state !== "running",
   );
   const [refused, setRefused] = useState<string | null>(null);
   if (!value) return <p class="empty">{error ?? "Loading the exploration…"}</p>;
-  const attempt = async (deed: () => Promise<unknown>) => {
+  const attempt = async (action: () => Promise<unknown>) => {
     try {
-      await deed();
+      await action();
       setRefused(null);
     } catch (why) {
       setRefused(why instanceof LabError ? why.sentence : String(why));
     }
   };
-  const look = (seed: number) =>
+  const runSeed = (seed: number) =>
     attempt(async () => {
       const { experiment, values } = value;
       const order = { experiment, values: values ?? {}, as: "sim" as const, seed, speed: "max" };
@@ -52,23 +52,23 @@ export function ExploreView({ job }: { job: string }) {
           .map(([name, given]) => `${name} = ${given}`)
           .join(" · ")}
       </p>
-      <Progress of={value} stop={() => void attempt(() => figures.stopExploration(job))} />
+      <Progress of={value} stop={() => void attempt(() => analysis.stopExploration(job))} />
       {(refused ?? error ?? value.error) && (
         <p class="notice" role="alert">
           {refused ?? error ?? value.error}
         </p>
       )}
-      <Wall
+      <OutcomeGrid
         outcomes={value.outcomes}
         first={value.seeds[0]}
         found={value.found?.seed ?? value.failing[0] ?? null}
-        pick={(seed) => void look(seed)}
+        pick={(seed) => void runSeed(seed)}
       />
-      <Key of={value} />
+      <OutcomeLegend of={value} />
       <Verdict of={value} />
       {value.shrink && <Shrunk of={value.shrink} found={value.found} />}
       {value.found && <Smallest of={value.found} />}
-      {value.summary && <Covered of={value.summary} />}
+      {value.summary && <CoverageSummary of={value.summary} />}
     </div>
   );
 }
@@ -102,7 +102,7 @@ function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
   );
 }
 
-function Key({ of }: { of: Exploration }) {
+function OutcomeLegend({ of }: { of: Exploration }) {
   return (
     <ul class="plot-key wall-key">
       {tally(of.outcomes).map(([letter, n]) => (
@@ -110,7 +110,7 @@ function Key({ of }: { of: Exploration }) {
           <svg width="12" height="12" aria-hidden="true">
             <Mark letter={letter} />
           </svg>
-          {exact(n)} {outcomeWords(letter)}
+          {exact(n)} {outcomeLabel(letter)}
         </li>
       ))}
     </ul>
@@ -130,7 +130,7 @@ function Verdict({ of }: { of: Exploration }) {
   );
 }
 
-function Covered({ of }: { of: Coverage }) {
+function CoverageSummary({ of }: { of: Coverage }) {
   return (
     <section data-testid="coverage">
       <h2>Coverage</h2>
@@ -170,7 +170,7 @@ function Pair({ name, of }: { name: string; of: [number, number] | undefined }) 
   );
 }
 
-function Shrunk({ of, found }: { of: Shrinking; found: Found | null }) {
+function Shrunk({ of, found }: { of: Shrinking; found: ShrunkFailure | null }) {
   return (
     <section>
       <h2>{found ? "Shrinking result" : "Shrinking…"}</h2>
@@ -184,7 +184,7 @@ function Shrunk({ of, found }: { of: Shrinking; found: Found | null }) {
   );
 }
 
-function Smallest({ of }: { of: Found }) {
+function Smallest({ of }: { of: ShrunkFailure }) {
   const there = of.run && runRoute(of.run);
   // The search has added an experiment to the gallery.
   useEffect(() => void loadExperiments(), [of.experiment]);

@@ -1,26 +1,26 @@
 // The failure view: the lab's explanation of each violation, as in report.html.
 
 import { useEffect } from "preact/hooks";
-import { past } from "../api/past";
-import type { Bench } from "../model/run";
+import { recording } from "../api/recording";
+import type { RunModel } from "../model/run";
 import { usePolled } from "../state/polled";
-import { adjust, route } from "../state/route";
+import { route, updateRoute } from "../state/route";
 import "../../../crates/trace/src/report/failure.css";
 
-const AGAIN_MS = 300;
+const POLL_INTERVAL_MS = 300;
 
-export function FailureView({ bench }: { bench: Bench }) {
-  const { id, violations = [] } = bench.present;
+export function FailureView({ model }: { model: RunModel }) {
+  const { id, violations = [] } = model.present;
   const { value, error } = usePolled(
     id,
-    () => past.failure(id),
-    AGAIN_MS,
-    (explained) => explained.length > 0 || bench.present.state === "ended",
+    () => recording.failure(id),
+    POLL_INTERVAL_MS,
+    (explained) => explained.length > 0 || model.present.state === "ended",
   );
   const first = value?.[0];
   useEffect(() => {
     const at = route.peek();
-    if (first?.event && at.at === "run" && at.event === null) adjust({ event: first.event });
+    if (first?.event && at.at === "run" && at.event === null) updateRoute({ event: first.event });
   }, [first?.event]);
   if (!value || !first) {
     const text = violations.map((of) => `${of.property}: ${of.text}`).join(" ");
@@ -30,7 +30,7 @@ export function FailureView({ bench }: { bench: Bench }) {
   }
   const select = ({ target }: MouseEvent) => {
     const event = (target as Element).closest("[data-event]")?.getAttribute("data-event");
-    if (event) adjust({ event });
+    if (event) updateRoute({ event });
   };
   return (
     <div class="page-view failure-view" data-testid="failure" data-event={first.event}>
@@ -44,7 +44,7 @@ export function FailureView({ bench }: { bench: Bench }) {
         <button
           type="button"
           class="act"
-          onClick={() => adjust({ view: "spacetime", rows: first.peers, event: first.event })}
+          onClick={() => updateRoute({ view: "spacetime", rows: first.peers, event: first.event })}
         >
           Show all messages of these peers
         </button>

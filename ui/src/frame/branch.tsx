@@ -2,12 +2,10 @@
 
 import { useState } from "preact/hooks";
 import type { Param, Run, Value } from "../api/types";
-import type { Bench } from "../model/run";
-import { asNumber, words } from "../setup/field";
+import type { RunModel } from "../model/run";
+import { asNumber, parameterLabel } from "../setup/field";
 import { SPEEDS } from "../setup/speeds";
-import { bench } from "../state/bench";
 import { cursor } from "../state/cursor";
-import { experiments } from "../state/gallery";
 import {
   branchDraft,
   branchOpen,
@@ -15,13 +13,15 @@ import {
   changeBranch,
   dropBranch,
   startBranch,
-} from "../state/hands";
-import { faultWords } from "../words/faults";
-import { exact, span } from "../words/format";
+} from "../state/faults";
+import { experiments } from "../state/gallery";
+import { openModel } from "../state/open-run";
+import { describeFault } from "../text/faults";
+import { exact, span } from "../text/format";
 import { Dialog } from "./dialog";
 
 export function BranchDialog() {
-  const of = bench.value;
+  const of = openModel.value;
   const at = cursor.value;
   return (
     <Dialog
@@ -37,7 +37,7 @@ export function BranchDialog() {
   );
 }
 
-function Branch({ of }: { of: Bench }) {
+function Branch({ of }: { of: RunModel }) {
   const [speed, setSpeed] = useState("1");
   const [refused, setRefused] = useState<string | null>(null);
   const at = cursor.value;
@@ -62,11 +62,11 @@ function Branch({ of }: { of: Bench }) {
         <ul class="pairs" data-testid="branch-faults">
           {faults.map((fault, i) => (
             <li key={i}>
-              <span>{faultWords(fault)}</span>
+              <span>{describeFault(fault)}</span>
               <button
                 type="button"
                 class="plain"
-                aria-label={`Remove: ${faultWords(fault)}`}
+                aria-label={`Remove: ${describeFault(fault)}`}
                 onClick={() => changeBranch({ faults: faults.filter((_, j) => j !== i) })}
               >
                 Remove
@@ -138,7 +138,7 @@ function Parameters({ run, values }: { run: Run; values: Record<string, Value> }
         return (
           <div class={`field ${now === was ? "" : "typed"}`} key={param.name}>
             <label for={`branch-${param.name}`} title={param.help ?? undefined}>
-              {words(param.name)}
+              {parameterLabel(param.name)}
             </label>
             <ParameterInput
               param={param}

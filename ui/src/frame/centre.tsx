@@ -7,22 +7,22 @@ import { FailureView } from "../failure/view";
 import { GraphView } from "../graph/view";
 import { LogView } from "../log/view";
 import { MetricsView } from "../metrics/view";
-import type { Bench } from "../model/run";
-import { troubleOf } from "../network/remarks";
+import type { RunModel } from "../model/run";
+import { networkProblem } from "../network/status";
 import { ReplicasView } from "../replicas/view";
 import { About } from "../setup/about";
 import { Gallery } from "../setup/gallery";
 import { SpacetimeView } from "../spacetime/view";
-import { bench, benchError, watchRun } from "../state/bench";
-import { adjust, route, VIEWS, type View } from "../state/route";
+import { openModel, runError, watchRun } from "../state/open-run";
+import { route, updateRoute, VIEWS, type View } from "../state/route";
 import { isOffered } from "../state/views";
 import { StatesView } from "../states/view";
 import { StoreView } from "../store/view";
 import { SweepView } from "../sweep/view";
 import { TargetsView } from "../targets/view";
+import { percent } from "../text/format";
+import { outcomeSentence } from "../text/sentences";
 import { TrackerView } from "../tracker/view";
-import { percent } from "../words/format";
-import { outcomeSentence } from "../words/sentences";
 
 const TITLES: Record<View, string> = {
   graph: "Graph",
@@ -35,7 +35,7 @@ const TITLES: Record<View, string> = {
   failure: "Failure",
 };
 
-const VIEW_OF: Record<View, ComponentType<{ bench: Bench }>> = {
+const VIEW_OF: Record<View, ComponentType<{ model: RunModel }>> = {
   graph: GraphView,
   spacetime: SpacetimeView,
   states: StatesView,
@@ -62,16 +62,16 @@ export function Centre() {
         </section>
       </main>
     );
-  const of = bench.value;
+  const of = openModel.value;
   return (
     <main class="centre">
       <div class="views" role="tablist" aria-label="Views">
         <Tabs of={of} at={at.view} />
         {of && <Outcome of={of} />}
       </div>
-      {benchError.value && (
+      {runError.value && (
         <p class="notice" role="alert">
-          {benchError.value}
+          {runError.value}
         </p>
       )}
       {of ? (
@@ -79,13 +79,13 @@ export function Centre() {
           <OpenView of={of} view={at.view} />
         </section>
       ) : (
-        !benchError.value && <p class="empty">Opening the run…</p>
+        !runError.value && <p class="empty">Opening the run…</p>
       )}
     </main>
   );
 }
 
-function Tabs({ of, at }: { of: Bench | null; at: View }) {
+function Tabs({ of, at }: { of: RunModel | null; at: View }) {
   watchRun();
   const views = VIEWS.filter((view) => view === at || isOffered(view, of));
   return views.map((view) => (
@@ -97,19 +97,19 @@ function Tabs({ of, at }: { of: Bench | null; at: View }) {
       data-testid={`view-${view}`}
       aria-selected={at === view}
       title={`${TITLES[view]} (${VIEWS.indexOf(view) + 1})`}
-      onClick={() => adjust({ view })}
+      onClick={() => updateRoute({ view })}
     >
       {TITLES[view]}
     </button>
   ));
 }
 
-function OpenView({ of, view }: { of: Bench; view: View }) {
+function OpenView({ of, view }: { of: RunModel; view: View }) {
   const Shown = VIEW_OF[view];
-  return <Shown bench={of} />;
+  return <Shown model={of} />;
 }
 
-function Outcome({ of }: { of: Bench }) {
+function Outcome({ of }: { of: RunModel }) {
   watchRun();
   if (of.loading !== null)
     return (
@@ -118,7 +118,7 @@ function Outcome({ of }: { of: Bench }) {
       </p>
     );
   if (of.present.state !== "ended") {
-    const trouble = troubleOf(of);
+    const trouble = networkProblem(of);
     return trouble ? (
       <p class="outcome failed" role="status" data-testid="network-trouble" title={trouble}>
         {trouble}

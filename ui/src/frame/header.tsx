@@ -1,21 +1,21 @@
 // The header: title and progress of the open run, and the page-wide buttons.
 
 import { LabError, lab } from "../api/client";
-import type { Bench } from "../model/run";
-import { isNetwork } from "../network/remarks";
-import { bench, benchError, line, watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { isNetwork } from "../network/status";
 import { inPast } from "../state/cursor";
 import { labError, loadRuns } from "../state/gallery";
+import { connectionState, openModel, runError, watchRun } from "../state/open-run";
 import { theme, toggleTheme } from "../state/preferences";
 import { runEnd } from "../state/timeline";
 import mark from "../style/mark.svg";
-import { clock, exact, span } from "../words/format";
-import { runTitle, stateWord } from "../words/sentences";
+import { clock, exact, span } from "../text/format";
+import { runTitle, stateLabel } from "../text/sentences";
 import { helpOpen } from "./help";
-import { complain, tell } from "./toast";
+import { showError, showToast } from "./toast";
 
 export function Header() {
-  const of = bench.value;
+  const of = openModel.value;
   return (
     <header class="header">
       <a class="brand" href="#/">
@@ -70,13 +70,13 @@ export function Header() {
 async function copyAddress(): Promise<void> {
   try {
     await navigator.clipboard.writeText(location.href);
-    tell("Link copied.");
+    showToast("Link copied.");
   } catch {
-    complain("The browser blocked clipboard access. Copy the URL from the address bar.");
+    showError("The browser blocked clipboard access. Copy the URL from the address bar.");
   }
 }
 
-function Title({ of }: { of: Bench }) {
+function Title({ of }: { of: RunModel }) {
   watchRun();
   return (
     <div class="run-title">
@@ -86,13 +86,13 @@ function Title({ of }: { of: Bench }) {
   );
 }
 
-function Progress({ of }: { of: Bench }) {
+function Progress({ of }: { of: RunModel }) {
   watchRun();
   const run = of.present;
-  const word = stateWord(run);
+  const word = stateLabel(run);
   return (
     <div class="run-progress">
-      {line.value === "lost" && (
+      {connectionState.value === "lost" && (
         <span class="lost" role="alert">
           The lab is not responding; reconnecting
         </span>
@@ -123,7 +123,7 @@ function Stop({ id }: { id: string }) {
     try {
       await lab.stop(id);
     } catch (error) {
-      benchError.value = error instanceof LabError ? error.sentence : String(error);
+      runError.value = error instanceof LabError ? error.sentence : String(error);
     }
     await loadRuns();
   };

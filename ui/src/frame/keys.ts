@@ -1,23 +1,23 @@
 // Global keyboard shortcuts. They are disabled while the user types in a field.
 
-import { fitAsked } from "../graph/settings";
-import { letGo } from "../inspector/selected";
+import { fitRequests } from "../graph/settings";
+import { clearSelection } from "../inspector/selected";
 import { Status } from "../model/peers";
-import { bench } from "../state/bench";
 import { cursor, goLive, seek, seekEvent, step } from "../state/cursor";
-import { act } from "../state/hands";
-import { adjust, route, VIEWS } from "../state/route";
+import { applyFaults } from "../state/faults";
+import { openModel } from "../state/open-run";
+import { route, updateRoute, VIEWS } from "../state/route";
 import { lassoed } from "../state/selection";
 import { nextMark, timeline } from "../state/timeline";
 import { isOffered } from "../state/views";
-import { shiftPlaySpeed, togglePlay } from "../strip/playing";
+import { shiftPlaySpeed, togglePlay } from "../strip/playback";
 import { helpOpen } from "./help";
 
 /** Handles a key press. Returns false if the shortcut does not apply. */
-type Press = () => boolean;
+type KeyHandler = () => boolean;
 
 /** Returns whether the focused control should handle the key instead. */
-function taken(event: KeyboardEvent): boolean {
+function belongsToControl(event: KeyboardEvent): boolean {
   const at = event.target;
   if (!(at instanceof HTMLElement)) return false;
   if (at.isContentEditable || /^(SELECT|TEXTAREA)$/.test(at.tagName)) return true;
@@ -62,16 +62,16 @@ function selectedPeers(): number[] {
 function kill(): boolean {
   const numbers = selectedPeers();
   if (numbers.length === 0) return false;
-  void act({ crash: { peers: { numbers } } });
+  void applyFaults({ crash: { peers: { numbers } } });
   return true;
 }
 
 function pauseOrResume(): boolean {
   const numbers = selectedPeers();
   if (numbers.length === 0) return false;
-  const paused = numbers.every((peer) => bench.peek()?.statusOf(peer) === Status.Paused);
+  const paused = numbers.every((peer) => openModel.peek()?.statusOf(peer) === Status.Paused);
   const peers = { numbers };
-  void act(paused ? { resume: { peers } } : { pause: { peers } });
+  void applyFaults(paused ? { resume: { peers } } : { pause: { peers } });
   return true;
 }
 
@@ -79,7 +79,7 @@ function cut(): boolean {
   const at = route.peek();
   if (at.at !== "run" || at.link === null) return false;
   const [from, to] = at.link;
-  void act({ cut: { from: { numbers: [from] }, to: { numbers: [to] }, both: true } });
+  void applyFaults({ cut: { from: { numbers: [from] }, to: { numbers: [to] }, both: true } });
   return true;
 }
 
@@ -88,12 +88,12 @@ function search(): boolean {
   if (at.at !== "run") return false;
   // The space-time diagram has its own search box.
   if (at.view === "spacetime") return false;
-  adjust({ view: "log" });
+  updateRoute({ view: "log" });
   requestAnimationFrame(() => document.getElementById("log-filter")?.focus());
   return true;
 }
 
-const PRESSES: Record<string, Press> = {
+const SHORTCUTS: Record<string, KeyHandler> = {
   "?": () => {
     helpOpen.value = true;
     return true;
@@ -128,7 +128,7 @@ const PRESSES: Record<string, Press> = {
     return true;
   },
   f: () => {
-    fitAsked.value += 1;
+    fitRequests.value += 1;
     return true;
   },
   k: kill,
@@ -137,25 +137,25 @@ const PRESSES: Record<string, Press> = {
   "/": search,
   Escape: () => {
     if (helpOpen.peek()) return false;
-    letGo();
+    clearSelection();
     return true;
   },
 };
 
 function press(event: KeyboardEvent): boolean {
-  if (event.ctrlKey || event.metaKey || event.altKey || taken(event)) return false;
+  if (event.ctrlKey || event.metaKey || event.altKey || belongsToControl(event)) return false;
   const view = VIEWS[Number(event.key) - 1];
-  if (view && isOffered(view, bench.peek())) {
-    adjust({ view });
+  if (view && isOffered(view, openModel.peek())) {
+    updateRoute({ view });
     return true;
   }
   const arrow = event.key.startsWith("Arrow");
-  const of = PRESSES[arrow && event.shiftKey ? `shift+${event.key}` : event.key];
+  const of = SHORTCUTS[arrow && event.shiftKey ? `shift+${event.key}` : event.key];
   return of?.() ?? false;
 }
 
 /** Installs the shortcuts. The focused view sees each key first. */
-export function followKeys(): void {
+export function installShortcuts(): void {
   addEventListener("keydown", (event) => {
     if (!event.defaultPrevented && press(event)) event.preventDefault();
   });

@@ -3,14 +3,14 @@
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { save } from "../api/faults";
-import type { Bench } from "../model/run";
-import { bench } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { saveOpen } from "../state/faults";
 import { loadExperiments } from "../state/gallery";
-import { saveOpen } from "../state/hands";
+import { openModel } from "../state/open-run";
 import { Dialog } from "./dialog";
 
 export function SaveDialog() {
-  const of = bench.value;
+  const of = openModel.value;
   const close = () => {
     saveOpen.value = false;
   };
@@ -31,7 +31,7 @@ interface Saved {
   file: string;
 }
 
-function Save({ of, close }: { of: Bench; close: () => void }) {
+function Save({ of, close }: { of: RunModel; close: () => void }) {
   const { run } = of;
   const [name, setName] = useState(`${run.experiment || "run"}-by-hand`);
   const [title, setTitle] = useState(`${run.title || run.experiment}, with manual faults`);

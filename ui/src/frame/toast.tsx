@@ -3,32 +3,32 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 
-const STAYS_MS = 6000;
+const DURATION_MS = 6000;
 
-interface Said {
+interface Notification {
   text: string;
   bad: boolean;
 }
 
-const said = signal<Said | null>(null);
+const notification = signal<Notification | null>(null);
 
-export function tell(text: string): void {
-  said.value = { text, bad: false };
+export function showToast(text: string): void {
+  notification.value = { text, bad: false };
 }
 
-export function complain(text: string): void {
-  said.value = { text, bad: true };
+export function showError(text: string): void {
+  notification.value = { text, bad: true };
 }
 
 export function Toast() {
-  const now = said.value;
+  const now = notification.value;
   useEffect(() => {
     if (!now) return;
     const timer = setTimeout(
       () => {
-        if (said.peek() === now) said.value = null;
+        if (notification.peek() === now) notification.value = null;
       },
-      now.bad ? 2 * STAYS_MS : STAYS_MS,
+      now.bad ? 2 * DURATION_MS : DURATION_MS,
     );
     return () => clearTimeout(timer);
   }, [now]);
@@ -42,7 +42,7 @@ export function Toast() {
             class="plain"
             aria-label="Dismiss"
             onClick={() => {
-              said.value = null;
+              notification.value = null;
             }}
           >
             ×

@@ -24,7 +24,7 @@ export function toScreen(camera: Camera, size: Size, x: number, y: number): [num
   ];
 }
 
-export function toPicture(camera: Camera, size: Size, sx: number, sy: number): [number, number] {
+export function toWorld(camera: Camera, size: Size, sx: number, sy: number): [number, number] {
   return [
     (sx - size.width / 2) / camera.scale + camera.x,
     (sy - size.height / 2) / camera.scale + camera.y,
@@ -40,7 +40,7 @@ export function zoomAt(
   fitScale: number,
 ): Camera {
   const scale = Math.min(fitScale * ZOOM_MAX, Math.max(fitScale * ZOOM_MIN, camera.scale * factor));
-  const [x, y] = toPicture(camera, size, ...at);
+  const [x, y] = toWorld(camera, size, ...at);
   return {
     x: x - (at[0] - size.width / 2) / scale,
     y: y - (at[1] - size.height / 2) / scale,

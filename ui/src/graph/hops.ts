@@ -1,7 +1,7 @@
 // Finds the chain of messages that led to an event, such as the hops of a lookup, a request or a rumor.
 
 import { useEffect, useState } from "preact/hooks";
-import { past, recorded } from "../api/past";
+import { fetchRecordedEvent, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
 /** Only the last hops of a longer chain are drawn. The inspector shows the rest. */
@@ -11,24 +11,24 @@ export interface Hop {
   from: number;
   to: number;
   /** 1-based hop number, or null for a reply to the previous message. */
-  station: number | null;
+  hopNumber: number | null;
 }
 
-const CARRIED: readonly string[] = ["sent", "delivered", "dropped"];
+const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
 /** Returns the messages of a causal chain since its last non-message event, or all of them for an operation. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1
-    : path.slice(0, -1).findLastIndex((event) => !CARRIED.includes(event.kind));
+    : path.slice(0, -1).findLastIndex((event) => !MESSAGE_EVENTS.includes(event.kind));
   const sent = path.slice(before + 1).filter((event) => event.kind === "sent" && event.other);
   const out: Hop[] = [];
-  let station = 0;
+  let hopNumber = 0;
   for (const { peer, other } of sent.slice(-HOPS_MAX)) {
     const last = out.at(-1);
-    const isAnswer = last?.station != null && last.from === other && last.to === peer;
-    if (!isAnswer) station += 1;
-    out.push({ from: peer, to: other ?? 0, station: isAnswer ? null : station });
+    const isReply = last?.hopNumber != null && last.from === other && last.to === peer;
+    if (!isReply) hopNumber += 1;
+    out.push({ from: peer, to: other ?? 0, hopNumber: isReply ? null : hopNumber });
   }
   return out;
 }
@@ -43,8 +43,8 @@ export function useHops(run: Run, event: string | null, isOperation: boolean): r
     if (event === null) return;
     const stop = new AbortController();
     // On failure the graph simply shows no hops. The inspector reports the error.
-    recorded(run, event, stop.signal)
-      .then((line) => line && past.cone(run.id, event, stop.signal))
+    fetchRecordedEvent(run, event, stop.signal)
+      .then((line) => line && recording.cone(run.id, event, stop.signal))
       .then((cone) => cone && setHops(hopsOf(cone.path, isOperation)))
       .catch(() => {});
     return () => stop.abort();

@@ -1,30 +1,30 @@
 // Legend of message kinds and neighbor relations, with colours and counts. A click toggles an entry.
 
 import { useState } from "preact/hooks";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
+import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
-import { count, plural } from "../words/format";
+import { count, plural } from "../text/format";
 import { kindColor, relationColor } from "./colors";
 import { hiddenKinds, hiddenRelations, toggleKind, toggleRelation } from "./settings";
 
 /** Number of entries that fit on the legend's single line. */
 const FEW = 3;
 
-export function Legend({ bench }: { bench: Bench }) {
+export function Legend({ model }: { model: RunModel }) {
   const [isOpen, setOpen] = useState(false);
   watchRun();
   const dark = theme.value === "dark";
-  const slots = kindSlots(bench);
-  if (bench.kinds.length === 0 && bench.relations.names.length === 0) return null;
+  const slots = kindSlots(model);
+  if (model.kinds.length === 0 && model.relations.names.length === 0) return null;
   return (
     <div class={isOpen ? "legend open" : "legend"}>
       <div>
-        {!bench.aggregated && <RelationList bench={bench} dark={dark} />}
+        {!model.aggregated && <RelationList model={model} dark={dark} />}
         <ul aria-label="Message kinds">
-          {bench.kinds.map((name, kind) => {
-            const of = bench.kindCounts[kind];
+          {model.kinds.map((name, kind) => {
+            const of = model.kindCounts[kind];
             if (!of) return null;
             const hidden = hiddenKinds.value.has(kind);
             return (
@@ -44,7 +44,7 @@ export function Legend({ bench }: { bench: Bench }) {
           })}
         </ul>
       </div>
-      {bench.kinds.length + bench.relations.names.length > FEW && (
+      {model.kinds.length + model.relations.names.length > FEW && (
         <button type="button" class="plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
           {isOpen ? "Less" : "All"}
         </button>
@@ -53,10 +53,10 @@ export function Legend({ bench }: { bench: Bench }) {
   );
 }
 
-function RelationList({ bench, dark }: { bench: Bench; dark: boolean }) {
+function RelationList({ model, dark }: { model: RunModel; dark: boolean }) {
   // A component that reads a signal is not re-rendered with its parent, so it must subscribe itself.
   watchRun();
-  const { names, totals } = bench.relations;
+  const { names, totals } = model.relations;
   if (names.length === 0) return null;
   return (
     <ul aria-label="Neighbor relations" data-testid="relations">

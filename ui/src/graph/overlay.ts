@@ -1,7 +1,7 @@
 // SVG overlay for immediate pointer feedback: the hover and selection rings, and the lasso.
 
-import type { Stage } from "./stage";
-import type { Unit } from "./talk";
+import type { Viewport } from "./viewport";
+import type { Unit } from "./worker-messages";
 
 /** Gap between a disc and its ring. */
 const GAP_PX = 4;
@@ -16,7 +16,7 @@ export class Overlay {
   private readonly lasso: SVGPolygonElement;
 
   constructor(
-    private readonly stage: Stage,
+    private readonly viewport: Viewport,
     svg: SVGSVGElement,
   ) {
     const make = <K extends "rect" | "polygon">(name: K, of: string) => {
@@ -33,20 +33,20 @@ export class Overlay {
   }
 
   /** Moves the rings to the current positions of their discs. */
-  follow(): void {
+  update(): void {
     for (const name of ["hover", "selected", "goal"] as const) this.ring(name);
   }
 
   private ring(name: "hover" | "selected" | "goal"): void {
     const unit = this[name];
     const ring = this.rings[name];
-    const index = unit === null ? -1 : unit > 0 ? this.stage.indexOf(unit) : this.group(unit);
+    const index = unit === null ? -1 : unit > 0 ? this.viewport.indexOf(unit) : this.group(unit);
     ring.style.display = index < 0 ? "none" : "";
     if (index < 0) return;
-    const [x, y] = this.stage.at(index);
-    const reach = this.stage.radius(index) + GAP_PX;
+    const [x, y] = this.viewport.at(index);
+    const reach = this.viewport.radius(index) + GAP_PX;
     // The ring is a circle around a disc and a rounded square around a cell.
-    const isCell = this.stage.cell > 0 && (this.stage.placed.units[index] ?? 0) < 0;
+    const isCell = this.viewport.cell > 0 && (this.viewport.placed.units[index] ?? 0) < 0;
     const values = {
       ...{ x: x - reach, y: y - reach, width: 2 * reach, height: 2 * reach },
       rx: isCell ? CORNER_PX : reach,
@@ -55,7 +55,7 @@ export class Overlay {
   }
 
   private group(unit: Unit): number {
-    return this.stage.placed.units.indexOf(unit);
+    return this.viewport.placed.units.indexOf(unit);
   }
 
   /** Draws the lasso in progress, or clears it. */
@@ -63,7 +63,7 @@ export class Overlay {
     this.lasso.setAttribute("points", (line ?? []).map((point) => point.join(",")).join(" "));
   }
 
-  end(): void {
+  dispose(): void {
     for (const ring of Object.values(this.rings)) ring.remove();
     this.lasso.remove();
   }

@@ -3,24 +3,24 @@
 import { computed, type Signal, signal } from "@preact/signals";
 import { COLLAPSES, type Collapse } from "../model/grouping";
 import { route } from "../state/route";
-import { LAYOUTS, type Layout, type Measure } from "./talk";
+import { LAYOUTS, type Layout, type Measure } from "./worker-messages";
 
-const look = (key: "layout" | "collapse" | "by" | "bar") =>
+const routeOption = (key: "layout" | "collapse" | "by" | "bar") =>
   route.value.at === "run" ? route.value[key] : null;
 
 /** The layout in the URL, or null for the default. */
 export const layout = computed<Layout | null>(
-  () => LAYOUTS.find((name) => name === look("layout")) ?? null,
+  () => LAYOUTS.find((name) => name === routeOption("layout")) ?? null,
 );
 /** How peers are grouped. */
 export const collapse = computed<Collapse>(
-  () => COLLAPSES.find((name) => name === look("collapse")) ?? "none",
+  () => COLLAPSES.find((name) => name === routeOption("collapse")) ?? "none",
 );
 /** The quantity that determines link width. */
-export const by = computed<Measure>(() => (look("by") === "bytes" ? "bytes" : "count"));
+export const by = computed<Measure>(() => (routeOption("by") === "bytes" ? "bytes" : "count"));
 
 /** The gauge drawn as a bar at each peer, or null for no bars. */
-export const bar = computed<string | null>(() => look("bar"));
+export const bar = computed<string | null>(() => routeOption("bar"));
 
 /** Indices of the hidden neighbor relations. */
 export const hiddenRelations = signal<ReadonlySet<number>>(new Set());
@@ -31,9 +31,9 @@ export const goal = signal<number | null>(null);
 /** Indices of the hidden message kinds. */
 export const hiddenKinds = signal<ReadonlySet<number>>(new Set());
 /** Incremented to request zoom to fit. */
-export const fitAsked = signal(0);
+export const fitRequests = signal(0);
 /** The peer to bring into view. Each request is a new object. */
-export const sought = signal<{ peer: number } | null>(null);
+export const peerToReveal = signal<{ peer: number } | null>(null);
 
 export const toggleKind = (kind: number) => toggle(hiddenKinds, kind);
 export const toggleRelation = (name: number) => toggle(hiddenRelations, name);

@@ -1,11 +1,11 @@
 // Fetches the tree of first deliveries while it is shown, and polls it while the run is in progress.
 
 import { useEffect, useState } from "preact/hooks";
-import { ask, LabError } from "../api/client";
-import type { Bench } from "../model/run";
+import { LabError, request } from "../api/client";
+import type { RunModel } from "../model/run";
 import { type Branch, forest } from "./layout/tree";
 
-const ASK_EVERY_MS = 1500;
+const REQUEST_INTERVAL_MS = 1500;
 
 interface Answer {
   parents: [number, number, number][];
@@ -22,20 +22,20 @@ export interface Tree {
 const NONE: Tree = { branches: [], problem: null };
 
 /** Loads and refreshes a run's tree while `wanted` is true. */
-export function useTree(bench: Bench, community: string | null, wanted: boolean): Tree {
+export function useTree(model: RunModel, community: string | null, wanted: boolean): Tree {
   const [tree, setTree] = useState<Tree>(NONE);
-  const { id, state } = bench.run;
+  const { id, state } = model.run;
   useEffect(() => {
     if (!wanted) return setTree(NONE);
     let gone = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const look = async () => {
+    const poll = async () => {
       const found = await fetchTree(id, community);
       if (gone) return;
       setTree((now) => (same(now, found) ? now : found));
-      if (bench.run.state !== "ended") timer = setTimeout(look, ASK_EVERY_MS);
+      if (model.run.state !== "ended") timer = setTimeout(poll, REQUEST_INTERVAL_MS);
     };
-    void look();
+    void poll();
     return () => {
       gone = true;
       clearTimeout(timer);
@@ -47,7 +47,7 @@ export function useTree(bench: Bench, community: string | null, wanted: boolean)
 async function fetchTree(run: string, community: string | null): Promise<Tree> {
   const query = community === null ? "" : `?community=${encodeURIComponent(community)}`;
   try {
-    const answer = await ask<Answer>(`/api/runs/${encodeURIComponent(run)}/tree${query}`);
+    const answer = await request<Answer>(`/api/runs/${encodeURIComponent(run)}/tree${query}`);
     const branches = answer.parents.map(([peer, parent, t]) => ({ peer, parent, t }));
     return { branches: forest(branches), problem: null };
   } catch (error) {

@@ -1,53 +1,53 @@
 // The graph view: one graph per community, the legend, and a text list of the peers.
 
 import { useEffect } from "preact/hooks";
-import type { Bench } from "../model/run";
-import { pictured, troubleOf } from "../network/remarks";
+import type { RunModel } from "../model/run";
+import { graphedCommunities, networkProblem } from "../network/status";
 import { Dock } from "../protocol/dock";
 import { Logs } from "../protocol/logs";
 import { Spread } from "../protocol/spread";
-import { watchRun } from "../state/bench";
-import { adjust, route, selectedPeer } from "../state/route";
+import { watchRun } from "../state/open-run";
+import { route, selectedPeer, updateRoute } from "../state/route";
+import { GraphCanvas } from "./canvas";
 import { Legend } from "./legend";
-import { PeerList } from "./list";
-import { Picture } from "./picture";
+import { PeerList } from "./peer-list";
 import { followPlan } from "./plan";
 import { goal, hiddenKinds, hiddenRelations, layout, opened } from "./settings";
-import type { Layout } from "./talk";
-import { layoutOf, showsSpread, Tools } from "./tools";
+import { layoutOf, showsSpread, Toolbar } from "./toolbar";
 import { useTree } from "./tree";
+import type { Layout } from "./worker-messages";
 
 /** Maximum number of graphs side by side. Further communities are viewed one at a time. */
 const TILES_MAX = 4;
 
-export function GraphView({ bench }: { bench: Bench }) {
+export function GraphView({ model }: { model: RunModel }) {
   watchRun();
   useEffect(() => {
     hiddenKinds.value = new Set();
     hiddenRelations.value = new Set();
     opened.value = [];
     goal.value = null;
-    return followPlan(bench);
-  }, [bench]);
+    return followPlan(model);
+  }, [model]);
   // A path starts at the selected peer, so clear it along with the selection.
   useEffect(() => {
     if (selectedPeer.value === null) goal.value = null;
   }, [selectedPeer.value]);
-  const names = pictured(bench);
+  const names = graphedCommunities(model);
   const wanted = route.value.at === "run" ? route.value.community : null;
   const one = wanted === null ? -1 : names.indexOf(wanted);
   const shown = pictures(names.length, one);
-  const size = bench.aggregated ? bench.groups.list.length : bench.peers.size;
-  const now = layoutOf(bench, layout.value);
+  const size = model.aggregated ? model.groups.list.length : model.peers.size;
+  const now = layoutOf(model, layout.value);
   return (
     <div class={names.length > 1 ? "graph many" : "graph"}>
       <div class="graph-tools">
         {names.length > 1 && <Communities names={names} one={one} />}
-        <Tools bench={bench} now={now} />
+        <Toolbar model={model} now={now} />
       </div>
       <div class="graph-main">
-        {showsSpread(bench) ? (
-          <Spread bench={bench} />
+        {showsSpread(model) ? (
+          <Spread model={model} />
         ) : (
           <div class={`pictures tiles-${shown.length}`}>
             {shown.map((community, i) => (
@@ -55,39 +55,39 @@ export function GraphView({ bench }: { bench: Bench }) {
                 {shown.length > 1 && community !== null && (
                   <figcaption>{names[community]}</figcaption>
                 )}
-                {bench.greeted && (
-                  <Tile bench={bench} community={community} layout={now} first={i === 0} />
+                {model.hasHello && (
+                  <Tile model={model} community={community} layout={now} first={i === 0} />
                 )}
               </figure>
             ))}
           </div>
         )}
-        <Dock bench={bench} />
+        <Dock model={model} />
       </div>
       {size === 0 && (
-        <p class="graph-empty">{troubleOf(bench) ?? "Waiting for the first peer to start."}</p>
+        <p class="graph-empty">{networkProblem(model) ?? "Waiting for the first peer to start."}</p>
       )}
-      <Legend bench={bench} />
-      <Logs bench={bench} />
-      {!bench.aggregated && <PeerList bench={bench} />}
+      <Legend model={model} />
+      <Logs model={model} />
+      {!model.aggregated && <PeerList model={model} />}
     </div>
   );
 }
 
 interface TileProps {
-  bench: Bench;
+  model: RunModel;
   community: number | null;
   layout: Layout;
   first: boolean;
 }
 
-function Tile({ bench, community, layout: now, first }: TileProps) {
-  const name = community === null ? null : (bench.communities[community] ?? null);
-  const tree = useTree(bench, name, now === "tree");
+function Tile({ model, community, layout: now, first }: TileProps) {
+  const name = community === null ? null : (model.communities[community] ?? null);
+  const tree = useTree(model, name, now === "tree");
   return (
     <>
-      <Picture
-        bench={bench}
+      <GraphCanvas
+        model={model}
         community={community}
         layout={now}
         branches={tree.branches}
@@ -112,7 +112,7 @@ function pictures(count: number, one: number): (number | null)[] {
 function Communities({ names, one }: { names: string[]; one: number }) {
   return (
     <fieldset class="segments" aria-label="Community">
-      <button type="button" aria-pressed={one < 0} onClick={() => adjust({ community: null })}>
+      <button type="button" aria-pressed={one < 0} onClick={() => updateRoute({ community: null })}>
         {names.length > TILES_MAX ? `First ${TILES_MAX}` : "All"}
       </button>
       {names.map((name, i) => (
@@ -120,7 +120,7 @@ function Communities({ names, one }: { names: string[]; one: number }) {
           type="button"
           key={name}
           aria-pressed={i === one}
-          onClick={() => adjust({ community: name })}
+          onClick={() => updateRoute({ community: name })}
         >
           {name}
         </button>

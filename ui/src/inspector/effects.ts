@@ -1,6 +1,6 @@
 // Finds the direct effects of an event: the events that name it as their cause.
 
-import { past } from "../api/past";
+import { recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
 
 /** Maximum number of effects. The lab scans the recording until it has found this many. */
@@ -18,6 +18,6 @@ export interface Effects {
 export async function effectsOf(run: Run, of: LogLine, signal: AbortSignal): Promise<Effects> {
   const from = run.mode === "sim" ? of.t : Math.max(0, of.t - SKEW_S);
   const query = { cause: of.id, from, limit: EFFECTS_MAX };
-  const { events, more } = await past.search(run.id, query, signal);
+  const { events, more } = await recording.search(run.id, query, signal);
   return { lines: events, more };
 }

@@ -3,23 +3,23 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { type Cone, type MessageBody, past, recorded } from "../api/past";
+import { type Cone, fetchRecordedEvent, type MessageBody, recording } from "../api/recording";
 import type { LogLine, Run } from "../api/types";
-import { describe, kindWord, textOf } from "../log/words";
-import type { Bench } from "../model/run";
-import { resultWords } from "../protocol/operations";
+import { describe, kindLabel, textOf } from "../log/format";
+import type { RunModel } from "../model/run";
+import { resultText } from "../protocol/operations";
 import { cursor, seekEvent } from "../state/cursor";
-import { adjust } from "../state/route";
-import { bytes, exact, plural, span } from "../words/format";
-import { coneWords } from "../words/sentences";
-import { rendered } from "../words/values";
+import { updateRoute } from "../state/route";
+import { bytes, exact, plural, span } from "../text/format";
+import { describeCone } from "../text/sentences";
+import { formatDebugText } from "../text/values";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
 import { hexRows } from "./hex";
 
 /** Maximum number of steps listed. The space-time diagram shows longer chains in full. */
 const PATH_SHOWN = 12;
 
-interface Known {
+interface EventDetails {
   line: LogLine | null;
   cone: Cone | null;
   effects: Effects | null;
@@ -29,7 +29,7 @@ interface Known {
   error: string | null;
 }
 
-const NOTHING: Known = {
+const NOTHING: EventDetails = {
   ...{
     line: null,
     cone: null,
@@ -41,40 +41,40 @@ const NOTHING: Known = {
   },
 };
 
-const why = (error: unknown) => (error instanceof LabError ? error.sentence : String(error));
+const errorText = (error: unknown) => (error instanceof LabError ? error.sentence : String(error));
 
-function useEvent(of: Run, id: string): Known {
+function useEvent(of: Run, id: string): EventDetails {
   const run = of.id;
-  const [known, setKnown] = useState<Known>(NOTHING);
+  const [known, setKnown] = useState<EventDetails>(NOTHING);
   useEffect(() => {
     const stop = new AbortController();
-    const add = (more: Partial<Known>) => {
+    const add = (more: Partial<EventDetails>) => {
       if (!stop.signal.aborted) setKnown((before) => ({ ...before, ...more }));
     };
-    const ask = async () => {
-      const line = await recorded(of, id, stop.signal);
+    const load = async () => {
+      const line = await fetchRecordedEvent(of, id, stop.signal);
       if (!line) return add({ error: `The run has no event ${id}. It may not be recorded yet.` });
       add({ line });
-      const cone = past.cone(run, id, stop.signal).then((cone) => add({ cone }));
+      const cone = recording.cone(run, id, stop.signal).then((cone) => add({ cone }));
       const effects = effectsOf(of, line, stop.signal)
         .then((effects) => add({ effects }))
-        .catch((error) => add({ effectsError: why(error) }));
+        .catch((error) => add({ effectsError: errorText(error) }));
       if (line.kind === "sent" || line.kind === "delivered" || line.kind === "dropped")
-        await past
+        await recording
           .message(run, id, stop.signal)
           .then((body) => add({ body }))
-          .catch((error) => add({ bodyError: why(error) }));
+          .catch((error) => add({ bodyError: errorText(error) }));
       await Promise.all([cone, effects]);
     };
     setKnown(NOTHING);
-    ask().catch((error: unknown) => add({ error: why(error) }));
+    load().catch((error: unknown) => add({ error: errorText(error) }));
     return () => stop.abort();
   }, [run, id]);
   return known;
 }
 
-export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
-  const known = useEvent(bench.present, id);
+export function EventPanel({ model, id }: { model: RunModel; id: string }) {
+  const known = useEvent(model.present, id);
   const { line, error } = known;
   if (!line)
     return (
@@ -82,18 +82,18 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
         {error ?? "Loading the event…"}
       </p>
     );
-  const operation = bench.published.operationOf(id);
+  const operation = model.published.operationOf(id);
   return (
     <div data-testid="event" data-event={line.id} data-kind={line.kind}>
       <p>
-        <b class={`log-kind ${kindWord(line)}`}>{kindWord(line)}</b> {describe(line)}
+        <b class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</b> {describe(line)}
       </p>
       {operation && (
         <p data-testid="event-operation">
-          <strong>{rendered(operation.text)}</strong> → {resultWords(operation)}
+          <strong>{formatDebugText(operation.text)}</strong> → {resultText(operation)}
         </p>
       )}
-      <Fields line={line} bench={bench} />
+      <Fields line={line} model={model} />
       <div class="acts">
         {cursor.value?.event?.id !== line.id && (
           <button
@@ -110,15 +110,15 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
           type="button"
           class="act"
           data-testid="in-spacetime"
-          onClick={() => adjust({ view: "spacetime", event: line.id })}
+          onClick={() => updateRoute({ view: "spacetime", event: line.id })}
         >
           Show in space-time
         </button>
       </div>
       <Body known={known} />
-      <Why known={known} />
+      <CausalChain known={known} />
       {known.effects ? (
-        <LedTo {...known.effects} />
+        <DirectEffects {...known.effects} />
       ) : (
         <p class="quiet">{known.effectsError ?? "Searching the recording for its effects…"}</p>
       )}
@@ -126,7 +126,7 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
   );
 }
 
-function Fields({ line, bench }: { line: LogLine; bench: Bench }) {
+function Fields({ line, model }: { line: LogLine; model: RunModel }) {
   return (
     <dl class="facts">
       <dt>time</dt>
@@ -135,12 +135,12 @@ function Fields({ line, bench }: { line: LogLine; bench: Bench }) {
       </dd>
       {line.peer > 0 && (
         <Fact name="peer">
-          <PeerButton peer={line.peer} bench={bench} />
+          <PeerButton peer={line.peer} model={model} />
         </Fact>
       )}
       {line.other && (
         <Fact name={line.kind === "sent" || line.kind === "dropped" ? "to" : "from"}>
-          <PeerButton peer={line.other} bench={bench} />
+          <PeerButton peer={line.other} model={model} />
         </Fact>
       )}
       {line.name && <Fact name="name">{line.name}</Fact>}
@@ -165,15 +165,15 @@ function Fact({ name, children }: { name: string; children: ComponentChildren })
   );
 }
 
-function PeerButton({ peer, bench }: { peer: number; bench: Bench }) {
+function PeerButton({ peer, model }: { peer: number; model: RunModel }) {
   return (
-    <button type="button" class="row-button" onClick={() => adjust({ peer })}>
-      {bench.peers.label(peer)}
+    <button type="button" class="row-button" onClick={() => updateRoute({ peer })}>
+      {model.peers.label(peer)}
     </button>
   );
 }
 
-function Body({ known }: { known: Known }) {
+function Body({ known }: { known: EventDetails }) {
   const { body, bodyError } = known;
   if (bodyError)
     return (
@@ -190,7 +190,7 @@ function Body({ known }: { known: Known }) {
       <h3>
         Message <span class="quiet number">{bytes(body.length)}</span>
       </h3>
-      {body.text && <pre class="body-text">{rendered(body.text)}</pre>}
+      {body.text && <pre class="body-text">{formatDebugText(body.text)}</pre>}
       <table class="hex code">
         <caption class="unseen">Message bytes</caption>
         <tbody>
@@ -213,7 +213,7 @@ function Body({ known }: { known: Known }) {
   );
 }
 
-function Why({ known }: { known: Known }) {
+function CausalChain({ known }: { known: EventDetails }) {
   const { cone } = known;
   if (!cone) return null;
   const path = cone.path.slice(0, -1);
@@ -239,15 +239,15 @@ function Why({ known }: { known: Known }) {
       )}
       {cone.past.events + cone.future.events > 0 && (
         <p class="quiet number">
-          Causal past: {coneWords(cone.past.events, cone.past.peers.length)}. Causal future:{" "}
-          {coneWords(cone.future.events, cone.future.peers.length)}.
+          Causal past: {describeCone(cone.past.events, cone.past.peers.length)}. Causal future:{" "}
+          {describeCone(cone.future.events, cone.future.peers.length)}.
         </p>
       )}
     </section>
   );
 }
 
-function LedTo({ lines, more }: Effects) {
+function DirectEffects({ lines, more }: Effects) {
   const rest = lines.length - PATH_SHOWN;
   if (lines.length === 0 && !more) return null;
   return (
@@ -282,10 +282,10 @@ function EventList({ lines }: { lines: LogLine[] }) {
             class="latest-line"
             title={describe(line)}
             data-event={line.id}
-            onClick={() => adjust({ event: line.id })}
+            onClick={() => updateRoute({ event: line.id })}
           >
             <span class="number quiet">{span(line.t)}</span>
-            <span class={`log-kind ${kindWord(line)}`}>{kindWord(line)}</span>
+            <span class={`log-kind ${kindLabel(line)}`}>{kindLabel(line)}</span>
             <span class="log-text">
               {line.peer > 0 ? `${line.peer}: ` : ""}
               {describe(line)}

@@ -1,18 +1,18 @@
 // Inspector panel for a group of peers in a run that is too large to show them individually.
 
 import { groupProgress } from "../model/groups";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
 import { Bar } from "../targets/bar";
-import { exact } from "../words/format";
-import { PeerHands } from "./breaking";
+import { exact } from "../text/format";
+import { PeerFaultControls } from "./fault-controls";
 import { StateSection } from "./state";
 
-export function GroupPanel({ bench, peer }: { bench: Bench; peer: number }) {
+export function GroupPanel({ model, peer }: { model: RunModel; peer: number }) {
   watchRun();
-  const index = bench.groups.of(peer);
-  const group = bench.groups.list[index];
-  const [first, last] = bench.groups.range(index);
+  const index = model.groups.of(peer);
+  const group = model.groups.list[index];
+  const [first, last] = model.groups.range(index);
   if (!group) return <p class="panel-note">No data for this group yet.</p>;
   return (
     <>
@@ -34,8 +34,8 @@ export function GroupPanel({ bench, peer }: { bench: Bench; peer: number }) {
           {exact(group.current)}/{exact(group.goal)}
         </dd>
       </dl>
-      <PeerHands peers={[peer]} bench={bench} />
-      <StateSection bench={bench} id={peer} />
+      <PeerFaultControls peers={[peer]} model={model} />
+      <StateSection model={model} id={peer} />
     </>
   );
 }

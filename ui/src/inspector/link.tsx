@@ -4,58 +4,58 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { followPlan } from "../graph/plan";
 import type { Edge } from "../model/edges";
-import { NetworkHistory } from "../model/networkstate";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { adjust } from "../state/route";
-import { bytes, exact, span } from "../words/format";
-import { LinkHands } from "./breaking";
-import { Latest } from "./latest";
-import { useLinkTimes } from "./linktimes";
-import { Now, Took } from "./linkwords";
-import { Why } from "./why";
+import { NetworkHistory } from "../model/network-state";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { updateRoute } from "../state/route";
+import { bytes, exact, span } from "../text/format";
+import { LinkFaultControls } from "./fault-controls";
+import { LinkReason } from "./link-reason";
+import { useLinkStats } from "./link-stats";
+import { LinkConditions, LinkLatency } from "./link-status";
+import { RecentEvents } from "./recent-events";
 
-export function LinkPanel({ bench, link }: { bench: Bench; link: [number, number] }) {
+export function LinkPanel({ model, link }: { model: RunModel; link: [number, number] }) {
   watchRun();
   const [from, to] = link;
-  const there = bench.edges.list.filter((e) => e.from === from && e.to === to);
-  const back = bench.edges.list.filter((e) => e.from === to && e.to === from);
-  const times = useLinkTimes(bench, from, to);
-  const book = useMemo(() => new NetworkHistory(), [bench]);
-  useEffect(() => followPlan(bench), [bench]);
-  book.look(bench.run.plan, bench.now, bench.size);
-  const { networkState } = book;
+  const there = model.edges.list.filter((e) => e.from === from && e.to === to);
+  const back = model.edges.list.filter((e) => e.from === to && e.to === from);
+  const times = useLinkStats(model, from, to);
+  const history = useMemo(() => new NetworkHistory(), [model]);
+  useEffect(() => followPlan(model), [model]);
+  history.seek(model.run.plan, model.now, model.size);
+  const { networkState } = history;
   return (
     <div data-testid="link" data-from={from} data-to={to}>
       <p>
-        <PeerName bench={bench} peer={from} /> and <PeerName bench={bench} peer={to} />
+        <PeerName model={model} peer={from} /> and <PeerName model={model} peer={to} />
       </p>
-      <Direction bench={bench} from={from} to={to} edges={there}>
-        <Now networkState={networkState} from={from} to={to} />
-        <Took times={times?.there ?? null} from={from} to={to} />
-        <Why bench={bench} from={from} to={to} />
+      <Direction model={model} from={from} to={to} edges={there}>
+        <LinkConditions networkState={networkState} from={from} to={to} />
+        <LinkLatency times={times?.there ?? null} from={from} to={to} />
+        <LinkReason model={model} from={from} to={to} />
       </Direction>
-      <Direction bench={bench} from={to} to={from} edges={back}>
-        <Now networkState={networkState} from={to} to={from} />
-        <Took times={times?.back ?? null} from={to} to={from} />
-        <Why bench={bench} from={to} to={from} />
+      <Direction model={model} from={to} to={from} edges={back}>
+        <LinkConditions networkState={networkState} from={to} to={from} />
+        <LinkLatency times={times?.back ?? null} from={to} to={from} />
+        <LinkReason model={model} from={to} to={from} />
       </Direction>
-      <LinkHands link={link} />
-      <Latest bench={bench} peer={from} other={to} />
+      <LinkFaultControls link={link} />
+      <RecentEvents model={model} peer={from} other={to} />
     </div>
   );
 }
 
-function PeerName({ bench, peer }: { bench: Bench; peer: number }) {
+function PeerName({ model, peer }: { model: RunModel; peer: number }) {
   return (
-    <button type="button" class="row-button" onClick={() => adjust({ peer })}>
-      Peer {bench.peers.label(peer)}
+    <button type="button" class="row-button" onClick={() => updateRoute({ peer })}>
+      Peer {model.peers.label(peer)}
     </button>
   );
 }
 
 interface DirectionProps {
-  bench: Bench;
+  model: RunModel;
   from: number;
   to: number;
   edges: Edge[];
@@ -63,7 +63,7 @@ interface DirectionProps {
   children: ComponentChildren;
 }
 
-function Direction({ bench, from, to, edges, children }: DirectionProps) {
+function Direction({ model, from, to, edges, children }: DirectionProps) {
   const sum = (of: (edge: Edge) => number) => edges.reduce((total, edge) => total + of(edge), 0);
   const count = sum((e) => e.count);
   const last = Math.max(...edges.map((e) => e.last));
@@ -85,7 +85,7 @@ function Direction({ bench, from, to, edges, children }: DirectionProps) {
       data-last={last}
     >
       <h3>
-        {bench.peers.label(from)} → {bench.peers.label(to)}
+        {model.peers.label(from)} → {model.peers.label(to)}
         <span class="number quiet">
           {exact(count)} · {bytes(sum((e) => e.bytes))}
         </span>
@@ -98,7 +98,7 @@ function Direction({ bench, from, to, edges, children }: DirectionProps) {
           <ul class="pairs">
             {[...kinds].map(([kind, cell]) => (
               <li key={kind}>
-                <span>{bench.kinds[kind] || "message"}</span>
+                <span>{model.kinds[kind] || "message"}</span>
                 <span class="number">
                   {exact(cell.count)} <span class="quiet">{bytes(cell.bytes)}</span>
                   {cell.lost > 0 && <span class="lost"> {exact(cell.lost)} lost</span>}

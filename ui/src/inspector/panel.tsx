@@ -1,35 +1,40 @@
 // The right panel: the selected event, link or peers, or the run if nothing is selected.
 
-import { Fold } from "../frame/fold";
-import type { Bench } from "../model/run";
-import { bench, watchRun } from "../state/bench";
+import { PanelToggle } from "../frame/panel-toggle";
+import type { RunModel } from "../model/run";
+import { openModel, watchRun } from "../state/open-run";
 import { rightFolded } from "../state/preferences";
-import { plural } from "../words/format";
-import { noPeerSentence } from "../words/sentences";
+import { plural } from "../text/format";
+import { noPeerSentence } from "../text/sentences";
 import { EventPanel } from "./event";
 import { GroupPanel } from "./group";
 import { LinkPanel } from "./link";
-import { ManyPanel } from "./many";
+import { MultiPeerPanel } from "./multi-peer";
 import { PeerPanel } from "./peer";
 import { RunPanel } from "./run";
-import { letGo, type Selected, selected } from "./selected";
+import { clearSelection, type Selected, selected } from "./selected";
 
 export function Inspector() {
-  const of = bench.value;
+  const of = openModel.value;
   if (!of) return null;
-  if (rightFolded.value) return <Fold side="right" />;
+  if (rightFolded.value) return <PanelToggle side="right" />;
   watchRun();
   const what = selected();
   return (
     <aside class="panel right" aria-label="Inspector">
       <div class="panel-head">
-        <Fold side="right" />
+        <PanelToggle side="right" />
         <strong class="panel-title" data-testid="inspector-title">
           {titleOf(what, of)}
         </strong>
         <span class="grow" />
         {what.kind !== "run" && (
-          <button type="button" class="plain" title="Clear the selection (Esc)" onClick={letGo}>
+          <button
+            type="button"
+            class="plain"
+            title="Clear the selection (Esc)"
+            onClick={clearSelection}
+          >
             Deselect
           </button>
         )}
@@ -41,14 +46,14 @@ export function Inspector() {
   );
 }
 
-function titleOf(what: Selected, of: Bench): string {
+function titleOf(what: Selected, of: RunModel): string {
   switch (what.kind) {
     case "event":
       return "Event";
     case "link":
       return `Link ${what.link.map((peer) => of.peers.label(peer)).join(" – ")}`;
     case "peer":
-      return of.aggregated && !of.knows(what.peer)
+      return of.aggregated && !of.hasPeer(what.peer)
         ? `Group of peer ${what.peer}`
         : `Peer ${of.peers.label(what.peer)}`;
     case "many":
@@ -58,19 +63,19 @@ function titleOf(what: Selected, of: Bench): string {
   }
 }
 
-function Panel({ what, of }: { what: Selected; of: Bench }) {
+function Panel({ what, of }: { what: Selected; of: RunModel }) {
   switch (what.kind) {
     case "event":
-      return <EventPanel bench={of} id={what.event} />;
+      return <EventPanel model={of} id={what.event} />;
     case "link":
-      return <LinkPanel bench={of} link={what.link} />;
+      return <LinkPanel model={of} link={what.link} />;
     case "many":
-      return <ManyPanel bench={of} peers={what.peers} />;
+      return <MultiPeerPanel model={of} peers={what.peers} />;
     case "peer":
-      if (of.knows(what.peer)) return <PeerPanel bench={of} id={what.peer} />;
-      if (of.aggregated && what.peer <= of.size) return <GroupPanel bench={of} peer={what.peer} />;
+      if (of.hasPeer(what.peer)) return <PeerPanel model={of} id={what.peer} />;
+      if (of.aggregated && what.peer <= of.size) return <GroupPanel model={of} peer={what.peer} />;
       return <p class="panel-note">{noPeerSentence(what.peer, of.size)}</p>;
     default:
-      return <RunPanel bench={of} />;
+      return <RunPanel model={of} />;
   }
 }

@@ -1,28 +1,28 @@
 // Inspector panel for a peer: targets, fault injection, state and traffic.
 
-import { roleWords } from "../model/caption";
-import { statusWord } from "../model/peers";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import { roleLabel } from "../model/caption";
+import { statusLabel } from "../model/peers";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
 import { Bar } from "../targets/bar";
-import { exact } from "../words/format";
-import { PeerHands } from "./breaking";
-import { Partners } from "./exchange";
-import { Knows } from "./knows";
-import { Latest } from "./latest";
+import { exact } from "../text/format";
+import { PeerFaultControls } from "./fault-controls";
+import { Neighbors } from "./neighbors";
+import { Partners } from "./partner-list";
 import { partners } from "./partners";
+import { RecentEvents } from "./recent-events";
 import { StateSection } from "./state";
 
-export function PeerPanel({ bench, id }: { bench: Bench; id: number }) {
+export function PeerPanel({ model, id }: { model: RunModel; id: number }) {
   watchRun();
-  const { peers } = bench;
-  const member = bench.members.get(id);
-  const status = statusWord(bench.statusOf(id));
+  const { peers } = model;
+  const member = model.members.get(id);
+  const status = statusLabel(model.statusOf(id));
   const done = (member?.[2] ?? peers.done[id]) === 1;
   const targets = member?.[3] ?? peers.targets(id);
   const pid = peers.pid[id] ?? 0;
-  const communities = (member?.[4] ?? peers.communities(id)).map((c) => bench.communities[c] ?? "");
-  const { to, from } = partners(bench.edges.list, id);
+  const communities = (member?.[4] ?? peers.communities(id)).map((c) => model.communities[c] ?? "");
+  const { to, from } = partners(model.edges.list, id);
   return (
     <div data-testid="inspector" data-status={status}>
       <p class={`status ${status}`}>
@@ -30,34 +30,34 @@ export function PeerPanel({ bench, id }: { bench: Bench; id: number }) {
         {done ? " · done" : ""}
         {pid > 0 && <span class="quiet number"> · process {pid}</span>}
       </p>
-      {roleWords(bench, id) && (
+      {roleLabel(model, id) && (
         <p data-testid="role">
-          <strong>{roleWords(bench, id)}</strong>
+          <strong>{roleLabel(model, id)}</strong>
         </p>
       )}
       {targets
         .filter(([, , goal]) => goal > 0)
         .map(([target, current, goal]) => (
           <div class="gauge" key={target}>
-            <span>{bench.targets[target]}</span>
+            <span>{model.targets[target]}</span>
             <span class="number">
               {exact(current)}/{exact(goal)}
             </span>
-            <Bar share={current / goal} label={bench.targets[target] ?? ""} />
+            <Bar share={current / goal} label={model.targets[target] ?? ""} />
           </div>
         ))}
-      <PeerHands peers={[id]} bench={bench} />
+      <PeerFaultControls peers={[id]} model={model} />
       {communities.length > 0 && (
         <dl class="facts">
           <dt>{communities.length === 1 ? "community" : "communities"}</dt>
           <dd>{communities.join(", ")}</dd>
         </dl>
       )}
-      <Knows bench={bench} id={id} />
-      <StateSection bench={bench} id={id} />
-      <Partners title="Sent to" list={to} bench={bench} link={(peer) => [id, peer]} />
-      <Partners title="Received from" list={from} bench={bench} link={(peer) => [peer, id]} />
-      <Latest bench={bench} peer={id} />
+      <Neighbors model={model} id={id} />
+      <StateSection model={model} id={id} />
+      <Partners title="Sent to" list={to} model={model} link={(peer) => [id, peer]} />
+      <Partners title="Received from" list={from} model={model} link={(peer) => [peer, id]} />
+      <RecentEvents model={model} peer={id} />
     </div>
   );
 }

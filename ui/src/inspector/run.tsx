@@ -1,21 +1,21 @@
 // Inspector panel for the whole run: its parameters and results.
 
 import type { Run } from "../api/types";
-import type { Bench } from "../model/run";
-import { isNetwork } from "../network/remarks";
-import { words } from "../setup/field";
-import { watchRun } from "../state/bench";
-import { adopt, canAdopt } from "../state/draft";
+import type { RunModel } from "../model/run";
+import { isNetwork } from "../network/status";
+import { parameterLabel } from "../setup/field";
+import { watchRun } from "../state/open-run";
 import { leftFolded, leftTab } from "../state/preferences";
-import { shortly } from "../words/faults";
-import { exact, moment, span } from "../words/format";
-import { Faults, Parent, Violations } from "./history";
+import { adopt, canAdopt } from "../state/run-form";
+import { formatParameter } from "../text/faults";
+import { exact, formatDateTime, span } from "../text/format";
+import { Faults, Parent, Violations } from "./run-plan";
 
-export function RunPanel({ bench }: { bench: Bench }) {
+export function RunPanel({ model }: { model: RunModel }) {
   watchRun();
-  const run = bench.present;
-  const asked = Object.keys(run.values ?? {}).length > 0 ? run.values : run.parameters;
-  const parameters = Object.entries(asked ?? {});
+  const run = model.present;
+  const given = Object.keys(run.values ?? {}).length > 0 ? run.values : run.parameters;
+  const parameters = Object.entries(given ?? {});
   return (
     <div data-testid="run-panel">
       <p class="quiet">Select a peer in the graph or a table to inspect it.</p>
@@ -40,7 +40,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
           </>
         )}
         <dt>started</dt>
-        <dd class="number">{moment(run.started)}</dd>
+        <dd class="number">{formatDateTime(run.started)}</dd>
         <dt>run time</dt>
         <dd class="number" title={`${span(run.wall_seconds)} of wall time`}>
           {span(run.virtual_seconds)}
@@ -69,7 +69,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
         <dt>folder</dt>
         <dd class="code wrap">{run.folder ?? "not recorded"}</dd>
       </dl>
-      {!isNetwork(run) && <Faults run={run} now={bench.now} />}
+      {!isNetwork(run) && <Faults run={run} now={model.now} />}
       {parameters.length > 0 && (
         <>
           <h3>
@@ -79,7 +79,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
                 type="button"
                 class="plain"
                 title="Copy these parameters to the form"
-                onClick={() => again(run)}
+                onClick={() => reuseParameters(run)}
               >
                 Reuse
               </button>
@@ -97,7 +97,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
 }
 
 /** Copies the run's parameters to the form and shows the form. */
-function again(run: Run): void {
+function reuseParameters(run: Run): void {
   adopt(run);
   leftTab.value = "experiments";
   leftFolded.value = false;
@@ -106,14 +106,14 @@ function again(run: Run): void {
 function Parameter({ name, value }: { name: string; value: unknown }) {
   return (
     <>
-      <dt>{words(name)}</dt>
+      <dt>{parameterLabel(name)}</dt>
       <dd class="code wrap">
         {typeof value === "string" && /^https?:\/\//.test(value) ? (
           <a href={value} target="_blank" rel="noreferrer" data-testid={`link-${name}`}>
             {value}
           </a>
         ) : (
-          shortly(value)
+          formatParameter(value)
         )}
       </dd>
     </>

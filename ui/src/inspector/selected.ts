@@ -1,6 +1,6 @@
 // The current selection, taken from the URL or the lasso.
 
-import { adjust, route } from "../state/route";
+import { route, updateRoute } from "../state/route";
 import { lassoed, setLasso } from "../state/selection";
 
 export type Selected =
@@ -20,7 +20,7 @@ export function selected(): Selected {
   return { kind: "run" };
 }
 
-export function letGo(): void {
+export function clearSelection(): void {
   setLasso([]);
-  adjust({ peer: null, link: null, event: null });
+  updateRoute({ peer: null, link: null, event: null });
 }

@@ -1,40 +1,40 @@
 // A peer's state at the cursor: fields, pending timers, incoming messages, disk and clock.
 
 import type { ComponentChildren } from "preact";
-import type { PeerState, Pending } from "../api/past";
-import type { Bench } from "../model/run";
+import type { PeerState, Pending } from "../api/recording";
+import type { RunModel } from "../model/run";
 import { cursor } from "../state/cursor";
-import { adopt, canAdopt, set } from "../state/draft";
 import { leftFolded, leftTab } from "../state/preferences";
-import { adjust } from "../state/route";
-import { bytes, exact, span } from "../words/format";
-import { useMoment } from "./moment";
+import { updateRoute } from "../state/route";
+import { adopt, canAdopt, set } from "../state/run-form";
+import { bytes, exact, span } from "../text/format";
+import { usePeerState } from "./peer-state";
 import { StateTree } from "./tree";
 
 /** Maximum number of entries listed. The rest are counted. */
 const SHOWN = 8;
 
-export function StateSection({ bench, id }: { bench: Bench; id: number }) {
-  if (bench.run.mode !== "sim") return <NoState bench={bench} />;
-  return <Simulated bench={bench} id={id} />;
+export function StateSection({ model, id }: { model: RunModel; id: number }) {
+  if (model.run.mode !== "sim") return <NoState model={model} />;
+  return <Simulated model={model} id={id} />;
 }
 
 /** Shown for real processes and external programs, whose state cannot be inspected. */
-function NoState({ bench }: { bench: Bench }) {
+function NoState({ model }: { model: RunModel }) {
   return (
     <section class="holding" data-testid="no-state">
       <h3>State</h3>
       <p class="quiet">
-        {bench.run.mode === "processes"
+        {model.run.mode === "processes"
           ? "The state of a real process cannot be inspected; only its events are traced. Simulate the experiment to see every field."
           : "This program reports events, but not its state."}
       </p>
-      {bench.run.mode === "processes" && canAdopt(bench.run) && (
+      {model.run.mode === "processes" && canAdopt(model.run) && (
         <button
           type="button"
           class="plain"
           onClick={() => {
-            adopt(bench.run);
+            adopt(model.run);
             set("mode", "sim");
             leftTab.value = "experiments";
             leftFolded.value = false;
@@ -47,8 +47,8 @@ function NoState({ bench }: { bench: Bench }) {
   );
 }
 
-function Simulated({ bench, id }: { bench: Bench; id: number }) {
-  const { state, error, asking } = useMoment(bench.run.id, id, cursor.value);
+function Simulated({ model, id }: { model: RunModel; id: number }) {
+  const { state, error, isLoading } = usePeerState(model.run.id, id, cursor.value);
   if (!state)
     return (
       <section class="holding">
@@ -60,7 +60,7 @@ function Simulated({ bench, id }: { bench: Bench; id: number }) {
     );
   return (
     <div
-      class={asking ? "outdated" : ""}
+      class={isLoading ? "outdated" : ""}
       data-testid="peer-state"
       data-t={state.t}
       data-event={state.event ?? ""}
@@ -76,8 +76,8 @@ function Simulated({ bench, id }: { bench: Bench; id: number }) {
         <StateTree state={state.state} before={state.before} changed={state.changed} />
       </section>
       <Timers of={state} />
-      <Inbox of={state} bench={bench} />
-      <Waiting of={state} bench={bench} />
+      <Inbox of={state} model={model} />
+      <Waiting of={state} model={model} />
       <Disk of={state} />
       <Clock of={state} />
     </div>
@@ -126,7 +126,7 @@ function When({ at, now }: { at: number | null; now: number }) {
   );
 }
 
-function Inputs({ list, now, bench }: { list: Pending[]; now: number; bench: Bench }) {
+function Inputs({ list, now, model }: { list: Pending[]; now: number; model: RunModel }) {
   return (
     <ul class="pairs">
       {list.slice(0, SHOWN).map((input, i) => (
@@ -134,7 +134,7 @@ function Inputs({ list, now, bench }: { list: Pending[]; now: number; bench: Ben
           <When at={input.at} now={now} />
           <span>
             {input.what === "message" ? input.kind : `${input.what} ${input.kind}`}
-            <From peer={input.from} bench={bench} />
+            <From peer={input.from} model={model} />
             {input.bytes > 0 && <span class="quiet"> {bytes(input.bytes)}</span>}
           </span>
         </li>
@@ -143,31 +143,31 @@ function Inputs({ list, now, bench }: { list: Pending[]; now: number; bench: Ben
   );
 }
 
-function From({ peer, bench }: { peer: number | null; bench: Bench }) {
+function From({ peer, model }: { peer: number | null; model: RunModel }) {
   if (peer === null) return null;
   return (
     <>
       {" "}
       from{" "}
-      <button type="button" class="row-button" onClick={() => adjust({ peer })}>
-        {bench.peers.label(peer)}
+      <button type="button" class="row-button" onClick={() => updateRoute({ peer })}>
+        {model.peers.label(peer)}
       </button>
     </>
   );
 }
 
-function Inbox({ of, bench }: { of: PeerState; bench: Bench }) {
+function Inbox({ of, model }: { of: PeerState; model: RunModel }) {
   return (
     <Part title="In flight to this peer" count={of.inbox.length + of.inbox_more}>
-      <Inputs list={of.inbox} now={of.t} bench={bench} />
+      <Inputs list={of.inbox} now={of.t} model={model} />
     </Part>
   );
 }
 
-function Waiting({ of, bench }: { of: PeerState; bench: Bench }) {
+function Waiting({ of, model }: { of: PeerState; model: RunModel }) {
   return (
     <Part title="Waiting to be processed" count={of.waiting.length + of.waiting_more} open>
-      <Inputs list={of.waiting} now={of.t} bench={bench} />
+      <Inputs list={of.waiting} now={of.t} model={model} />
     </Part>
   );
 }

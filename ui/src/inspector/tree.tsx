@@ -1,9 +1,9 @@
 // A peer's state as a tree. Fields that the last event changed are highlighted with their previous values.
 
 import { useState } from "preact/hooks";
-import type { Tree } from "../api/past";
-import { exact } from "../words/format";
-import { type TreeLine, treeLines } from "./lines";
+import type { Tree } from "../api/recording";
+import { exact } from "../text/format";
+import { type TreeLine, treeLines } from "./tree-lines";
 
 interface Props {
   state: Tree;

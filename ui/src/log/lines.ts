@@ -3,8 +3,8 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
 import type { LogLine } from "../api/types";
-import { type Entry, isGap, matches } from "../model/journal";
-import type { Bench } from "../model/run";
+import { type Entry, isGap, matches } from "../model/log-buffer";
+import type { RunModel } from "../model/run";
 
 export interface Filter {
   kind: string;
@@ -13,9 +13,9 @@ export interface Filter {
 }
 
 const PAGE = 200;
-const ASK_AFTER_MS = 120;
+const DEBOUNCE_MS = 120;
 /** Polling interval for a filtered log while the run is in progress. */
-const AGAIN_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 export interface Lines {
   entries: readonly Entry[];
@@ -33,7 +33,7 @@ export function isEmpty(filter: Filter): boolean {
 }
 
 /** Returns the lines that match a filter, updated while the run is in progress. */
-export function useLines(bench: Bench, filter: Filter): Lines {
+export function useLines(model: RunModel, filter: Filter): Lines {
   const [found, setFound] = useState<{ events: LogLine[]; more: boolean }>({
     events: [],
     more: false,
@@ -41,12 +41,12 @@ export function useLines(bench: Bench, filter: Filter): Lines {
   const [error, setError] = useState<string | null>(null);
   const [prepended, setPrepended] = useState(0);
   const busy = useRef(false);
-  const { id } = bench.run;
-  const ended = bench.run.state === "ended";
+  const { id } = model.run;
+  const ended = model.run.state === "ended";
 
   useEffect(() => {
     const stop = new AbortController();
-    const ask = async () => {
+    const load = async () => {
       try {
         const page = await lab.log(id, { ...filter, limit: PAGE }, stop.signal);
         setFound((now) => ({
@@ -60,8 +60,9 @@ export function useLines(bench: Bench, filter: Filter): Lines {
     };
     setFound({ events: [], more: false });
     setPrepended(0);
-    const first = setTimeout(() => void ask(), ASK_AFTER_MS);
-    const again = ended || isEmpty(filter) ? undefined : setInterval(() => void ask(), AGAIN_MS);
+    const first = setTimeout(() => void load(), DEBOUNCE_MS);
+    const again =
+      ended || isEmpty(filter) ? undefined : setInterval(() => void load(), POLL_INTERVAL_MS);
     return () => {
       stop.abort();
       clearTimeout(first);
@@ -70,10 +71,10 @@ export function useLines(bench: Bench, filter: Filter): Lines {
   }, [id, filter.kind, filter.text, filter.peer, ended]);
 
   const entries = isEmpty(filter)
-    ? join(found.events, bench.journal.entries)
+    ? join(found.events, model.logBuffer.entries)
     : join(
         found.events,
-        bench.journal.entries.filter((e) => !isGap(e) && matches(e, filter)),
+        model.logBuffer.entries.filter((e) => !isGap(e) && matches(e, filter)),
       );
 
   const older = () => {
@@ -108,20 +109,20 @@ export function append(known: LogLine[], page: LogLine[]): LogLine[] {
 }
 
 /** Merges the lab's results with the events received live after them. */
-export function join(found: readonly LogLine[], heard: readonly Entry[]): readonly Entry[] {
-  if (found.length === 0) return heard;
+export function join(found: readonly LogLine[], live: readonly Entry[]): readonly Entry[] {
+  if (found.length === 0) return live;
   const ids = new Set(found.map((e) => e.id));
   let from = 0;
   // All live events after the last one in both lists are newer.
-  for (let i = heard.length - 1; i >= 0; i--) {
-    const entry = heard[i];
+  for (let i = live.length - 1; i >= 0; i--) {
+    const entry = live[i];
     if (entry && !isGap(entry) && ids.has(entry.id)) {
       from = i + 1;
       break;
     }
   }
   const last = found.at(-1);
-  const tail = heard
+  const tail = live
     .slice(from)
     .filter((e) => isGap(e) || (!ids.has(e.id) && (!last || e.t >= last.t)));
   return [...found, ...tail];

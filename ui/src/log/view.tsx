@@ -2,18 +2,18 @@
 
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { Rows } from "../frame/rows";
-import { type Entry, isGap } from "../model/journal";
-import type { Bench } from "../model/run";
+import { VirtualList } from "../frame/virtual-list";
+import { type Entry, isGap } from "../model/log-buffer";
+import type { RunModel } from "../model/run";
 import { SearchBox } from "../search/box";
-import { FoundList } from "../search/found";
-import { KINDS } from "../search/language";
+import { KINDS } from "../search/query";
+import { SearchResultList } from "../search/results";
 import { followSearch, search } from "../search/state";
-import { watchRun } from "../state/bench";
-import { adjust, route } from "../state/route";
-import { plural, stamp } from "../words/format";
+import { watchRun } from "../state/open-run";
+import { route, updateRoute } from "../state/route";
+import { formatLogTime, plural } from "../text/format";
+import { describe, kindLabel } from "./format";
 import { type Filter, isEmpty, useLines } from "./lines";
-import { describe, kindWord } from "./words";
 
 const ROW_PX = 22;
 
@@ -29,26 +29,26 @@ function filterOf(run: string): Filter {
   return chosen.value.run === run ? chosen.value.filter : NO_FILTER;
 }
 
-export function LogView({ bench }: { bench: Bench }) {
+export function LogView({ model }: { model: RunModel }) {
   watchRun();
   useEffect(followSearch, []);
   return (
     <div class="log">
-      <FilterBar bench={bench} />
+      <FilterBar model={model} />
       {(searching.value || search.value) && (
         <div class="log-search">
           <SearchBox />
         </div>
       )}
-      {search.value ? <FoundList bench={bench} /> : <Lines bench={bench} />}
+      {search.value ? <SearchResultList model={model} /> : <Lines model={model} />}
     </div>
   );
 }
 
-function Lines({ bench }: { bench: Bench }) {
+function Lines({ model }: { model: RunModel }) {
   watchRun();
-  const filter = filterOf(bench.run.id);
-  const lines = useLines(bench, filter);
+  const filter = filterOf(model.run.id);
+  const lines = useLines(model, filter);
   return (
     <>
       {lines.error && (
@@ -63,7 +63,7 @@ function Lines({ bench }: { bench: Bench }) {
             : "No event matches this filter. Esc clears it."}
         </p>
       ) : (
-        <Rows
+        <VirtualList
           key={JSON.stringify(filter)}
           count={lines.entries.length}
           height={ROW_PX}
@@ -73,7 +73,7 @@ function Lines({ bench }: { bench: Bench }) {
           prepended={lines.prepended}
           atTop={lines.more ? lines.older : undefined}
           row={(i) => (
-            <Line key={keyOf(lines.entries[i], i)} bench={bench} entry={lines.entries[i]} />
+            <Line key={keyOf(lines.entries[i], i)} model={model} entry={lines.entries[i]} />
           )}
         />
       )}
@@ -85,8 +85,8 @@ function keyOf(entry: Entry | undefined, index: number): string {
   return !entry || isGap(entry) ? `gap ${index}` : entry.id;
 }
 
-function FilterBar({ bench }: { bench: Bench }) {
-  const run = bench.run.id;
+function FilterBar({ model }: { model: RunModel }) {
+  const run = model.run.id;
   const now = filterOf(run);
   const change = (part: Partial<Filter>) => {
     chosen.value = { run, filter: { ...now, ...part } };
@@ -141,15 +141,15 @@ function FilterBar({ bench }: { bench: Bench }) {
         Search…
       </button>
       <span class="grow" />
-      {bench.traceDropped > 0 && (
-        <span class="quiet">{plural(bench.traceDropped, "event")} dropped from the trace</span>
+      {model.traceDropped > 0 && (
+        <span class="quiet">{plural(model.traceDropped, "event")} dropped from the trace</span>
       )}
-      <span class="quiet number">{plural(bench.run.events, "event")}</span>
+      <span class="quiet number">{plural(model.run.events, "event")}</span>
     </search>
   );
 }
 
-function Line({ bench, entry }: { bench: Bench; entry: Entry | undefined }) {
+function Line({ model, entry }: { model: RunModel; entry: Entry | undefined }) {
   if (!entry) return null;
   if (isGap(entry))
     return (
@@ -158,26 +158,26 @@ function Line({ bench, entry }: { bench: Bench; entry: Entry | undefined }) {
   const selected = route.value.at === "run" && route.value.event === entry.id;
   return (
     <li class="log-line" aria-current={selected}>
-      <span class="number quiet">{stamp(entry.t)}</span>
+      <span class="number quiet">{formatLogTime(entry.t)}</span>
       {entry.peer > 0 ? (
         <button
           type="button"
           class="row-button number"
-          onClick={() => adjust({ peer: entry.peer })}
+          onClick={() => updateRoute({ peer: entry.peer })}
         >
-          {bench.peers.label(entry.peer)}
+          {model.peers.label(entry.peer)}
         </button>
       ) : (
         <span class="quiet">net</span>
       )}
-      <span class={`log-kind ${kindWord(entry)}`}>{kindWord(entry)}</span>
+      <span class={`log-kind ${kindLabel(entry)}`}>{kindLabel(entry)}</span>
       <button
         type="button"
         class="log-text"
         title={entry.text}
-        onClick={() => adjust({ event: selected ? null : entry.id, link: null })}
+        onClick={() => updateRoute({ event: selected ? null : entry.id, link: null })}
       >
-        {describe(entry, (peer) => bench.peers.label(peer))}
+        {describe(entry, (peer) => model.peers.label(peer))}
       </button>
     </li>
   );

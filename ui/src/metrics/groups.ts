@@ -1,6 +1,6 @@
 // Groups metrics into plots and assigns their colours.
 
-import type { Metrics, Series } from "../api/figures";
+import type { Metrics, Series } from "../api/analysis";
 import { kindColor } from "../graph/colors";
 import type { Curve, PlotData } from "../plot/model";
 

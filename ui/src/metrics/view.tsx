@@ -1,18 +1,18 @@
 // The metrics view: a run's time series, with the cursor that all views share.
 
 import { signal } from "@preact/signals";
-import { figures, type Metrics } from "../api/figures";
+import { analysis, type Metrics } from "../api/analysis";
 import { kindColor } from "../graph/colors";
-import type { Bench } from "../model/run";
+import type { RunModel } from "../model/run";
 import { HistogramFigure, PlotFigure } from "../plot/figure";
-import { watchRun } from "../state/bench";
 import { kindsBySlot } from "../state/colors";
 import { cursor, seek } from "../state/cursor";
+import { watchRun } from "../state/open-run";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
 import { columns, type Direction, groupsOf, plotOf } from "./groups";
 import "./metrics.css";
-import { outOf } from "../words/format";
+import { outOf } from "../text/format";
 
 /** Number of columns that the run is divided into. */
 const WIDTH = 600;
@@ -30,13 +30,13 @@ function toggle(group: string): void {
   hidden.value = next;
 }
 
-export function MetricsView({ bench }: { bench: Bench }) {
+export function MetricsView({ model }: { model: RunModel }) {
   watchRun();
-  const id = bench.run.id;
-  const isOver = () => bench.run.state === "ended" && bench.loading === null;
+  const id = model.run.id;
+  const isOver = () => model.run.state === "ended" && model.loading === null;
   const known = usePolled(
-    `${id} ${bench.run.state}`,
-    (stop) => figures.metrics(id, WIDTH, stop),
+    `${id} ${model.run.state}`,
+    (stop) => analysis.metrics(id, WIDTH, stop),
     EVERY_MS,
     isOver,
   );
@@ -49,7 +49,7 @@ export function MetricsView({ bench }: { bench: Bench }) {
         </p>
       )}
       <Chooser of={known.value} run={id} />
-      <Plots of={known.value} bench={bench} />
+      <Plots of={known.value} model={model} />
     </div>
   );
 }
@@ -108,10 +108,10 @@ function latencyTitle(kind: string): string {
   return `Latency of ${kind || "messages"}`;
 }
 
-function Plots({ of, bench }: { of: Metrics; bench: Bench }) {
+function Plots({ of, model }: { of: Metrics; model: RunModel }) {
   const x = columns(of);
   const dark = theme.value === "dark";
-  const bySlot = kindsBySlot(bench);
+  const bySlot = kindsBySlot(model);
   const at = cursor.value?.t ?? null;
   const shown = groupsOf(of, direction.value).filter((group) => !hidden.value.has(group.id));
   const histograms = of.histograms.filter((h) => !hidden.value.has(h.id));

@@ -1,8 +1,8 @@
 // The text beside a peer: its name or site, and its role, or else its targets.
 
-import { Status, statusWord } from "./peers";
-import { siteName } from "./places";
-import type { Bench } from "./run";
+import { Status, statusLabel } from "./peers";
+import type { RunModel } from "./run";
+import { siteName } from "./sites";
 
 /** Returns whether a peer's label is a name rather than a number. */
 export function isName(label: string): boolean {
@@ -10,26 +10,26 @@ export function isName(label: string): boolean {
 }
 
 /** Whether a peer has crashed or shut down. What it published before no longer holds. */
-export function isDown(bench: Bench, peer: number): boolean {
-  const status = bench.statusOf(peer);
+export function isDown(model: RunModel, peer: number): boolean {
+  const status = model.statusOf(peer);
   return status === Status.Crashed || status === Status.Stopped;
 }
 
 /** "leader, term 3"; empty for a peer that has published no role, or is down. */
-export function roleWords(bench: Bench, peer: number): string {
-  const role = isDown(bench, peer) ? undefined : bench.published.roles.get(peer);
+export function roleLabel(model: RunModel, peer: number): string {
+  const role = isDown(model, peer) ? undefined : model.published.roles.get(peer);
   return [role?.name, role?.detail].filter(Boolean).join(", ");
 }
 
-export function captionOf(bench: Bench, peer: number): string {
-  const label = bench.peers.label(peer);
-  const role = roleWords(bench, peer);
-  const name = isName(label) ? label : role && siteName(bench.run.plan, peer);
-  const targets = bench.peers
+export function captionOf(model: RunModel, peer: number): string {
+  const label = model.peers.label(peer);
+  const role = roleLabel(model, peer);
+  const name = isName(label) ? label : role && siteName(model.run.plan, peer);
+  const targets = model.peers
     .targets(peer)
     .filter(([, , goal]) => goal > 0)
-    .map(([target, current, goal]) => `${bench.targets[target] ?? ""}: ${current}/${goal}`);
-  const hasCrashed = bench.statusOf(peer) === Status.Crashed;
-  const state = hasCrashed ? [statusWord(Status.Crashed)] : role ? [role] : targets;
+    .map(([target, current, goal]) => `${model.targets[target] ?? ""}: ${current}/${goal}`);
+  const hasCrashed = model.statusOf(peer) === Status.Crashed;
+  const state = hasCrashed ? [statusLabel(Status.Crashed)] : role ? [role] : targets;
   return [name, ...state].filter(Boolean).join(", ");
 }

@@ -56,7 +56,7 @@ export class Edges {
    * Adds a row from the frame at time `t`, which is also the default time of its last message. Returns
    * undefined if the link limit has been reached.
    */
-  take(row: EdgeRow, t: number): Edge | undefined {
+  add(row: EdgeRow, t: number): Edge | undefined {
     const [from, to, kind, community, count, bytes, lost, last_us] = row;
     const last = last_us === undefined ? t : last_us / 1e6;
     const edge = this.edge(from, to, community);

@@ -12,7 +12,7 @@ export class Gauges {
   private readonly ever = new Map<number, Set<string>>();
 
   /** Applies changed values. A null value means that the peer has restarted. */
-  take(rows: readonly GaugeRow[], names: readonly string[]): void {
+  apply(rows: readonly GaugeRow[], names: readonly string[]): void {
     for (const [peer, index, value] of rows) {
       const name = names[index];
       if (name === undefined) continue;
@@ -23,13 +23,13 @@ export class Gauges {
   }
 
   /** Clears the values before a seek, after which the lab resends all of them. */
-  forget(): void {
+  clear(): void {
     this.values.clear();
     this.leftOut = 0;
   }
 
   /** Returns all values as frame rows. */
-  told(names: readonly string[]): GaugeRow[] {
+  toRows(names: readonly string[]): GaugeRow[] {
     const rows = [...this.values].map(([peer, values]) =>
       [...values].map(([name, value]): GaugeRow => [peer, names.indexOf(name), value]),
     );

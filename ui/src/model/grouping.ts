@@ -2,8 +2,8 @@
 
 import type { Edges } from "./edges";
 import { partitionAt, sidesOf } from "./partition";
-import { sitesOf } from "./places";
-import type { Bench } from "./run";
+import type { RunModel } from "./run";
+import { sitesOf } from "./sites";
 
 export const COLLAPSES = ["none", "community", "place", "side", "connected"] as const;
 /** The criterion by which peers are collapsed into one disc. */
@@ -19,33 +19,33 @@ export interface Grouping {
 export const sideName = (side: number) => `Side ${String.fromCharCode(65 + (side % 26))}`;
 
 /** Returns the groupings that are currently available for a run. */
-export function collapses(bench: Bench): Collapse[] {
+export function collapses(model: RunModel): Collapse[] {
   const out: Collapse[] = ["none"];
-  if (bench.aggregated) return out;
-  if (bench.communities.length > 1) out.push("community");
-  if (sitesOf(bench.run.plan)) out.push("place");
-  if (partitionAt(bench.run.plan, bench.now)) out.push("side");
+  if (model.aggregated) return out;
+  if (model.communities.length > 1) out.push("community");
+  if (sitesOf(model.run.plan)) out.push("place");
+  if (partitionAt(model.run.plan, model.now)) out.push("side");
   out.push("connected");
   return out;
 }
 
 /** Returns null if the run has no groups of this kind. */
-export function grouping(bench: Bench, by: Collapse): Grouping | null {
-  const { size } = bench.peers;
+export function grouping(model: RunModel, by: Collapse): Grouping | null {
+  const { size } = model.peers;
   if (by === "none") return null;
-  if (by === "connected") return connected(bench.edges, size);
+  if (by === "connected") return connected(model.edges, size);
   const of = new Int32Array(size + 1).fill(-1);
   if (by === "community") {
-    for (let peer = 1; peer <= size; peer++) of[peer] = bench.peers.communities(peer)[0] ?? -1;
-    return counted(of, bench.communities);
+    for (let peer = 1; peer <= size; peer++) of[peer] = model.peers.communities(peer)[0] ?? -1;
+    return counted(of, model.communities);
   }
   if (by === "place") {
-    const sites = sitesOf(bench.run.plan);
+    const sites = sitesOf(model.run.plan);
     if (!sites) return null;
     for (let peer = 1; peer <= size; peer++) of[peer] = (peer - 1) % sites.names.length;
     return counted(of, sites.names);
   }
-  const groups = by === "side" ? partitionAt(bench.run.plan, bench.now) : null;
+  const groups = by === "side" ? partitionAt(model.run.plan, model.now) : null;
   const sides = groups && sidesOf(groups, size);
   if (!sides) return null;
   of.set(sides.of);

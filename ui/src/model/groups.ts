@@ -29,7 +29,7 @@ export class Groups {
     return Math.ceil(this.peers / this.each);
   }
 
-  take([index, peers, up, done, met, current, goal]: GroupRow): void {
+  apply([index, peers, up, done, met, current, goal]: GroupRow): void {
     this.list[index] = { index, peers, up, done, met, current, goal };
   }
 

@@ -1,7 +1,7 @@
 // Derives each peer's side of the active partition from the run's plan.
 
 import type { Fault, Peers, Timed } from "../api/faults";
-import { secondsOf } from "../words/faults";
+import { secondsOf } from "../text/faults";
 
 export interface Sides {
   /** The side of each peer, indexed by peer number. Peers in no group form the last side. */

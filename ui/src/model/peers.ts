@@ -5,10 +5,10 @@ import type { PeerRow, TargetCell } from "../api/types";
 /** Peer status codes, as defined by the lab. */
 export const Status = { Waiting: 0, Up: 1, Crashed: 2, Paused: 3, Stopped: 4 } as const;
 
-const STATUS_WORDS = ["waiting", "up", "crashed", "paused", "stopped"] as const;
+const STATUS_LABELS = ["waiting", "up", "crashed", "paused", "stopped"] as const;
 
-export function statusWord(status: number): string {
-  return STATUS_WORDS[status] ?? "unknown";
+export function statusLabel(status: number): string {
+  return STATUS_LABELS[status] ?? "unknown";
 }
 
 /** Returns a peer's mean progress over its targets from 0 to 1, or -1 if it has none. */
@@ -56,7 +56,7 @@ export class Peers {
   }
 
   /** Updates a peer. Rows for unknown peers are ignored. */
-  take([id, status, done, targets, communities, pid]: PeerRow): void {
+  apply([id, status, done, targets, communities, pid]: PeerRow): void {
     if (!(id >= 1 && id <= this.size)) return;
     this.bump(this.status[id] ?? 0, -1);
     this.bump(status, 1);

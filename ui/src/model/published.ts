@@ -58,7 +58,7 @@ export class Published {
   private readonly byPosition = new Map<number, Operation>();
   private sorted: Operation[] | null = null;
 
-  take(frame: Frame): void {
+  apply(frame: Frame): void {
     for (const row of frame.published ?? []) this.set(row);
     for (const row of frame.operations ?? []) this.setOperation(row);
     if (frame.operations_total === undefined) return;

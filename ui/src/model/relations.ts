@@ -2,8 +2,8 @@
 
 import type { Frame, RangeRow, RelatedTotal } from "../api/types";
 
-const NOBODY: readonly number[] = [];
-const NOTHING: readonly Range[] = [];
+const NO_PEERS: readonly number[] = [];
+const NO_RANGES: readonly Range[] = [];
 
 /** A ring range as [from, to]. Positions run from 0 to 1, clockwise from the top. */
 export type Range = RangeRow[1][number];
@@ -19,7 +19,7 @@ export class Relations {
   private readonly known = new Map<number, Map<number, readonly number[]>>();
   private readonly ranges = new Map<number, readonly Range[]>();
 
-  take(frame: Frame): void {
+  apply(frame: Frame): void {
     if (frame.dict?.relations) this.names = frame.dict.relations;
     this.totals = frame.related_totals ?? this.totals;
     for (const [peer, name, others] of frame.related ?? []) {
@@ -32,7 +32,7 @@ export class Relations {
   }
 
   /** Clears the state before a seek, after which the lab resends all of it. */
-  forget(names: string[]): void {
+  clear(names: string[]): void {
     this.names = names;
     this.totals = [];
     this.links = 0;
@@ -42,7 +42,7 @@ export class Relations {
 
   /** Returns a peer's neighbors in a relation, the most important first. */
   of(peer: number, name: number): readonly number[] {
-    return this.known.get(peer)?.get(name) ?? NOBODY;
+    return this.known.get(peer)?.get(name) ?? NO_PEERS;
   }
 
   /** Calls `found` with a peer's neighbors in each relation. */
@@ -62,11 +62,11 @@ export class Relations {
 
   /** Returns the ranges that a peer owns. */
   rangesOf(peer: number): readonly Range[] {
-    return this.ranges.get(peer) ?? NOTHING;
+    return this.ranges.get(peer) ?? NO_RANGES;
   }
 
   /** Returns the whole state as frame fields. */
-  told(): Pick<Frame, "related" | "related_totals" | "ranges"> {
+  toFrame(): Pick<Frame, "related" | "related_totals" | "ranges"> {
     const related = [...this.known].flatMap(([peer, known]) =>
       [...known].map(([name, others]): [number, number, number[]] => [peer, name, [...others]]),
     );

@@ -1,11 +1,20 @@
 // The page's model of one run, built from the messages on its WebSocket.
 
-import type { CursorRow, EdgeRow, Frame, Hello, HopRow, PeerRow, Run, Word } from "../api/types";
+import type {
+  CursorRow,
+  EdgeRow,
+  Frame,
+  Hello,
+  HopRow,
+  PeerRow,
+  Run,
+  ServerMessage,
+} from "../api/types";
 import { areOnCircle } from "./circle";
 import { Edges } from "./edges";
 import { Gauges } from "./gauges";
 import { Groups } from "./groups";
-import { Journal } from "./journal";
+import { LogBuffer } from "./log-buffer";
 import { Peers, Status } from "./peers";
 import { Published } from "./published";
 import { Relations } from "./relations";
@@ -17,13 +26,13 @@ export interface KindCount {
 }
 
 /** Called after each server message has been applied. The first argument holds the traffic to animate. */
-export type FrameListener = (news: readonly EdgeRow[], word: Word) => void;
+export type FrameListener = (traffic: readonly EdgeRow[], message: ServerMessage) => void;
 
 /** Maximum playback speed at which individual messages are animated. */
 const ANIMATED_SPEED_MAX = 4;
 
-/** The state of a run, kept up to date by `take`. */
-export class Bench {
+/** The state of a run, kept up to date by `apply`. */
+export class RunModel {
   /** The run's state at the cursor. */
   run: Run;
   /** The run's latest or final state, regardless of the cursor. */
@@ -50,7 +59,7 @@ export class Bench {
   spread: HopRow[] = [];
   /** Whether the reported positions form a circle. */
   isCircle = false;
-  journal = new Journal();
+  logBuffer = new LogBuffer();
   /** Number of frames applied since the page opened this run. */
   frames = 0;
   /** Number of events dropped from the trace because peers could not report them in time. */
@@ -60,7 +69,7 @@ export class Bench {
   /** Fraction of the recording that the lab has loaded, or null once it is complete. */
   loading: number | null = null;
   /** Whether the hello has arrived. Until then, the run's size is unknown. */
-  greeted = false;
+  hasHello = false;
   private catchingUp = true;
   /** Whether the last hello started a replay of the past. */
   private past = false;
@@ -75,14 +84,14 @@ export class Bench {
   }
 
   /** Applies one server message. */
-  take(word: Word): void {
-    if (word.type === "hello") this.greet(word);
-    else if (word.type === "frame") this.advance(word);
+  apply(message: ServerMessage): void {
+    if (message.type === "hello") this.applyHello(message);
+    else if (message.type === "frame") this.applyFrame(message);
   }
 
   /** Resets the model. The frames that follow a hello rebuild the whole state. */
-  private greet(hello: Hello): void {
-    this.greeted = true;
+  private applyHello(hello: Hello): void {
+    this.hasHello = true;
     this.run = { ...this.run, ...hello.run, id: this.run.id };
     this.past = hello.past === true;
     if (!this.past) this.present = { ...this.run };
@@ -91,13 +100,13 @@ export class Bench {
     this.kinds = hello.kinds;
     this.targets = hello.targets;
     this.measures = hello.measures ?? [];
-    this.gauges.forget();
-    this.relations.forget(hello.relations ?? []);
+    this.gauges.clear();
+    this.relations.clear(hello.relations ?? []);
     this.resize(hello.peers);
     this.kindCounts = [];
     this.published = new Published();
     this.spread = [];
-    this.journal = new Journal();
+    this.logBuffer = new LogBuffer();
     this.t = hello.past ? 0 : hello.run.virtual_seconds;
     this.catchingUp = hello.past === true || hello.run.events > 0;
     if (!hello.past) this.cursor = null;
@@ -111,7 +120,7 @@ export class Bench {
     this.groups = new Groups(peers);
   }
 
-  private advance(frame: Frame): void {
+  private applyFrame(frame: Frame): void {
     this.frames += 1;
     this.t = Math.max(this.t, frame.t);
     if (frame.run) {
@@ -122,30 +131,30 @@ export class Bench {
       this.loading = loading ?? null;
       this.traceDropped = trace_dropped ?? this.traceDropped;
     }
-    this.follow(frame);
-    this.learnNames(frame);
+    this.updateCursor(frame);
+    this.updateNames(frame);
     // External programs and remote statecharts join one at a time.
     if (!this.aggregated) this.peers.grow(frame.run?.peers ?? 0);
-    for (const row of frame.peers ?? []) this.peers.take(row);
+    for (const row of frame.peers ?? []) this.peers.apply(row);
     for (const [id, label] of Object.entries(frame.labels ?? {}))
       this.peers.setLabel(Number(id), label);
-    for (const row of frame.groups ?? []) this.groups.take(row);
+    for (const row of frame.groups ?? []) this.groups.apply(row);
     for (const row of frame.members ?? []) this.members.set(row[0], row);
     for (const [peer, x, y] of frame.positions ?? []) this.positions.set(peer, [x, y]);
     if (frame.positions) this.isCircle = areOnCircle(this.positions);
-    this.relations.take(frame);
-    this.gauges.take(frame.gauges ?? [], this.measures);
+    this.relations.apply(frame);
+    this.gauges.apply(frame.gauges ?? [], this.measures);
     this.gauges.leftOut = frame.gauges_left_out ?? this.gauges.leftOut;
-    for (const row of frame.edges ?? []) this.edges.take(row, frame.t);
+    for (const row of frame.edges ?? []) this.edges.add(row, frame.t);
     for (const row of frame.deliveries ?? []) this.edges.deliver(row);
-    this.published.take(frame);
+    this.published.apply(frame);
     this.spread = frame.spread ?? this.spread;
     if (frame.edges_hidden !== undefined) this.edges.setHidden(frame.edges_hidden);
     for (const [kind, sent, bytes] of frame.kinds ?? []) this.kindCounts[kind] = { sent, bytes };
-    this.journal.take(frame.log ?? [], frame.log_skipped ?? 0);
-    const news = this.catchingUp || !this.moving ? [] : (frame.edges ?? []);
+    this.logBuffer.append(frame.log ?? [], frame.log_skipped ?? 0);
+    const traffic = this.catchingUp || !this.moving ? [] : (frame.edges ?? []);
     this.catchingUp = false;
-    for (const listener of this.listeners) listener(news, frame);
+    for (const listener of this.listeners) listener(traffic, frame);
   }
 
   private isPast(frame: Frame): boolean {
@@ -154,7 +163,7 @@ export class Bench {
   }
 
   /** Updates the cursor. The lab sends only explicit changes, so a live cursor is advanced from the frame's events. */
-  private follow(frame: Frame): void {
+  private updateCursor(frame: Frame): void {
     if (frame.cursor) this.cursor = frame.cursor;
     else if (this.cursor?.live) {
       const n = this.cursor.n + (frame.log?.length ?? 0) + (frame.log_skipped ?? 0);
@@ -181,7 +190,7 @@ export class Bench {
       if (!groups.includes(this.groups.of(peer))) this.members.delete(peer);
   }
 
-  private learnNames(frame: Frame): void {
+  private updateNames(frame: Frame): void {
     if (frame.dict?.communities) this.communities = frame.dict.communities;
     if (frame.dict?.kinds) this.kinds = frame.dict.kinds;
     if (frame.dict?.targets) this.targets = frame.dict.targets;
@@ -200,12 +209,12 @@ export class Bench {
   }
 
   /** Returns whether there is data for this individual peer, not just for its group. */
-  knows(id: number): boolean {
+  hasPeer(id: number): boolean {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
   /** Whether deliveries are counted per link. External programs do not report them. */
-  get knowsDeliveries(): boolean {
+  get countsDeliveries(): boolean {
     return !this.aggregated && this.run.messages.delivered > 0;
   }
 

@@ -2,7 +2,7 @@
 
 import type { CursorRow, Frame, Hello, PeerRow, Run } from "../api/types";
 import type { Edge } from "./edges";
-import { Bench } from "./run";
+import { RunModel } from "./run";
 
 /** Values per link and kind: from, to, kind, community, count, bytes, lost, last. */
 const PER_CELL = 8;
@@ -19,40 +19,40 @@ export interface Snapshot {
   run: Run;
 }
 
-export function snapshot(bench: Bench): Snapshot {
-  const { aggregated, communities, kinds, targets, measures, peers, groups, t } = bench;
+export function snapshot(model: RunModel): Snapshot {
+  const { aggregated, communities, kinds, targets, measures, peers, groups, t } = model;
   const hello: Hello = {
-    ...{ type: "hello", run: bench.run, peers: aggregated ? bench.run.peers : peers.size },
+    ...{ type: "hello", run: model.run, peers: aggregated ? model.run.peers : peers.size },
     ...{ aggregated, communities, kinds, targets, measures },
-    relations: bench.relations.names,
+    relations: model.relations.names,
   };
   const frame: Frame = {
-    ...{ type: "frame", t, peers: rows(bench), members: [...bench.members.values()] },
+    ...{ type: "frame", t, peers: rows(model), members: [...model.members.values()] },
     labels: peers.allLabels(),
     groups: groups.list.filter(Boolean).map((g) => {
       return [g.index, g.peers, g.up, g.done, g.met, g.current, g.goal];
     }),
-    positions: [...bench.positions].map(([peer, [x, y]]) => [peer, x, y]),
-    published: bench.published.roleRows(),
-    edges_hidden: bench.edges.hidden,
-    gauges: bench.gauges.told(measures),
-    ...bench.relations.told(),
+    positions: [...model.positions].map(([peer, [x, y]]) => [peer, x, y]),
+    published: model.published.roleRows(),
+    edges_hidden: model.edges.hidden,
+    gauges: model.gauges.toRows(measures),
+    ...model.relations.toFrame(),
   };
-  const arrived = bench.edges.list.filter((edge) => edge.delivered.count > 0);
+  const arrived = model.edges.list.filter((edge) => edge.delivered.count > 0);
   const deliveries = Float64Array.from(
     arrived.flatMap(({ from, to, community, delivered }) => [from, to, community, delivered.last]),
   );
   return {
     hello,
     frame,
-    links: pack(bench.edges.list),
+    links: pack(model.edges.list),
     deliveries,
-    cursor: bench.cursor,
-    run: bench.run,
+    cursor: model.cursor,
+    run: model.run,
   };
 }
 
-function rows({ peers }: Bench): PeerRow[] {
+function rows({ peers }: RunModel): PeerRow[] {
   const out: PeerRow[] = [];
   for (let id = 1; id <= peers.size; id++)
     out.push([
@@ -79,18 +79,18 @@ function pack(edges: readonly Edge[]): Float64Array {
 }
 
 /** Restores a run model from a snapshot. */
-export function revive({ hello, frame, links, deliveries, cursor, run }: Snapshot): Bench {
-  const bench = new Bench(run);
-  bench.take(hello);
+export function restore({ hello, frame, links, deliveries, cursor, run }: Snapshot): RunModel {
+  const model = new RunModel(run);
+  model.apply(hello);
   for (let at = 0; at < links.length; at += PER_CELL) {
     const n = (i: number) => links[at + i] ?? 0;
-    bench.edges.take([n(0), n(1), n(2), n(3), n(4), n(5), n(6)], n(7));
+    model.edges.add([n(0), n(1), n(2), n(3), n(4), n(5), n(6)], n(7));
   }
   for (let at = 0; at < deliveries.length; at += 4) {
     const [from = 0, to = 0, community = 0, last = 0] = deliveries.subarray(at, at + 4);
-    bench.edges.deliver([from, to, 0, community, 1, 0, 0, last * 1e6]);
+    model.edges.deliver([from, to, 0, community, 1, 0, 0, last * 1e6]);
   }
-  bench.take(frame);
-  bench.cursor = cursor;
-  return bench;
+  model.apply(frame);
+  model.cursor = cursor;
+  return model;
 }

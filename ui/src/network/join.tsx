@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { type Hears, joinNetwork } from "../api/networks";
+import { joinNetwork, type Subscription } from "../api/networks";
 import { Dialog } from "../frame/dialog";
 import { loadRuns } from "../state/gallery";
 import { go, runRoute } from "../state/route";
@@ -12,7 +12,7 @@ const isOpen = signal(false);
 /** The last address is remembered, because charts are often restarted. */
 const place = signal("");
 
-const HEARS: [Hears, string, string][] = [
+const SUBSCRIPTIONS: [Subscription, string, string][] = [
   ["both", "both", "Trace and spy output, interleaved"],
   ["trace", "trace", "State transitions and the events that triggered them"],
   ["spy", "spy", "Every call to a state handler"],
@@ -54,7 +54,7 @@ export function JoinDialog() {
 }
 
 function Join({ close }: { close: () => void }) {
-  const [hears, setHears] = useState<Hears>("both");
+  const [hears, setSubscription] = useState<Subscription>("both");
   const [key, setKey] = useState("");
   const [refused, setRefused] = useState<LabError | null>(null);
   const submit = async (event: Event) => {
@@ -112,14 +112,14 @@ function Join({ close }: { close: () => void }) {
       <div class="field">
         <span id="join-hears">subscribe to</span>
         <fieldset class="segments" aria-labelledby="join-hears">
-          {HEARS.map(([value, text, hint]) => (
+          {SUBSCRIPTIONS.map(([value, text, hint]) => (
             <button
               type="button"
               key={value}
               title={hint}
               data-testid={`join-${value}`}
               aria-pressed={hears === value}
-              onClick={() => setHears(value)}
+              onClick={() => setSubscription(value)}
             >
               {text}
             </button>

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Bars } from "./bars";
 import { type Histogram, histogramCsv } from "./histogram";
+import { Bars } from "./histogram-chart";
 import { csv, type PlotData } from "./model";
 import { Plot } from "./plot";
 import { download, fileName, raster, standalone } from "./save";
@@ -18,7 +18,7 @@ interface FrameProps {
   table: () => string;
   asTable: ComponentChildren;
   actions?: ComponentChildren;
-  children: (width: number, picture: RefObject<SVGSVGElement | null>) => ComponentChildren;
+  children: (width: number, svgRef: RefObject<SVGSVGElement | null>) => ComponentChildren;
 }
 
 /** Tracks the width of the host element. */
@@ -28,25 +28,25 @@ function useWidth(): [RefObject<HTMLElement | null>, number] {
   useEffect(() => {
     const of = host.current;
     if (!of) return;
-    const look = new ResizeObserver(() => setWidth(Math.max(240, Math.round(of.clientWidth))));
-    look.observe(of);
-    return () => look.disconnect();
+    const observer = new ResizeObserver(() => setWidth(Math.max(240, Math.round(of.clientWidth))));
+    observer.observe(of);
+    return () => observer.disconnect();
   }, []);
   return [host, width];
 }
 
 function FigureFrame({ id, title, table, asTable, actions, children }: FrameProps) {
   const [host, width] = useWidth();
-  const picture = useRef<SVGSVGElement>(null);
+  const svgRef = useRef<SVGSVGElement>(null);
   const [open, setOpen] = useState(false);
-  const svg = () => (picture.current ? standalone(picture.current, title) : null);
+  const svg = () => (svgRef.current ? standalone(svgRef.current, title) : null);
   const saveSvg = () => {
     const text = svg();
     if (text) download(new Blob([text], { type: "image/svg+xml" }), fileName(title, "svg"));
   };
   const savePng = async () => {
     const text = svg();
-    const size = picture.current?.viewBox.baseVal;
+    const size = svgRef.current?.viewBox.baseVal;
     if (text && size) download(await raster(text, size.width, size.height), fileName(title, "png"));
   };
   const saveCsv = () => download(new Blob([table()], { type: "text/csv" }), fileName(title, "csv"));
@@ -87,7 +87,7 @@ function FigureFrame({ id, title, table, asTable, actions, children }: FrameProp
           CSV
         </button>
       </figcaption>
-      {open ? <div class="plot-table">{asTable}</div> : children(width, picture)}
+      {open ? <div class="plot-table">{asTable}</div> : children(width, svgRef)}
     </figure>
   );
 }
@@ -110,7 +110,7 @@ export function PlotFigure({ id, data, height = 180, cursor, onPick, actions }: 
       asTable={<Table data={data} />}
       actions={actions}
     >
-      {(width, picture) => (
+      {(width, svgRef) => (
         <>
           <Plot
             data={data}
@@ -118,16 +118,16 @@ export function PlotFigure({ id, data, height = 180, cursor, onPick, actions }: 
             height={height}
             cursor={cursor ?? null}
             onPick={onPick}
-            picture={picture}
+            svgRef={svgRef}
           />
-          {data.curves.length > 1 && <Key data={data} />}
+          {data.curves.length > 1 && <PlotLegend data={data} />}
         </>
       )}
     </FigureFrame>
   );
 }
 
-function Key({ data }: { data: PlotData }) {
+function PlotLegend({ data }: { data: PlotData }) {
   return (
     <ul class="plot-key">
       {data.curves.map((curve) => (
@@ -228,8 +228,8 @@ export function HistogramFigure({
         </table>
       }
     >
-      {(width, picture) => (
-        <Bars of={of} color={color} width={width} height={height} picture={picture} />
+      {(width, svgRef) => (
+        <Bars of={of} color={color} width={width} height={height} svgRef={svgRef} />
       )}
     </FigureFrame>
   );

@@ -23,12 +23,12 @@ interface Props {
   cursor?: number | null;
   /** Called with the x value of a click. */
   onPick?: ((x: number) => void) | undefined;
-  picture: RefObject<SVGSVGElement | null>;
+  svgRef: RefObject<SVGSVGElement | null>;
 }
 
 const MARGIN = { left: 64, right: 12, top: 20, bottom: 24 };
 
-export function Plot({ data, width, height, cursor = null, onPick, picture }: Props) {
+export function Plot({ data, width, height, cursor = null, onPick, svgRef }: Props) {
   const [at, setAt] = useState<number | null>(null);
   const named = data.xUnit !== "s";
   const frame: Frame = {
@@ -40,14 +40,14 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
   const { x, y } = useMemo(() => scales(data, frame), [data, width, height]);
   const place = at === null ? null : data.steps ? column(data.x, at) : nearest(data.x, at);
   const inside = (event: PointerEvent | MouseEvent) => {
-    const box = picture.current?.getBoundingClientRect();
+    const box = svgRef.current?.getBoundingClientRect();
     if (!box) return null;
     const across = ((event.clientX - box.left) / box.width) * width;
     return across < frame.left || across > frame.left + frame.width ? null : x.invert(across);
   };
   return (
     <svg
-      ref={picture}
+      ref={svgRef}
       class="plot"
       viewBox={`0 0 ${width} ${height}`}
       role="img"
@@ -82,7 +82,7 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
         yName={axisTitle(data.unit)}
       />
       {data.curves.map((curve) => (
-        <Drawn key={curve.id} curve={curve} data={data} x={x} y={y} />
+        <CurvePath key={curve.id} curve={curve} data={data} x={x} y={y} />
       ))}
       {cursor !== null && cursor >= (x.domain()[0] ?? 0) && cursor <= (x.domain()[1] ?? 0) && (
         <line
@@ -94,7 +94,7 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
           y2={frame.top + frame.height}
         />
       )}
-      {place !== null && <Under data={data} place={place} x={x} y={y} frame={frame} />}
+      {place !== null && <HoverReadout data={data} place={place} x={x} y={y} frame={frame} />}
     </svg>
   );
 }
@@ -108,7 +108,7 @@ export function summary(data: PlotData): string {
   return `${data.title}; final values: ${last.slice(0, 6).join(", ")}`;
 }
 
-function Drawn({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Scale; y: Scale }) {
+function CurvePath({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Scale; y: Scale }) {
   const shape = data.steps ? curveStepAfter : curveLinear;
   const placed = data.x.map((at, i) => [at, curve.values[i] ?? null] as const);
   const path = pathLine<readonly [number, number | null]>()
@@ -158,7 +158,7 @@ function Drawn({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Scale; 
   );
 }
 
-function Under({
+function HoverReadout({
   data,
   place,
   x,

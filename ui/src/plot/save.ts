@@ -17,9 +17,9 @@ const LIGHT: Record<string, string> = {
 const FONT = "system-ui, -apple-system, 'Segoe UI', 'Noto Sans', sans-serif";
 
 /** Serializes a plot as a standalone SVG that needs no style sheet. */
-export function standalone(picture: SVGSVGElement, title: string): string {
-  const copy = picture.cloneNode(true) as SVGSVGElement;
-  const { width, height } = picture.viewBox.baseVal;
+export function standalone(svgRef: SVGSVGElement, title: string): string {
+  const copy = svgRef.cloneNode(true) as SVGSVGElement;
+  const { width, height } = svgRef.viewBox.baseVal;
   copy.setAttribute("xmlns", "http://www.w3.org/2000/svg");
   copy.setAttribute("width", String(width));
   copy.setAttribute("height", String(height));

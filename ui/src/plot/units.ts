@@ -1,6 +1,6 @@
 // Formats plot values with their units, consistently across axes, legends and exports.
 
-import { bytes, count, percent, rate, significant, span } from "../words/format";
+import { bytes, count, percent, rate, significant, span } from "../text/format";
 
 /** Formats a value with its unit. An unrecognized unit is appended to the number. */
 export function inUnit(value: number, unit: string): string {
@@ -40,8 +40,8 @@ export function onAxis(value: number, unit: string): string {
 }
 
 /** Units that are already evident from the tick labels or the plot's title. */
-const SAID = new Set(["s", "bytes", "B", "B/s", "1/s", "share", "%", ""]);
+const IMPLIED_UNITS = new Set(["s", "bytes", "B", "B/s", "1/s", "share", "%", ""]);
 
 export function axisTitle(unit: string): string {
-  return SAID.has(unit) ? "" : unit;
+  return IMPLIED_UNITS.has(unit) ? "" : unit;
 }

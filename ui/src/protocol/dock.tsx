@@ -3,23 +3,23 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { byTitle } from "../model/published";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
 import { Operations } from "./operations";
 import { Matrix, PeerTable } from "./tables";
 
 type Panel = [title: string, content: ComponentChildren];
 
-export function Dock({ bench }: { bench: Bench }) {
+export function Dock({ model }: { model: RunModel }) {
   watchRun();
   const [chosen, choose] = useState(0);
-  const { matrices, tables, operationsTotal } = bench.published;
+  const { matrices, tables, operationsTotal } = model.published;
   const panels: Panel[] = [];
   for (const [title, table] of byTitle(matrices))
-    panels.push([title, <Matrix {...{ bench, table }} />]);
+    panels.push([title, <Matrix {...{ model, table }} />]);
   for (const [title, table] of byTitle(tables))
-    panels.push([title, <PeerTable {...{ bench, table }} />]);
-  if (operationsTotal > 0) panels.push(["Operations", <Operations bench={bench} />]);
+    panels.push([title, <PeerTable {...{ model, table }} />]);
+  if (operationsTotal > 0) panels.push(["Operations", <Operations model={model} />]);
   const shown = panels[chosen] ?? panels[0];
   if (!shown) return null;
   return (

@@ -1,18 +1,18 @@
 // The peers' logs side by side: one colour for equal entries, solid up to the commit index.
 
 import { kindColor } from "../graph/colors";
-import { isDown, roleWords } from "../model/caption";
+import { isDown, roleLabel } from "../model/caption";
 import { byTitle, type Log } from "../model/published";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
 import { type Column, columnsOf, lastIndex } from "./columns";
 import { PeerCell } from "./tables";
 
-export function Logs({ bench }: { bench: Bench }) {
+export function Logs({ model }: { model: RunModel }) {
   watchRun();
-  return byTitle(bench.published.logs).map(([title, logs]) => (
-    <SideBySide key={title} {...{ bench, title }} logs={[...logs].sort(([a], [b]) => a - b)} />
+  return byTitle(model.published.logs).map(([title, logs]) => (
+    <SideBySide key={title} {...{ model, title }} logs={[...logs].sort(([a], [b]) => a - b)} />
   ));
 }
 
@@ -26,12 +26,12 @@ function colorOf(text: string): string {
 }
 
 interface Props {
-  bench: Bench;
+  model: RunModel;
   title: string;
   logs: [peer: number, log: Log][];
 }
 
-function SideBySide({ bench, title, logs }: Props) {
+function SideBySide({ model, title, logs }: Props) {
   const columns = columnsOf(logs.map(([, log]) => log));
   const diverging = columns.filter((column) => column.diverges);
   const [first, last] = [diverging[0]?.first, diverging.at(-1)?.last];
@@ -66,12 +66,12 @@ function SideBySide({ bench, title, logs }: Props) {
             {logs.map(([peer, log], row) => (
               <tr
                 key={peer}
-                class={isDown(bench, peer) ? "down" : ""}
+                class={isDown(model, peer) ? "down" : ""}
                 data-testid={`log-${peer}`}
                 data-last={lastIndex(log)}
               >
-                <PeerCell bench={bench} peer={peer} />
-                <td class="role">{isDown(bench, peer) ? "down" : roleWords(bench, peer)}</td>
+                <PeerCell model={model} peer={peer} />
+                <td class="role">{isDown(model, peer) ? "down" : roleLabel(model, peer)}</td>
                 <td class="number commit">{log.committed}</td>
                 {columns.map((column) => (
                   <Entry key={column.first} column={column} text={column.texts[row]} log={log} />

@@ -1,26 +1,26 @@
 // The operations up to the cursor, each with its span. Selecting one draws its hops in the graph.
 
-import { Rows } from "../frame/rows";
+import { VirtualList } from "../frame/virtual-list";
 import type { Operation } from "../model/published";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { adjust, route } from "../state/route";
-import { exact, plural, span } from "../words/format";
-import { rendered } from "../words/values";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { route, updateRoute } from "../state/route";
+import { exact, plural, span } from "../text/format";
+import { formatDebugText } from "../text/values";
 
 const ROW_PX = 40;
 
 const latency = ({ invoked, completed }: Operation) => (completed ? completed[1] - invoked[1] : 0);
 
-export function resultWords({ completed, failed, result }: Operation): string {
+export function resultText({ completed, failed, result }: Operation): string {
   if (!completed) return "no reply";
-  return failed && result !== "fail" ? `failed: ${result}` : rendered(result);
+  return failed && result !== "fail" ? `failed: ${result}` : formatDebugText(result);
 }
 
-export function Operations({ bench }: { bench: Bench }) {
+export function Operations({ model }: { model: RunModel }) {
   watchRun();
-  const { operations, operationsTotal: total } = bench.published;
-  const selected = bench.published.operationOf(route.value.at === "run" ? route.value.event : null);
+  const { operations, operationsTotal: total } = model.published;
+  const selected = model.published.operationOf(route.value.at === "run" ? route.value.event : null);
   const longest = Math.max(1e-9, ...operations.map(latency));
   const row = (index: number) => {
     const it = operations[index];
@@ -33,14 +33,14 @@ export function Operations({ bench }: { bench: Bench }) {
           data-testid="operation"
           data-event={(it.completed ?? it.invoked)[0]}
           aria-current={it === selected}
-          title={`${rendered(it.text)} → ${resultWords(it)}`}
-          onClick={() => adjust({ event: (it.completed ?? it.invoked)[0] })}
+          title={`${formatDebugText(it.text)} → ${resultText(it)}`}
+          onClick={() => updateRoute({ event: (it.completed ?? it.invoked)[0] })}
         >
           <span class="operation-text">
-            {rendered(it.text)} <span class="quiet">→</span> {resultWords(it)}
+            {formatDebugText(it.text)} <span class="quiet">→</span> {resultText(it)}
           </span>
           <span class="quiet number">
-            peer {bench.peers.label(it.peer)} at {span(it.invoked[1])}
+            peer {model.peers.label(it.peer)} at {span(it.invoked[1])}
             {it.completed && `, took ${span(latency(it))}`}
           </span>
           <i style={{ width: `${(100 * latency(it)) / longest}%` }} />
@@ -54,7 +54,7 @@ export function Operations({ bench }: { bench: Bench }) {
         {total > operations.length && `The last ${exact(operations.length)} of `}
         {plural(total, "operation")}
       </p>
-      <Rows count={operations.length} height={ROW_PX} label="Operations" row={row} />
+      <VirtualList count={operations.length} height={ROW_PX} label="Operations" row={row} />
     </div>
   );
 }

@@ -2,18 +2,18 @@
 // number of peers.
 
 import { mix } from "../graph/colors";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { exact, outOf, percent, span } from "../words/format";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { exact, outOf, percent, span } from "../text/format";
 
 /** Returns whether progress starts at a minority of the peers. Otherwise hop counts are meaningless. */
-export function hasSpread({ spread, size }: Bench): boolean {
+export function hasSpread({ spread, size }: RunModel): boolean {
   return spread[0] !== undefined && spread[0][0] < size / 2;
 }
 
-export function Spread({ bench }: { bench: Bench }) {
+export function Spread({ model }: { model: RunModel }) {
   watchRun();
-  const { spread, size } = bench;
+  const { spread, size } = model;
   let reached = 0;
   const hops = spread.map(([peers, first, last], hop) => {
     reached += peers;

@@ -3,12 +3,12 @@
 import { kindColor } from "../graph/colors";
 import { isDown } from "../model/caption";
 import type { Table } from "../model/published";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
 import { matrixSlot } from "../state/colors";
+import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
-import { adjust } from "../state/route";
-import { exact } from "../words/format";
+import { updateRoute } from "../state/route";
+import { exact } from "../text/format";
 
 /** Only the peers up to this number publish tables. */
 const PEERS_MAX = 100;
@@ -16,30 +16,30 @@ const PEERS_MAX = 100;
 const MATRIX_PX = 240;
 
 interface Props {
-  bench: Bench;
+  model: RunModel;
   table: Table;
 }
 
-export function PeerCell({ bench, peer }: { bench: Bench; peer: number }) {
+export function PeerCell({ model, peer }: { model: RunModel; peer: number }) {
   return (
     <th scope="row">
-      <button type="button" class="row-button number" onClick={() => adjust({ peer })}>
-        {bench.peers.label(peer)}
+      <button type="button" class="row-button number" onClick={() => updateRoute({ peer })}>
+        {model.peers.label(peer)}
       </button>
     </th>
   );
 }
 
-function Cut({ bench }: { bench: Bench }) {
-  if (bench.size <= PEERS_MAX) return null;
+function Cut({ model }: { model: RunModel }) {
+  if (model.size <= PEERS_MAX) return null;
   return (
     <p class="quiet">
-      The first {PEERS_MAX} of {exact(bench.size)} peers
+      The first {PEERS_MAX} of {exact(model.size)} peers
     </p>
   );
 }
 
-export function PeerTable({ bench, table }: Props) {
+export function PeerTable({ model, table }: Props) {
   watchRun();
   const rows = [...table].sort(([a], [b]) => a - b);
   const columns = [...new Set(rows.flatMap(([, cells]) => [...cells.keys()]))].sort();
@@ -57,8 +57,8 @@ export function PeerTable({ bench, table }: Props) {
         </thead>
         <tbody>
           {rows.map(([peer, cells]) => (
-            <tr key={peer} class={isDown(bench, peer) ? "down" : ""}>
-              <PeerCell bench={bench} peer={peer} />
+            <tr key={peer} class={isDown(model, peer) ? "down" : ""}>
+              <PeerCell model={model} peer={peer} />
               {columns.map((column) => (
                 <td key={column}>{cells.get(column)}</td>
               ))}
@@ -66,23 +66,23 @@ export function PeerTable({ bench, table }: Props) {
           ))}
         </tbody>
       </table>
-      <Cut bench={bench} />
+      <Cut model={model} />
     </div>
   );
 }
 
 /** The most common value is drawn pale, and the others are also listed in words. */
-export function Matrix({ bench, table }: Props) {
+export function Matrix({ model, table }: Props) {
   watchRun();
-  const size = Math.min(bench.size, PEERS_MAX);
+  const size = Math.min(model.size, PEERS_MAX);
   const cells = [...table]
-    .filter(([peer]) => !isDown(bench, peer))
+    .filter(([peer]) => !isDown(model, peer))
     .flatMap(([peer, row]) => [...row].map(([of, value]) => ({ peer, of: Number(of), value })))
     .filter(({ of }) => of >= 1 && of <= size);
   const groups = [...Map.groupBy(cells, (cell) => cell.value)].sort(
     ([, a], [, b]) => b.length - a.length,
   );
-  const color = (value: string) => kindColor(matrixSlot(bench, value), theme.value === "dark");
+  const color = (value: string) => kindColor(matrixSlot(model, value), theme.value === "dark");
   const step = MATRIX_PX / size;
   const ticks = Array.from({ length: size }, (_, i) => i + 1).filter(
     (peer) => peer === 1 || peer % Math.ceil(18 / step) === 0,
@@ -126,7 +126,7 @@ export function Matrix({ bench, table }: Props) {
           {rank > 0 && `: ${who(group)}`}
         </p>
       ))}
-      <Cut bench={bench} />
+      <Cut model={model} />
     </div>
   );
 }

@@ -1,7 +1,7 @@
 // A replica's progress in one update stream. Executed updates are solid, received ones are hatched, and those that
 // only other replicas have are empty.
 
-import { exact } from "../words/format";
+import { exact } from "../text/format";
 import type { Cell } from "./model";
 
 /** Up to this many updates get a segment each. More would look like hatching in a short bar. */

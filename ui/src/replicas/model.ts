@@ -4,13 +4,13 @@
 import type { Gauges } from "../model/gauges";
 
 /** An update stream: the updates that one incarnation of a replica accepted, or the forced updates. */
-export interface Line {
+export interface UpdateStream {
   /** The store's name for it: `1`, `1.3fa` for a later incarnation of replica 1, or `F` for forced updates. */
   slot: string;
   /** The originating replica, or null for forced updates. */
   replica: string | null;
   /** The incarnation, or null for the first. */
-  life: string | null;
+  incarnation: string | null;
   /** The highest number of updates that any member has received. */
   most: number;
 }
@@ -38,7 +38,7 @@ export interface Row {
 }
 
 export interface Replicas {
-  lines: Line[];
+  lines: UpdateStream[];
   rows: Row[];
 }
 
@@ -46,7 +46,7 @@ const HELD = "replica timestamp ";
 const EXECUTED = "value timestamp ";
 const FORCED = "F";
 /** The entry that counts retired streams instead of updates. */
-const ENDED = "E";
+const RETIRED = "E";
 
 /** Returns whether these gauge names identify a peer as a replica. */
 function isReplica(names: ReadonlySet<string>): boolean {
@@ -67,67 +67,72 @@ export function replicasOf(gauges: Gauges): Replicas {
   for (const [, names] of peers)
     for (const name of names) {
       const slot = slotOf(name);
-      if (slot !== null && slot !== ENDED) slots.add(slot);
+      if (slot !== null && slot !== RETIRED) slots.add(slot);
     }
   const members = peers.map(([peer]) => peer).filter((peer) => isMember(gauges.of(peer)));
   for (const slot of slots)
-    if (members.some((peer) => hasEnded(gauges.of(peer), slot))) slots.delete(slot);
+    if (members.some((peer) => isRetired(gauges.of(peer), slot))) slots.delete(slot);
   const mosts = [...slots].map((slot) => ({
-    ...lineOf(slot),
+    ...streamOf(slot),
     most: Math.max(0, ...members.map((peer) => cellOf(gauges.of(peer), slot).held)),
   }));
   // A stream that no member holds either starts after the cursor or has been retired.
-  const lines = mosts.filter(({ most }) => most > 0).sort(before);
+  const lines = mosts.filter(({ most }) => most > 0).sort(compareStreams);
   return { lines, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), lines)) };
 }
 
 /** Counts only grow, so a reported zero marks a retired stream. A replica that is down may still list it. */
-const hasEnded = (told: ReadonlyMap<string, number>, slot: string) => told.get(HELD + slot) === 0;
+const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
+  values.get(HELD + slot) === 0;
 
 /** Spares and removed replicas report `member` as 0. */
-const isMember = (told: ReadonlyMap<string, number>) => told.get("member") !== 0;
+const isMember = (values: ReadonlyMap<string, number>) => values.get("member") !== 0;
 
 function slotOf(name: string): string | null {
   const prefix = [HELD, EXECUTED].find((prefix) => name.startsWith(prefix));
   return prefix === undefined ? null : name.slice(prefix.length);
 }
 
-function lineOf(slot: string): Omit<Line, "most"> {
-  if (slot === FORCED) return { slot, replica: null, life: null };
-  const [replica = slot, life = null] = slot.split(".");
-  return { slot, replica, life };
+function streamOf(slot: string): Omit<UpdateStream, "most"> {
+  if (slot === FORCED) return { slot, replica: null, incarnation: null };
+  const [replica = slot, incarnation = null] = slot.split(".");
+  return { slot, replica, incarnation };
 }
 
 /** Orders streams by replica and then by incarnation, with forced updates last. */
-export function before(a: Line, b: Line): number {
+export function compareStreams(a: UpdateStream, b: UpdateStream): number {
   if (a.replica === null || b.replica === null)
     return Number(a.replica === null) - Number(b.replica === null);
   const byReplica = a.replica.localeCompare(b.replica, "en", { numeric: true });
-  return byReplica || (a.life ?? "").localeCompare(b.life ?? "", "en");
+  return byReplica || (a.incarnation ?? "").localeCompare(b.incarnation ?? "", "en");
 }
 
-function cellOf(told: ReadonlyMap<string, number>, slot: string): Cell {
-  const executed = told.get(EXECUTED + slot) ?? 0;
+function cellOf(values: ReadonlyMap<string, number>, slot: string): Cell {
+  const executed = values.get(EXECUTED + slot) ?? 0;
   // An executed update has also been received. A snapshot reports both counts at once.
-  return { held: Math.max(told.get(HELD + slot) ?? 0, executed), executed };
+  return { held: Math.max(values.get(HELD + slot) ?? 0, executed), executed };
 }
 
-function rowOf(peer: number, told: ReadonlyMap<string, number>, lines: readonly Line[]): Row {
-  const cells = lines.map(({ slot }) => cellOf(told, slot));
-  const service = told.get("offline")
+function rowOf(
+  peer: number,
+  values: ReadonlyMap<string, number>,
+  lines: readonly UpdateStream[],
+): Row {
+  const cells = lines.map(({ slot }) => cellOf(values, slot));
+  const service = values.get("offline")
     ? "offline"
-    : told.get("overloaded")
+    : values.get("overloaded")
       ? "overloaded"
       : "online";
   return {
-    ...{ peer, cells, service, silent: told.size === 0 },
-    ...{ log: told.get("log") ?? null, calls: told.get("calls") ?? null },
-    member: isMember(told),
+    ...{ peer, cells, service, silent: values.size === 0 },
+    ...{ log: values.get("log") ?? null, calls: values.get("calls") ?? null },
+    member: isMember(values),
   };
 }
 
 /** Replication lag across the members. */
-export interface Gap {
+export interface Lag {
   /** Number of updates that at least one replica has received. */
   all: number;
   /** The replicas that are missing updates, with counts. */
@@ -137,10 +142,10 @@ export interface Gap {
 }
 
 /** Computes the replication lag, ignoring replicas that are not members. */
-export function gapOf({ lines, rows }: Replicas): Gap {
+export function lagOf({ lines, rows }: Replicas): Lag {
   const all = lines.reduce((sum, { most }) => sum + most, 0);
-  const missing: Gap["missing"] = [];
-  const pending: Gap["pending"] = [];
+  const missing: Lag["missing"] = [];
+  const pending: Lag["pending"] = [];
   for (const { peer, cells } of rows.filter(({ member }) => member)) {
     const held = cells.reduce((sum, cell) => sum + cell.held, 0);
     const executed = cells.reduce((sum, cell) => sum + cell.executed, 0);

@@ -1,29 +1,29 @@
 // The replicas view: the updates that each replica of a store has received and executed at the cursor.
 
-import { Status, statusWord } from "../model/peers";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { adjust, selectedPeer } from "../state/route";
-import { exact, span } from "../words/format";
-import { Asking } from "./asking";
-import { LineCells, LineHeads } from "./lines";
-import { gapOf, type Line, type Replicas, type Row, replicasOf } from "./model";
-import { gapSentence } from "./words";
+import { Status, statusLabel } from "../model/peers";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { selectedPeer, updateRoute } from "../state/route";
+import { exact, span } from "../text/format";
+import { lagOf, type Replicas, type Row, replicasOf, type UpdateStream } from "./model";
+import { RequestForm } from "./request-form";
+import { StreamCells, StreamHeaders } from "./streams";
+import { lagSentence } from "./text";
 
 /** The search that finds updates sent from a front end to a replica. */
 const UPDATES = "sent update";
 
-export function ReplicasView({ bench }: { bench: Bench }) {
+export function ReplicasView({ model }: { model: RunModel }) {
   watchRun();
-  const replicas = replicasOf(bench.gauges);
-  if (replicas.rows.length === 0) return <NoReplicas bench={bench} />;
-  const label = (peer: number) => bench.peers.label(peer);
+  const replicas = replicasOf(model.gauges);
+  if (replicas.rows.length === 0) return <NoReplicas model={model} />;
+  const label = (peer: number) => model.peers.label(peer);
   const members = replicas.rows.filter(({ member }) => member).length;
   return (
     <div class="replicas">
       <div class="replicas-tools">
         <p class="replicas-words number" data-testid="replicas-words" role="status">
-          At {span(bench.now)}: {gapSentence(gapOf(replicas), members, label)}
+          At {span(model.now)}: {lagSentence(lagOf(replicas), members, label)}
         </p>
         <Legend />
         <button
@@ -31,7 +31,7 @@ export function ReplicasView({ bench }: { bench: Bench }) {
           class="plain framed"
           data-testid="follow-update"
           title="Find update messages in the space-time diagram; select one to see its causal future"
-          onClick={() => adjust({ view: "spacetime", find: UPDATES, event: null })}
+          onClick={() => updateRoute({ view: "spacetime", find: UPDATES, event: null })}
         >
           Follow an update
         </button>
@@ -42,15 +42,15 @@ export function ReplicasView({ bench }: { bench: Bench }) {
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard
         tabIndex={0}
       >
-        <Table bench={bench} replicas={replicas} />
-        {bench.gauges.leftOut > 0 && (
+        <Table model={model} replicas={replicas} />
+        {model.gauges.leftOut > 0 && (
           <p class="notice" role="status">
             The run has more metrics than the lab tracks, so some replicas may be further ahead than
             shown.
           </p>
         )}
       </section>
-      <Asking bench={bench} replicas={replicas.rows.map(({ peer }) => peer)} />
+      <RequestForm model={model} replicas={replicas.rows.map(({ peer }) => peer)} />
     </div>
   );
 }
@@ -71,7 +71,7 @@ export function Legend() {
   );
 }
 
-function Table({ bench, replicas }: { bench: Bench; replicas: Replicas }) {
+function Table({ model, replicas }: { model: RunModel; replicas: Replicas }) {
   const { lines, rows } = replicas;
   return (
     <table class="replicas-table measured" aria-label="Replica progress">
@@ -88,24 +88,32 @@ function Table({ bench, replicas }: { bench: Bench; replicas: Replicas }) {
           <th scope="col" class="number" title="Sessions in the call deduplication table">
             calls
           </th>
-          <LineHeads lines={lines} />
+          <StreamHeaders lines={lines} />
         </tr>
       </thead>
       <tbody>
         {rows.map((row) => (
-          <ReplicaRow key={row.peer} bench={bench} row={row} lines={lines} />
+          <ReplicaRow key={row.peer} model={model} row={row} lines={lines} />
         ))}
       </tbody>
     </table>
   );
 }
 
-function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: readonly Line[] }) {
+function ReplicaRow({
+  model,
+  row,
+  lines,
+}: {
+  model: RunModel;
+  row: Row;
+  lines: readonly UpdateStream[];
+}) {
   const { peer } = row;
   const here = selectedPeer.value === peer;
-  const name = bench.peers.label(peer);
-  const status = bench.statusOf(peer);
-  const select = () => adjust({ peer: here ? null : peer });
+  const name = model.peers.label(peer);
+  const status = model.statusOf(peer);
+  const select = () => updateRoute({ peer: here ? null : peer });
   const held = row.cells.map(({ held }) => held);
   const executed = row.cells.map(({ executed }) => executed);
   return (
@@ -114,7 +122,7 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
       class="replica-row"
       aria-current={here}
       data-testid={`replica-${peer}`}
-      data-status={statusWord(status)}
+      data-status={statusLabel(status)}
       data-service={row.service}
       data-member={row.member}
       data-away={status === Status.Crashed}
@@ -145,14 +153,14 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
       <td class="number" data-head="calls">
         {row.calls === null ? "" : exact(row.calls)}
       </td>
-      <LineCells of={name} row={row} lines={lines} />
+      <StreamCells of={name} row={row} lines={lines} />
     </tr>
   );
 }
 
 /** The replica's process status and service state. */
 function State({ row, status }: { row: Row; status: number }) {
-  const word = statusWord(status);
+  const word = statusLabel(status);
   if (status !== Status.Up) return <span class={`status ${word}`}>{word}</span>;
   if (!row.member) return <span class="status">not a member</span>;
   if (row.service !== "online") return <span class="status paused">{row.service}</span>;
@@ -160,8 +168,8 @@ function State({ row, status }: { row: Row; status: number }) {
   return <span class="status up">up</span>;
 }
 
-function NoReplicas({ bench }: { bench: Bench }) {
-  const why = bench.aggregated
+function NoReplicas({ model }: { model: RunModel }) {
+  const why = model.aggregated
     ? "This run is so large that its peers are aggregated into groups, so per-peer metrics are not tracked."
     : "No peer in this run has reported replication progress. Run a store experiment to use this view.";
   return (

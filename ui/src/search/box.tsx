@@ -2,20 +2,20 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { route } from "../state/route";
-import { EXAMPLES } from "./language";
+import { EXAMPLES } from "./query";
 import { find, nextResult, search } from "./state";
 
 /** The element that the search shortcut focuses. */
 export const SEARCH_ID = "search";
 
 export function SearchBox() {
-  const asked = route.value.at === "run" ? route.value.find : null;
-  const [text, setText] = useState(asked ?? "");
+  const query = route.value.at === "run" ? route.value.find : null;
+  const [text, setText] = useState(query ?? "");
   const [open, setOpen] = useState(false);
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => setText(asked ?? ""), [asked]);
+  useEffect(() => setText(query ?? ""), [query]);
   const now = search.value;
-  const ask = (words: string) => {
+  const submit = (words: string) => {
     setText(words);
     setOpen(false);
     find(words);
@@ -41,18 +41,18 @@ export function SearchBox() {
           if (event.currentTarget.value === "") find("");
         }}
         onKeyDown={(event) => {
-          if (event.key === "Enter" && text.trim() === asked && !now?.error)
+          if (event.key === "Enter" && text.trim() === query && !now?.error)
             nextResult(event.shiftKey ? -1 : 1);
-          else if (event.key === "Enter") ask(text);
+          else if (event.key === "Enter") submit(text);
           else if (event.key === "Escape") {
-            if (text) ask("");
+            if (text) submit("");
             input.current?.blur();
           } else return;
           event.preventDefault();
           event.stopPropagation();
         }}
       />
-      {open && !asked && <Examples ask={ask} />}
+      {open && !query && <Examples submit={submit} />}
       {now?.error && (
         <p class="search-error" id="search-said" role="alert" data-testid="search-error">
           {now.error.column !== null && (
@@ -70,7 +70,7 @@ function pointAt(text: string, column: number): string {
   return `${text.slice(0, Math.max(0, column - 1))}▸${text.slice(Math.max(0, column - 1))}`;
 }
 
-function Examples({ ask }: { ask: (text: string) => void }) {
+function Examples({ submit }: { submit: (text: string) => void }) {
   return (
     <div class="search-examples" data-testid="search-examples">
       <p class="quiet">Examples</p>
@@ -82,9 +82,9 @@ function Examples({ ask }: { ask: (text: string) => void }) {
               // Act on pointer down, because the examples disappear when the box loses focus.
               onPointerDown={(event) => {
                 event.preventDefault();
-                ask(words);
+                submit(words);
               }}
-              onClick={() => ask(words)}
+              onClick={() => submit(words)}
             >
               <code>{words}</code>
               <span class="quiet">{finds}</span>

@@ -3,15 +3,15 @@
 
 import { computed, effect, signal } from "@preact/signals";
 import { LabError } from "../api/client";
-import { trace } from "../api/history";
+import { trace } from "../api/trace";
 import type { LogLine } from "../api/types";
-import { adjust, route } from "../state/route";
-import { isPattern, read } from "./language";
+import { route, updateRoute } from "../state/route";
+import { isPattern, parseQuery } from "./query";
 
 /** Number of results per request. */
 export const PAGE = 500;
 /** Maximum number of results loaded. */
-export const FOUND_MAX = 10_000;
+export const RESULTS_MAX = 10_000;
 
 /** An event, or a pair for a pattern. The second event is null if none followed. */
 export type Result = readonly [first: LogLine, second: LogLine | null];
@@ -45,7 +45,7 @@ export const foundEvents = computed<readonly LogLine[]>(() => {
   return [...all.values()];
 });
 
-let flight: AbortController | null = null;
+let inFlight: AbortController | null = null;
 
 /** Runs the search in the URL whenever it changes. */
 export function followSearch(): () => void {
@@ -54,13 +54,13 @@ export function followSearch(): () => void {
     const [run, text] = at.at === "run" ? [at.run, at.find] : [null, null];
     const now = search.peek();
     if (now?.run === run && now?.text === text) return;
-    flight?.abort();
+    inFlight?.abort();
     if (run && text) void begin(run, text);
     else search.value = null;
   });
   return () => {
     stop();
-    flight?.abort();
+    inFlight?.abort();
   };
 }
 
@@ -69,29 +69,29 @@ export function find(text: string): void {
   const trimmed = text.trim();
   // Repeating a query refreshes its results, because the run may have advanced.
   if (trimmed && trimmed === search.peek()?.text) void begin(search.peek()?.run ?? "", trimmed);
-  adjust({ find: trimmed || null });
+  updateRoute({ find: trimmed || null });
 }
 
 async function begin(run: string, text: string): Promise<void> {
   const nothing = { results: [], pairs: false, next: null, more: false, scanned: 0, at: -1 };
   search.value = { run, text, busy: true, error: null, ...nothing };
-  await ask(run, text, undefined);
+  await fetchPage(run, text, undefined);
 }
 
 /** Loads the next page of results. */
 export async function findMore(): Promise<void> {
   const now = search.peek();
-  if (!now?.more || !now.next || now.busy || now.results.length >= FOUND_MAX) return;
+  if (!now?.more || !now.next || now.busy || now.results.length >= RESULTS_MAX) return;
   search.value = { ...now, busy: true };
-  await ask(now.run, now.text, now.next ?? undefined);
+  await fetchPage(now.run, now.text, now.next ?? undefined);
 }
 
-async function ask(run: string, text: string, after: string | undefined): Promise<void> {
-  flight?.abort();
+async function fetchPage(run: string, text: string, after: string | undefined): Promise<void> {
+  inFlight?.abort();
   const mine = new AbortController();
-  flight = mine;
+  inFlight = mine;
   try {
-    const query = { ...read(text), limit: PAGE, ...(after ? { after } : {}) };
+    const query = { ...parseQuery(text), limit: PAGE, ...(after ? { after } : {}) };
     const found = await trace.search(run, query, mine.signal);
     const now = search.peek();
     if (mine.signal.aborted || !now) return;
@@ -114,17 +114,17 @@ async function ask(run: string, text: string, after: string | undefined): Promis
 }
 
 /** Selects a result, wrapping around at both ends. */
-export function lookAt(index: number): void {
+export function selectResult(index: number): void {
   const now = search.peek();
   if (!now || now.results.length === 0) return;
   const at = (index + now.results.length) % now.results.length;
   search.value = { ...now, at };
   const event = now.results[at]?.[0];
-  if (event) adjust({ event: event.id });
+  if (event) updateRoute({ event: event.id });
 }
 
 /** Moves the current result by an offset. */
 export function nextResult(by: number): void {
   const now = search.peek();
-  if (now) lookAt(now.at < 0 && by < 0 ? -1 : now.at + by);
+  if (now) selectResult(now.at < 0 && by < 0 ? -1 : now.at + by);
 }

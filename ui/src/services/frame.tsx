@@ -5,15 +5,15 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { ServiceKind } from "../api/services";
 import { format } from "../state/route";
 import { serviceName, services } from "../state/services";
-import type { Followed } from "./following";
-import { kindTitle, lengthWords } from "./words";
+import type { PolledService } from "./polling";
+import { formatSeconds, kindTitle } from "./text";
 
 interface Props<Now> {
   kind: ServiceKind;
   address: string;
-  of: Followed<Now>;
+  of: PolledService<Now>;
   /** Describes the change between two polls for screen readers, or returns null if there is none. */
-  news(before: Now | null, now: Now): string | null;
+  describeChange(before: Now | null, now: Now): string | null;
   /** Renders the service's state, or its last known state while it is unreachable. */
   children(now: Now): ComponentChildren;
 }
@@ -24,9 +24,9 @@ const STARTS: Record<ServiceKind, string> = {
   tracker: "rumormill tracker",
 };
 
-export function ServiceFrame<Now>({ kind, address, of, news, children }: Props<Now>) {
-  const { now, answers, wrong } = of;
-  if (wrong) return <p class="empty">{wrong}</p>;
+export function ServiceFrame<Now>({ kind, address, of, describeChange, children }: Props<Now>) {
+  const { now, answers, problem } = of;
+  if (problem) return <p class="empty">{problem}</p>;
   return (
     <div
       class={`service ${kind}`}
@@ -36,8 +36,8 @@ export function ServiceFrame<Now>({ kind, address, of, news, children }: Props<N
       data-stale={answers === false}
     >
       <Head kind={kind} address={address} />
-      <Changes kind={kind} of={of} news={news} />
-      {answers === false && <Away kind={kind} address={address} of={of} />}
+      <Changes kind={kind} of={of} describeChange={describeChange} />
+      {answers === false && <UnreachableNotice kind={kind} address={address} of={of} />}
       {now !== null && children(now)}
       {now === null && answers !== false && <p class="empty">Connecting to the {kind}…</p>}
     </div>
@@ -80,21 +80,21 @@ function Head({ kind, address }: { kind: ServiceKind; address: string }) {
 }
 
 /** The notice shown while the service is unreachable. */
-function Away<Now>({
+function UnreachableNotice<Now>({
   kind,
   address,
   of,
 }: {
   kind: ServiceKind;
   address: string;
-  of: Followed<Now>;
+  of: PolledService<Now>;
 }) {
   const { now, why, since } = of;
   const known = now !== null;
   const lasts =
     since === null || performance.now() - since < 1000
       ? ""
-      : ` for ${lengthWords(performance.now() - since)}`;
+      : ` for ${formatSeconds(performance.now() - since)}`;
   return (
     <div class={known ? "service-away" : "service-away alone"} data-testid={`${kind}-away`}>
       <p>
@@ -118,13 +118,17 @@ function Away<Now>({
 }
 
 /** A live region that announces changes to screen readers. */
-function Changes<Now>({ kind, of, news }: Pick<Props<Now>, "kind" | "of" | "news">) {
+function Changes<Now>({
+  kind,
+  of,
+  describeChange,
+}: Pick<Props<Now>, "kind" | "of" | "describeChange">) {
   const { now, answers } = of;
   const before = useRef<{ now: Now | null; answers: boolean | null }>({ now: null, answers: null });
   const [words, setWords] = useState("");
   useEffect(() => {
     const was = before.current;
-    const changed = now === null ? null : news(was.now, now);
+    const changed = now === null ? null : describeChange(was.now, now);
     if (was.answers !== null && answers !== was.answers)
       setWords(answers ? `The ${kind} is responding again.` : `The ${kind} is not responding.`);
     else if (changed) setWords(changed);

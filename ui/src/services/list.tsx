@@ -2,11 +2,11 @@
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { services as api, type ServiceKind, type ServiceLine } from "../api/services";
-import { complain } from "../frame/toast";
+import { services as api, type ServiceInfo, type ServiceKind } from "../api/services";
+import { showError } from "../frame/toast";
 import { go, route } from "../state/route";
 import { loadServices, serviceName, services } from "../state/services";
-import { kindTitle } from "./words";
+import { kindTitle } from "./text";
 
 const KINDS: [kind: ServiceKind, title: string, none: string, start: string][] = [
   ["store", "Stores", "No store is running.", "rumormill store up"],
@@ -45,7 +45,7 @@ function OfKind({ of: [kind, title, none, start] }: { of: (typeof KINDS)[number]
   );
 }
 
-function Entry({ service }: { service: ServiceLine }) {
+function Entry({ service }: { service: ServiceInfo }) {
   const { kind, address, addresses, folder, pid, about } = service;
   const at = route.value;
   const here = at.at === kind && addresses.includes(at.address);
@@ -80,7 +80,7 @@ function Forget({ address }: { address: string }) {
     try {
       await api.forget(address);
     } catch (error) {
-      complain(error instanceof LabError ? error.sentence : String(error));
+      showError(error instanceof LabError ? error.sentence : String(error));
     }
     await loadServices();
   };
@@ -103,7 +103,7 @@ function WatchService() {
   const [open, setOpen] = useState(false);
   const [kind, setKind] = useState<ServiceKind>("store");
   const [text, setText] = useState("");
-  const [wrong, setWrong] = useState<string | null>(null);
+  const [problem, setProblem] = useState<string | null>(null);
   if (!open)
     return (
       <p class="watch-service">
@@ -127,7 +127,7 @@ function WatchService() {
       setText("");
       void loadServices();
     } catch (error) {
-      setWrong(error instanceof LabError ? error.sentence : String(error));
+      setProblem(error instanceof LabError ? error.sentence : String(error));
     }
   };
   return (
@@ -163,18 +163,18 @@ function WatchService() {
           autocomplete="off"
           spellcheck={false}
           placeholder="http://127.0.0.1:40123"
-          aria-invalid={wrong !== null}
+          aria-invalid={problem !== null}
           value={text}
           ref={(field) => field?.focus()}
           onInput={(event) => {
             setText(event.currentTarget.value);
-            setWrong(null);
+            setProblem(null);
           }}
         />
       </label>
-      {wrong && (
+      {problem && (
         <p class="field-error" role="alert" data-testid="watch-error">
-          {wrong}
+          {problem}
         </p>
       )}
       <div class="acts">

@@ -1,10 +1,10 @@
 // The description and source of an experiment, shown in the centre before a run starts.
 
 import type { Experiment } from "../api/types";
-import { experiment } from "../state/draft";
 import { experiments, labError } from "../state/gallery";
-import { span } from "../words/format";
-import { errorSentence } from "../words/sentences";
+import { experiment } from "../state/run-form";
+import { span } from "../text/format";
+import { errorSentence } from "../text/sentences";
 
 export function About() {
   const of = experiment.value;

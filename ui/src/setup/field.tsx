@@ -1,9 +1,9 @@
 // The form field for one parameter, generated from its declaration in the experiment.
 
 import type { Param, Value } from "../api/types";
-import { check, errors, isTyped, reset, setValue, values } from "../state/draft";
-import { exact } from "../words/format";
-import { errorSentence } from "../words/sentences";
+import { check, errors, isModified, reset, setValue, values } from "../state/run-form";
+import { exact } from "../text/format";
+import { errorSentence } from "../text/sentences";
 
 export function Field({ param }: { param: Param }) {
   const { name } = param;
@@ -14,13 +14,13 @@ export function Field({ param }: { param: Param }) {
   return (
     <div class={`field ${param.kind === "expression" ? "field-wide" : ""}`}>
       <label for={id} title={param.help ?? undefined}>
-        {words(name)}
-        {isTyped(name) && (
+        {parameterLabel(name)}
+        {isModified(name) && (
           <button
             type="button"
             class="undo"
             title={`Reset to ${String(param.default)}`}
-            aria-label={`Reset ${words(name)} to ${String(param.default)}`}
+            aria-label={`Reset ${parameterLabel(name)} to ${String(param.default)}`}
             onClick={() => reset(name)}
           >
             ↺
@@ -53,7 +53,7 @@ export function Field({ param }: { param: Param }) {
 }
 
 /** Converts a parameter name to a label: anti_entropy becomes "anti entropy". */
-export function words(name: string): string {
+export function parameterLabel(name: string): string {
   return name.replaceAll("_", " ");
 }
 

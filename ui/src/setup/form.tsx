@@ -15,8 +15,8 @@ import {
   speed,
   start,
   starting,
-} from "../state/draft";
-import { errorSentence } from "../words/sentences";
+} from "../state/run-form";
+import { errorSentence } from "../text/sentences";
 import { Field } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
@@ -152,7 +152,7 @@ interface SettingProps {
 function Setting({ name, label, value, onInput }: SettingProps) {
   const own = settingErrors.value[name];
   const said = errors.value.filter((e) => e.field === name).map(errorSentence);
-  const wrong = own ? [own, ...said] : said;
+  const problem = own ? [own, ...said] : said;
   return (
     <div class="field">
       <label for={name}>{label}</label>
@@ -163,11 +163,11 @@ function Setting({ name, label, value, onInput }: SettingProps) {
         type="text"
         inputMode="decimal"
         autocomplete="off"
-        aria-invalid={wrong.length > 0}
+        aria-invalid={problem.length > 0}
         value={value}
         onInput={(event) => onInput(event.currentTarget.value)}
       />
-      {wrong.map((sentence) => (
+      {problem.map((sentence) => (
         <p class="field-error" key={sentence} data-testid={`error-${name}`} role="alert">
           {sentence}
         </p>

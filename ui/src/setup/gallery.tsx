@@ -2,11 +2,11 @@
 
 import type { Experiment } from "../api/types";
 import { JoinButton } from "../network/join";
-import { choose, chosen, startWithDefaults } from "../state/draft";
 import { experiments, labError, runs } from "../state/gallery";
 import { leftFolded, leftTab } from "../state/preferences";
-import { teaches } from "./drawing";
-import { SketchPicture } from "./sketch";
+import { choose, chosen, startWithDefaults } from "../state/run-form";
+import { ExperimentThumbnail } from "./thumbnail";
+import { firstSentence } from "./thumbnail-model";
 
 const OWN = "Your experiments";
 
@@ -76,13 +76,13 @@ function Card({ of }: { of: Experiment }) {
         title={of.broken ? of.broken.message : `Run: ${of.about}`}
         onClick={() => void startWithDefaults(of)}
       >
-        {of.broken ? <span class="sketch" /> : <SketchPicture of={of} />}
+        {of.broken ? <span class="sketch" /> : <ExperimentThumbnail of={of} />}
         <span class="entry-words">
           <span class="entry-title">{title}</span>
           {of.broken ? (
             <span class="broken">invalid</span>
           ) : (
-            <span class="entry-about">{teaches(of.about)}</span>
+            <span class="entry-about">{firstSentence(of.about)}</span>
           )}
         </span>
       </button>

@@ -2,13 +2,13 @@
 
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
+import { analysis } from "../api/analysis";
 import { LabError } from "../api/client";
-import { figures } from "../api/figures";
 import { Dialog } from "../frame/dialog";
-import { experiment, isTyped, mode, ready, values } from "../state/draft";
 import { go } from "../state/route";
-import { plural } from "../words/format";
-import { words } from "./field";
+import { experiment, isModified, mode, ready, values } from "../state/run-form";
+import { plural } from "../text/format";
+import { parameterLabel } from "./field";
 import { listedPoints, seedRange } from "./ranges";
 
 type Job = "explore" | "sweep";
@@ -71,10 +71,10 @@ interface FieldProps {
   label: string;
   value: string;
   set: (value: string) => void;
-  wrong: string | null;
+  problem: string | null;
 }
 
-function TextField({ name, label, value, set, wrong }: FieldProps) {
+function TextField({ name, label, value, set, problem }: FieldProps) {
   return (
     <label class="field">
       {label}
@@ -84,7 +84,7 @@ function TextField({ name, label, value, set, wrong }: FieldProps) {
         autocomplete="off"
         spellcheck={false}
         data-testid={name}
-        aria-invalid={wrong !== null}
+        aria-invalid={problem !== null}
         value={value}
         onInput={(event) => set(event.currentTarget.value)}
       />
@@ -110,14 +110,14 @@ function Explore({ close }: { close: () => void }) {
   const range = seedRange(seeds);
   const submit = async (event: Event) => {
     event.preventDefault();
-    if ("wrong" in range) return setRefused(range.wrong);
+    if ("problem" in range) return setRefused(range.problem);
     const seconds = Number(limit);
     if (limit.trim() && !(seconds > 0))
       return setRefused("time limit: enter a positive number of seconds, or leave it empty");
     // Send only the changed values, because an experiment can have separate defaults for exploration.
-    const changed = Object.entries(values.value).filter(([name]) => isTyped(name));
+    const changed = Object.entries(values.value).filter(([name]) => isModified(name));
     try {
-      const job = await figures.explore({
+      const job = await analysis.explore({
         ...{
           experiment: experiment.value?.name ?? "",
           values: Object.fromEntries(changed),
@@ -142,14 +142,14 @@ function Explore({ close }: { close: () => void }) {
         label="seeds"
         value={seeds}
         set={setSeeds}
-        wrong={"wrong" in range ? range.wrong : null}
+        problem={"problem" in range ? range.problem : null}
       />
       <TextField
         name="explore-limit"
         label="time limit per run, seconds"
         value={limit}
         set={setLimit}
-        wrong={null}
+        problem={null}
       />
       <Refusal why={refused} />
       <div class="dialog-buttons">
@@ -157,7 +157,7 @@ function Explore({ close }: { close: () => void }) {
           Cancel
         </button>
         <button type="submit" class="primary" data-testid="explore-start">
-          {"wrong" in range ? "Explore" : `Explore ${plural(range.count, "seed")}`}
+          {"problem" in range ? "Explore" : `Explore ${plural(range.count, "seed")}`}
         </button>
       </div>
     </form>
@@ -172,13 +172,13 @@ function SweepForm({ close }: { close: () => void }) {
   const [refused, setRefused] = useState<string | null>(null);
   const param = params.find((p) => p.name === name);
   const range = seedRange(seeds);
-  const list = param ? listedPoints(param, points) : { wrong: "parameter: choose one" };
-  const wrong = "wrong" in list ? list.wrong : "wrong" in range ? range.wrong : null;
+  const list = param ? listedPoints(param, points) : { problem: "parameter: choose one" };
+  const problem = "problem" in list ? list.problem : "problem" in range ? range.problem : null;
   const submit = async (event: Event) => {
     event.preventDefault();
-    if ("wrong" in list || "wrong" in range) return setRefused(wrong);
+    if ("problem" in list || "problem" in range) return setRefused(problem);
     try {
-      const job = await figures.sweep({
+      const job = await analysis.sweep({
         ...{ experiment: experiment.value?.name ?? "", values: values.value, parameter: name },
         ...{ points: list.points, seeds: range.seeds, as: mode.value },
       });
@@ -188,7 +188,7 @@ function SweepForm({ close }: { close: () => void }) {
       setRefused(sentence(error));
     }
   };
-  const runs = "wrong" in list || "wrong" in range ? null : list.points.length * range.count;
+  const runs = "problem" in list || "problem" in range ? null : list.points.length * range.count;
   return (
     <form noValidate onSubmit={(event) => void submit(event)}>
       <p class="quiet">
@@ -204,7 +204,7 @@ function SweepForm({ close }: { close: () => void }) {
         >
           {params.map((p) => (
             <option key={p.name} value={p.name}>
-              {words(p.name)}
+              {parameterLabel(p.name)}
             </option>
           ))}
         </select>
@@ -214,14 +214,14 @@ function SweepForm({ close }: { close: () => void }) {
         label="values"
         value={points}
         set={setPoints}
-        wrong={"wrong" in list ? list.wrong : null}
+        problem={"problem" in list ? list.problem : null}
       />
       <TextField
         name="sweep-seeds"
         label="seeds"
         value={seeds}
         set={setSeeds}
-        wrong={"wrong" in range ? range.wrong : null}
+        problem={"problem" in range ? range.problem : null}
       />
       <Refusal why={refused ?? null} />
       <div class="dialog-buttons">

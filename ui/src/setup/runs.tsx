@@ -4,12 +4,12 @@ import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
 import type { Run } from "../api/types";
-import { closeRun } from "../state/bench";
 import { labError, loadRuns, runs } from "../state/gallery";
+import { closeRun } from "../state/open-run";
 import { go, route, runRoute } from "../state/route";
-import { exact, moment, span } from "../words/format";
-import { sizeWords, stateWord } from "../words/sentences";
-import { JobList } from "./joblist";
+import { exact, formatDateTime, span } from "../text/format";
+import { describeSize, stateLabel } from "../text/sentences";
+import { JobList } from "./job-list";
 
 /** The runs selected for comparison, in order of selection. */
 const chosen = signal<string[]>([]);
@@ -128,13 +128,13 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
         onClick={() => go(runRoute(run.id))}
       >
         <span class="entry-title">
-          <i class={`dot ${stateWord(run)}`} /> {run.title || run.experiment || run.name}
+          <i class={`dot ${stateLabel(run)}`} /> {run.title || run.experiment || run.name}
           {run.parent && <span class="quiet"> · branch</span>}
         </span>
         <span class="quiet number">
           {run.mode === "sim" && run.seed != null ? `seed ${run.seed} · ` : ""}
-          {sizeWords(run)} · {run.state === "ended" ? span(run.virtual_seconds) : run.state} ·{" "}
-          {moment(run.started)}
+          {describeSize(run)} · {run.state === "ended" ? span(run.virtual_seconds) : run.state} ·{" "}
+          {formatDateTime(run.started)}
         </span>
       </button>
       {run.state === "ended" && (

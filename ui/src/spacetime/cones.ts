@@ -1,8 +1,8 @@
 // The causal cones of an event, stored as frontiers: each peer's last event in the causal past and its first in the
 // causal future. Events between the two are concurrent with it.
 
-import type { Cone } from "../api/past";
-import { countOf, eventAt, type Picture, peerOf } from "./picture";
+import type { Cone } from "../api/recording";
+import { countOf, eventAt, peerOf, type Scene } from "./scene";
 
 /** Maximum number of frontier events whose times are fetched. */
 const LOOKED_UP_MAX = 400;
@@ -45,14 +45,14 @@ export function inFuture(cones: Cones, id: string): boolean {
 }
 
 /** Returns the frontier events of the displayed rows whose times are not known yet. */
-export function unknownEdges(cones: Cones, picture: Picture): string[] {
+export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   const ids: string[] = [];
-  for (const peer of picture.peers)
+  for (const peer of scene.peers)
     for (const side of [cones.past, cones.future]) {
       const count = side.get(peer);
       if (count === undefined) continue;
       const id = eventAt(peer, count);
-      if (!cones.times.has(id) && !picture.byId.has(id)) ids.push(id);
+      if (!cones.times.has(id) && !scene.byId.has(id)) ids.push(id);
     }
   return ids.slice(0, LOOKED_UP_MAX);
 }
@@ -64,35 +64,35 @@ export interface Reach {
 }
 
 /** Returns the cones' extent on each row: exact if the frontier's time is known, otherwise from the loaded events. */
-export function reaches(cones: Cones, picture: Picture): Reach[] {
-  return picture.peers.map((peer, row) => ({
-    past: pastOf(cones, picture, peer, row),
-    future: futureOf(cones, picture, peer, row),
+export function reaches(cones: Cones, scene: Scene): Reach[] {
+  return scene.peers.map((peer, row) => ({
+    past: pastOf(cones, scene, peer, row),
+    future: futureOf(cones, scene, peer, row),
   }));
 }
 
-function known(cones: Cones, picture: Picture, peer: number, count: number): number | undefined {
+function known(cones: Cones, scene: Scene, peer: number, count: number): number | undefined {
   const id = eventAt(peer, count);
-  return picture.byId.get(id)?.event.t ?? cones.times.get(id);
+  return scene.byId.get(id)?.event.t ?? cones.times.get(id);
 }
 
-function pastOf(cones: Cones, picture: Picture, peer: number, row: number): number | null {
+function pastOf(cones: Cones, scene: Scene, peer: number, row: number): number | null {
   const count = cones.past.get(peer);
   if (count === undefined) return null;
-  const t = known(cones, picture, peer, count);
+  const t = known(cones, scene, peer, count);
   if (t !== undefined) return t;
   // Aggregated counts do not locate individual events.
-  if (picture.density) return null;
-  const last = picture.byRow[row]?.findLast((mark) => mark.count <= count);
+  if (scene.density) return null;
+  const last = scene.byRow[row]?.findLast((mark) => mark.count <= count);
   return last?.event.t ?? null;
 }
 
-function futureOf(cones: Cones, picture: Picture, peer: number, row: number): number | null {
+function futureOf(cones: Cones, scene: Scene, peer: number, row: number): number | null {
   const count = cones.future.get(peer);
   if (count === undefined) return null;
-  const t = known(cones, picture, peer, count);
+  const t = known(cones, scene, peer, count);
   if (t !== undefined) return t;
-  if (picture.density) return null;
-  const first = picture.byRow[row]?.find((mark) => mark.count >= count);
+  if (scene.density) return null;
+  const first = scene.byRow[row]?.find((mark) => mark.count >= count);
   return first?.event.t ?? null;
 }

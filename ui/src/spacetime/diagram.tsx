@@ -3,109 +3,110 @@
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hiddenKinds } from "../graph/settings";
-import type { Bench } from "../model/run";
+import type { RunModel } from "../model/run";
 import { foundEvents, search } from "../search/state";
 import { kindSlots } from "../state/colors";
-import { cursor, seek, wanted } from "../state/cursor";
+import { cursor, seek, seekTarget } from "../state/cursor";
 import { theme } from "../state/preferences";
-import { adjust, route, selectedPeer } from "../state/route";
+import { route, selectedPeer, updateRoute } from "../state/route";
 import { runEnd } from "../state/timeline";
-import type { Chosen } from "./chosen";
 import type { Cones } from "./cones";
-import { readTheme } from "./draw/look";
+import { readTheme } from "./draw/options";
 import type { Span } from "./geometry";
-import { attachHands } from "./hands";
-import { eventOf, type Hit } from "./hit";
+import { eventOf, type Hit } from "./hit-test";
 import { press } from "./keys";
 import { flags, type Landmarks } from "./landmarks";
-import type { Picture } from "./picture";
-import { Stage, type StageReport } from "./stage";
-import { type TipWords, wordsOf } from "./tip";
+import { attachPointer } from "./pointer";
+import type { Scene } from "./scene";
+import type { EventCones } from "./selection";
+import { type TooltipText, tooltipOf } from "./tooltip";
+import { type DrawStats, Viewport } from "./viewport";
 
 interface Props {
-  bench: Bench;
-  picture: Picture | null;
+  model: RunModel;
+  scene: Scene | null;
   span: Span;
   end: number;
   landmarks: Landmarks;
-  selected: Chosen | null;
+  selected: EventCones | null;
   cones: Cones | null;
   pinned: ReadonlySet<number>;
   /** Gives the parent access to the diagram's viewport. */
-  stage: RefObject<Stage | null>;
+  viewport: RefObject<Viewport | null>;
   moved: (span: Span) => void;
   resized: (width: number, height: number) => void;
   hovered: (event: string | null) => void;
   showAll: () => void;
 }
 
-interface Tip extends TipWords {
+interface Tip extends TooltipText {
   at: [number, number];
 }
 
 export function Diagram(props: Props) {
-  const { bench, picture, stage } = props;
+  const { model, scene, viewport } = props;
   const host = useRef<HTMLDivElement>(null);
   const base = useRef<HTMLCanvasElement>(null);
   const over = useRef<HTMLCanvasElement>(null);
   const latest = useRef(props);
   latest.current = props;
   const [tip, setTip] = useState<Tip | null>(null);
-  const [report, setReport] = useState<StageReport>({ seen: 0, drawn: 0, took: 0 });
+  const [report, setReport] = useState<DrawStats>({ seen: 0, drawn: 0, took: 0 });
 
   const point = (hit: Hit | null, at: [number, number] | null) => {
-    const { picture: now, bench: of, hovered } = latest.current;
-    stage.current?.setOverlay({ hover: hit });
+    const { scene: now, model: of, hovered } = latest.current;
+    viewport.current?.setOverlay({ hover: hit });
     hovered(eventOf(hit));
-    const words = hit && now && at ? wordsOf(of, now, hit) : null;
+    const words = hit && now && at ? tooltipOf(of, now, hit) : null;
     setTip(words && at ? { ...words, at } : null);
   };
 
   useEffect(() => {
     if (!host.current || !base.current || !over.current) return;
-    const mine = new Stage(
+    const mine = new Viewport(
       base.current,
       over.current,
       {
         theme: readTheme(theme.peek() === "dark"),
         ...{ hidden: hiddenKinds.peek(), cones: null, landmarks: props.landmarks },
-        label: (peer) => latest.current.bench.peers.label(peer),
-        kindOf: (name) => kindOf(latest.current.bench, name),
-        slotOf: (kind) => kindSlots(latest.current.bench)[kind],
+        label: (peer) => latest.current.model.peers.label(peer),
+        kindOf: (name) => kindOf(latest.current.model, name),
+        slotOf: (kind) => kindSlots(latest.current.model)[kind],
         ...{ pinned: props.pinned, peer: selectedPeer.peek(), link: null },
       },
       (span) => latest.current.moved(span),
       setReport,
     );
-    stage.current = mine;
+    viewport.current = mine;
     const watch = new ResizeObserver(([entry]) => {
       if (!entry) return;
       mine.resize(entry.contentRect.width, entry.contentRect.height);
       latest.current.resized(mine.width, entry.contentRect.height);
     });
     watch.observe(host.current);
-    const release = attachHands(host.current, mine, {
+    const release = attachPointer(host.current, mine, {
       hovered: (hit, at) => point(hit, at),
       clicked: (hit) => click(hit),
-      named: (peer) => adjust({ peer: selectedPeer.peek() === peer ? null : peer, event: null }),
+      named: (peer) =>
+        updateRoute({ peer: selectedPeer.peek() === peer ? null : peer, event: null }),
       scrubbed: seek,
     });
     return () => {
       watch.disconnect();
       release();
       mine.close();
-      stage.current = null;
+      viewport.current = null;
     };
-  }, [bench]);
+  }, [model]);
 
   const click = (hit: Hit) => {
     host.current?.focus({ preventScroll: true });
     const event = eventOf(hit);
-    if (event) adjust({ event, link: null });
+    if (event) updateRoute({ event, link: null });
     else if ("t" in hit) seek(Math.max(0, Math.min(latest.current.end, hit.t)));
   };
 
-  useStage(props);
+  useViewport(props);
 
   return (
     <div
@@ -119,18 +120,18 @@ export function Diagram(props: Props) {
       data-testid="spacetime"
       data-from={props.span[0]}
       data-to={props.span[1]}
-      data-detail={picture ? picture.density === null : undefined}
-      data-events={picture?.total}
-      data-marks={picture?.marks.length}
-      data-arrows={picture?.shown}
-      data-arrows-of={picture?.of}
+      data-detail={scene ? scene.density === null : undefined}
+      data-events={scene?.total}
+      data-marks={scene?.marks.length}
+      data-arrows={scene?.shown}
+      data-arrows-of={scene?.of}
       data-seen={report.seen}
       data-drawn={report.drawn}
       data-took={report.took.toFixed(1)}
       data-flags={flags(props.landmarks).length}
-      data-rows={picture?.peers.join(",")}
+      data-rows={scene?.peers.join(",")}
       onKeyDown={(event) => {
-        if (!press(event, latest.current, stage.current, point)) return;
+        if (!press(event, latest.current, viewport.current, point)) return;
         event.preventDefault();
         event.stopPropagation();
       }}
@@ -148,36 +149,49 @@ export function Diagram(props: Props) {
   );
 }
 
-function kindOf(bench: Bench, name: string): number {
-  const kind = bench.kinds.indexOf(name);
-  return kind < 0 ? bench.kinds.length : kind;
+function kindOf(model: RunModel, name: string): number {
+  const kind = model.kinds.indexOf(name);
+  return kind < 0 ? model.kinds.length : kind;
 }
 
 /** Forwards the page's state to the viewport. */
-function useStage({ picture, span, end, landmarks, selected, cones, pinned, stage, bench }: Props) {
+function useViewport({
+  scene,
+  span,
+  end,
+  landmarks,
+  selected,
+  cones,
+  pinned,
+  viewport,
+  model,
+}: Props) {
   useEffect(() => {
-    if (picture) stage.current?.show(picture);
-  }, [picture, bench]);
+    if (scene) viewport.current?.show(scene);
+  }, [scene, model]);
   useEffect(() => {
-    if (!stage.current) return;
-    stage.current.end = end;
-    stage.current.setSpan(span);
-  }, [span[0], span[1], end, bench]);
+    if (!viewport.current) return;
+    viewport.current.end = end;
+    viewport.current.setSpan(span);
+  }, [span[0], span[1], end, model]);
   useEffect(
-    () => stage.current?.setLook({ theme: readTheme(theme.value === "dark") }),
-    [theme.value, bench],
+    () => viewport.current?.setOptions({ theme: readTheme(theme.value === "dark") }),
+    [theme.value, model],
   );
   useEffect(
-    () => stage.current?.setLook({ hidden: hiddenKinds.value }),
-    [hiddenKinds.value, bench],
+    () => viewport.current?.setOptions({ hidden: hiddenKinds.value }),
+    [hiddenKinds.value, model],
   );
-  useEffect(() => stage.current?.setLook({ cones, landmarks, pinned }), [cones, landmarks, pinned]);
-  useEffect(() => stage.current?.setLook({ peer: selectedPeer.value }), [selectedPeer.value]);
+  useEffect(
+    () => viewport.current?.setOptions({ cones, landmarks, pinned }),
+    [cones, landmarks, pinned],
+  );
+  useEffect(() => viewport.current?.setOptions({ peer: selectedPeer.value }), [selectedPeer.value]);
   const link = route.value.at === "run" ? route.value.link : null;
-  useEffect(() => stage.current?.setLook({ link }), [link?.join(), bench]);
+  useEffect(() => viewport.current?.setOptions({ link }), [link?.join(), model]);
   useEffect(
     () =>
-      stage.current?.setOverlay({
+      viewport.current?.setOverlay({
         selected: selected?.event ?? null,
         path: selected?.cones.path ?? [],
       }),
@@ -185,11 +199,14 @@ function useStage({ picture, span, end, landmarks, selected, cones, pinned, stag
   );
   // A live cursor is at the end of the run.
   const now = cursor.value?.live ? runEnd.value : (cursor.value?.t ?? null);
-  const at = wanted.value ?? now;
-  useEffect(() => stage.current?.setOverlay({ cursor: at }), [at, bench]);
+  const at = seekTarget.value ?? now;
+  useEffect(() => viewport.current?.setOverlay({ cursor: at }), [at, model]);
   const found = foundEvents.value;
-  const looked = search.value?.results[search.value.at]?.[0].id ?? null;
-  useEffect(() => stage.current?.setOverlay({ found, foundAt: looked }), [found, looked, bench]);
+  const currentResult = search.value?.results[search.value.at]?.[0].id ?? null;
+  useEffect(
+    () => viewport.current?.setOverlay({ found, foundAt: currentResult }),
+    [found, currentResult, model],
+  );
 }
 
 /** Space that a tooltip needs to the right and below. With less, it flips to the other side. */

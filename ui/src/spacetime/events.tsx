@@ -1,12 +1,12 @@
 // The visible events as a list, which is the diagram's text alternative for screen readers.
 
-import { Rows } from "../frame/rows";
-import { describe, kindWord } from "../log/words";
-import type { Bench } from "../model/run";
-import { adjust, route } from "../state/route";
-import { exact, plural, span, stamp } from "../words/format";
+import { VirtualList } from "../frame/virtual-list";
+import { describe, kindLabel } from "../log/format";
+import type { RunModel } from "../model/run";
+import { route, updateRoute } from "../state/route";
+import { exact, formatLogTime, plural, span } from "../text/format";
 import type { Span } from "./geometry";
-import type { Picture } from "./picture";
+import type { Scene } from "./scene";
 
 const ROW_PX = 22;
 
@@ -15,22 +15,22 @@ const EMPTY = {
   ...{ community: "", other: null, value: 0, goal: 0, bytes: 0, text: "", cause: null },
 };
 
-export function EventsInSight({
-  bench,
-  picture,
-  sight,
+export function VisibleEvents({
+  model,
+  scene,
+  range,
 }: {
-  bench: Bench;
-  picture: Picture;
-  sight: Span;
+  model: RunModel;
+  scene: Scene;
+  range: Span;
 }) {
-  const [from, to] = sight;
-  const marks = picture.marks.filter(({ event }) => event.t >= from && event.t <= to);
+  const [from, to] = range;
+  const marks = scene.marks.filter(({ event }) => event.t >= from && event.t <= to);
   const selected = route.value.at === "run" ? route.value.event : null;
-  if (picture.density)
+  if (scene.density)
     return (
       <p class="drawer-empty">
-        Too many events to list ({exact(picture.total)}). Zoom in, or select fewer peers.
+        Too many events to list ({exact(scene.total)}). Zoom in, or select fewer peers.
       </p>
     );
   return (
@@ -38,7 +38,7 @@ export function EventsInSight({
       <p class="drawer-words quiet">
         {plural(marks.length, "event")} from {span(from)} to {span(to)}
       </p>
-      <Rows
+      <VirtualList
         count={marks.length}
         height={ROW_PX}
         label="Visible events"
@@ -53,11 +53,11 @@ export function EventsInSight({
                 class="event-line"
                 data-event={event.id}
                 aria-current={event.id === selected}
-                onClick={() => adjust({ event: event.id })}
+                onClick={() => updateRoute({ event: event.id })}
               >
-                <span class="number quiet">{stamp(event.t)}</span>
-                <span class="number">{bench.peers.label(event.peer)}</span>
-                <span class={`log-kind ${kindWord(event)}`}>{kindWord(event)}</span>
+                <span class="number quiet">{formatLogTime(event.t)}</span>
+                <span class="number">{model.peers.label(event.peer)}</span>
+                <span class={`log-kind ${kindLabel(event)}`}>{kindLabel(event)}</span>
                 <span class="log-text">{describe({ ...EMPTY, ...event })}</span>
               </button>
             </li>

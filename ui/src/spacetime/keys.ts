@@ -2,17 +2,17 @@
 
 import { nextResult } from "../search/state";
 import { seekEvent } from "../state/cursor";
-import { adjust } from "../state/route";
-import type { Chosen } from "./chosen";
+import { updateRoute } from "../state/route";
 import { GUTTER_PX, type Span, xOf, yOf } from "./geometry";
-import { eventOf, type Hit } from "./hit";
-import type { Mark, Picture } from "./picture";
-import type { Stage } from "./stage";
+import { eventOf, type Hit } from "./hit-test";
+import type { Mark, Scene } from "./scene";
+import type { EventCones } from "./selection";
+import type { Viewport } from "./viewport";
 
 interface Pointed {
-  picture: Picture | null;
+  scene: Scene | null;
   span: Span;
-  selected: Chosen | null;
+  selected: EventCones | null;
   showAll: () => void;
 }
 
@@ -23,18 +23,18 @@ export type Point = (hit: Hit | null, at: [number, number] | null) => void;
 export function press(
   event: KeyboardEvent,
   props: Pointed,
-  stage: Stage | null,
+  viewport: Viewport | null,
   point: Point,
 ): boolean {
-  if (!stage || event.ctrlKey || event.metaKey || event.altKey) return false;
-  const middle = GUTTER_PX + stage.width / 2;
+  if (!viewport || event.ctrlKey || event.metaKey || event.altKey) return false;
+  const middle = GUTTER_PX + viewport.width / 2;
   switch (event.key) {
     case "+":
     case "=":
-      stage.zoomTime(middle, 1.6);
+      viewport.zoomTime(middle, 1.6);
       return true;
     case "-":
-      stage.zoomTime(middle, 1 / 1.6);
+      viewport.zoomTime(middle, 1 / 1.6);
       return true;
     case "f":
       props.showAll();
@@ -44,69 +44,69 @@ export function press(
       nextResult(event.key === "n" ? 1 : -1);
       return true;
     case "Enter":
-      return select(props, stage);
+      return select(props, viewport);
     case "Escape":
       point(null, null);
       if (!props.selected) return false;
-      adjust({ event: null });
+      updateRoute({ event: null });
       return true;
     case "ArrowLeft":
     case "ArrowRight":
     case "ArrowUp":
     case "ArrowDown":
       // Leave Shift-arrow to the global shortcut, which moves the cursor by one second.
-      return !event.shiftKey && walk(event.key, props, stage, point);
+      return !event.shiftKey && moveHighlight(event.key, props, viewport, point);
     default:
       return false;
   }
 }
 
 /** Selects the highlighted event. If it is already selected, seeks to it. */
-function select(props: Pointed, stage: Stage): boolean {
-  const { hover } = stage.overlay;
+function select(props: Pointed, viewport: Viewport): boolean {
+  const { hover } = viewport.overlay;
   const event = eventOf(hover) ?? props.selected?.event.id ?? null;
   if (!event) return false;
   if (event === props.selected?.event.id) seekEvent(event);
-  else adjust({ event, link: null });
+  else updateRoute({ event, link: null });
   return true;
 }
 
 /** Moves along a peer's events, or to the nearest event in the row above or below. */
-function walk(key: string, props: Pointed, stage: Stage, point: Point): boolean {
-  const { picture } = props;
-  if (!picture || picture.density) return false;
-  const from = pointed(props, stage);
+function moveHighlight(key: string, props: Pointed, viewport: Viewport, point: Point): boolean {
+  const { scene } = props;
+  if (!scene || scene.density) return false;
+  const from = pointed(props, viewport);
   // If the diagram was focused by mouse and nothing is selected, the arrows move the global cursor.
   if (!from && !document.activeElement?.matches(":focus-visible")) return false;
-  const next = from ? neighbor(picture, from, key) : firstInSight(picture, props.span);
+  const next = from ? neighbor(scene, from, key) : firstVisible(scene, props.span);
   if (!next) return true;
-  const { frame } = stage;
+  const { frame } = viewport;
   const x = xOf(frame, next.event.t);
-  if (x < GUTTER_PX || x > frame.width - 8) stage.pan(frame.width / 2 - x, 0);
-  stage.reveal(next.row);
-  const y = yOf(stage.frame, next.row);
-  point({ at: "event", mark: next }, [xOf(stage.frame, next.event.t), y]);
+  if (x < GUTTER_PX || x > frame.width - 8) viewport.pan(frame.width / 2 - x, 0);
+  viewport.reveal(next.row);
+  const y = yOf(viewport.frame, next.row);
+  point({ at: "event", mark: next }, [xOf(viewport.frame, next.event.t), y]);
   return true;
 }
 
-function pointed(props: Pointed, stage: Stage): Mark | undefined {
-  const { hover } = stage.overlay;
+function pointed(props: Pointed, viewport: Viewport): Mark | undefined {
+  const { hover } = viewport.overlay;
   if (hover?.at === "event") return hover.mark;
-  return props.picture?.byId.get(props.selected?.event.id ?? "");
+  return props.scene?.byId.get(props.selected?.event.id ?? "");
 }
 
-function firstInSight(picture: Picture, [from]: Span): Mark | undefined {
-  return picture.marks.find((mark) => mark.event.t >= from);
+function firstVisible(scene: Scene, [from]: Span): Mark | undefined {
+  return scene.marks.find((mark) => mark.event.t >= from);
 }
 
-function neighbor(picture: Picture, from: Mark, key: string): Mark | undefined {
-  const row = picture.byRow[from.row] ?? [];
+function neighbor(scene: Scene, from: Mark, key: string): Mark | undefined {
+  const row = scene.byRow[from.row] ?? [];
   const at = row.indexOf(from);
   if (key === "ArrowLeft") return row[at - 1];
   if (key === "ArrowRight") return row[at + 1];
   const step = key === "ArrowUp" ? -1 : 1;
-  for (let next = from.row + step; next >= 0 && next < picture.byRow.length; next += step) {
-    const near = nearest(picture.byRow[next] ?? [], from.event.t);
+  for (let next = from.row + step; next >= 0 && next < scene.byRow.length; next += step) {
+    const near = nearest(scene.byRow[next] ?? [], from.event.t);
     if (near) return near;
   }
   return undefined;

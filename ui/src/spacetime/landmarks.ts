@@ -1,7 +1,7 @@
 // Loads the notable events of the whole run, regardless of the visible range: faults, violations, and the intervals in
 // which peers were down or paused.
 
-import { trace } from "../api/history";
+import { trace } from "../api/trace";
 import type { LogLine } from "../api/types";
 import type { Span } from "./geometry";
 
@@ -29,11 +29,11 @@ export async function loadLandmarks(run: string, signal: AbortSignal): Promise<L
   const found = await Promise.all(
     KINDS.map((kind) => trace.search(run, { kind, limit: LANDMARKS_MAX }, signal)),
   );
-  const [faults, violated, ...lives] = found.map((answer) => answer.events);
+  const [faults, violated, ...lifecycleEvents] = found.map((answer) => answer.events);
   return {
     faults: faults ?? [],
     violated: violated ?? [],
-    down: downSpans(lives.flat()),
+    down: downSpans(lifecycleEvents.flat()),
     paused: pausedSpans(faults ?? []),
     more: found.some((answer) => answer.more),
   };
@@ -49,9 +49,9 @@ function inTime(a: LogLine, b: LogLine): number {
 }
 
 /** Returns the intervals from each crash or stop to the next restart, or to infinity if there is none. */
-export function downSpans(lives: readonly LogLine[]): Map<number, Span[]> {
+export function downSpans(lifecycleEvents: readonly LogLine[]): Map<number, Span[]> {
   const down = new Map<number, Span[]>();
-  for (const event of [...lives].sort(inTime)) {
+  for (const event of [...lifecycleEvents].sort(inTime)) {
     const spans = down.get(event.peer) ?? [];
     down.set(event.peer, spans);
     const last = spans.at(-1);

@@ -1,11 +1,11 @@
 // Parses, formats and extends the list of peers that have rows.
 
-import { plural } from "../words/format";
+import { plural } from "../text/format";
 
 export const ROWS_MAX = 400;
 
 /** Parses a list such as "1-5, 8". Returns null if it is empty, or an error that names the invalid part. */
-export function readPeers(text: string, last: number): number[] | null | Error {
+export function parsePeers(text: string, last: number): number[] | null | Error {
   const peers = new Set<number>();
   for (const part of text.split(/[,\s]+/).filter(Boolean)) {
     const range = /^(\d+)(?:-(\d+))?$/.exec(part);
@@ -22,7 +22,7 @@ export function readPeers(text: string, last: number): number[] | null | Error {
 }
 
 /** Formats a list of peers, writing three or more consecutive numbers as a range. */
-export function writePeers(peers: readonly number[]): string {
+export function formatPeers(peers: readonly number[]): string {
   const parts: string[] = [];
   for (let i = 0; i < peers.length; ) {
     let end = i;

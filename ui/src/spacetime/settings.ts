@@ -3,10 +3,10 @@
 import { signal } from "@preact/signals";
 
 /** Whether peers with no events in the visible range are hidden. */
-export const folded = signal(false);
+export const hideIdle = signal(false);
 
 /** The open drawer tab, or null if the drawer is closed. */
 export const drawer = signal<"why" | "found" | "events" | null>(null);
 
 /** Maximum number of rows that the lab selects. The user can raise it. */
-export const rowsMost = signal(40);
+export const rowLimit = signal(40);

@@ -2,24 +2,24 @@
 // diagram and the selected event's causal chain below it.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Bench } from "../model/run";
+import type { RunModel } from "../model/run";
 import { SEARCH_ID } from "../search/box";
-import { FoundList } from "../search/found";
+import { SearchResultList } from "../search/results";
 import { followSearch } from "../search/state";
-import { watchRun } from "../state/bench";
 import { cursor, playing } from "../state/cursor";
-import { adjust, route } from "../state/route";
-import { useChosen, useEdges } from "./chosen";
+import { watchRun } from "../state/open-run";
+import { route, updateRoute } from "../state/route";
+import { CausalChain, ConeSummary } from "./causal-chain";
 import { Diagram } from "./diagram";
 import { Drawer, useDrawer } from "./drawer";
-import { EventsInSight } from "./events";
+import { VisibleEvents } from "./events";
 import { around, inside, SPAN_S_MIN } from "./geometry";
+import { useCones, useFrontierTimes } from "./selection";
 import { drawer } from "./settings";
-import { type Sight, useLandmarks, useSight } from "./sight";
-import type { Stage } from "./stage";
-import { Tools } from "./tools";
-import { ConeWords, Why } from "./why";
-import { Words } from "./words";
+import { StatusLine } from "./status-line";
+import { Toolbar } from "./toolbar";
+import type { Viewport } from "./viewport";
+import { useLandmarks, useVisibleRange, type VisibleRange } from "./visible-range";
 
 /** Margin around a causal chain, as a fraction of its duration. */
 const PATH_MARGIN = 0.15;
@@ -29,16 +29,16 @@ const PLAYED_SHARE = 0.1;
 
 const NOTHING = { rows: null, event: null };
 
-export function SpacetimeView({ bench }: { bench: Bench }) {
+export function SpacetimeView({ model }: { model: RunModel }) {
   watchRun();
   const at = route.value.at === "run" ? route.value : NOTHING;
-  const stage = useRef<Stage | null>(null);
+  const viewport = useRef<Viewport | null>(null);
   const [hover, setHover] = useState<string | null>(null);
-  const sight = useSight(bench);
-  const landmarks = useLandmarks(bench);
-  const lit = useChosen(bench.run, at.event, hover);
+  const range = useVisibleRange(model);
+  const landmarks = useLandmarks(model);
+  const lit = useCones(model.run, at.event, hover);
   const shown = lit.selected ?? lit.hovered;
-  const cones = useEdges(bench.run.id, shown?.cones ?? null, sight.picture);
+  const cones = useFrontierTimes(model.run.id, shown?.cones ?? null, range.scene);
   useEffect(followSearch, []);
   useSearchKey();
   useDrawer(at.event);
@@ -46,75 +46,70 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
   // Give the selected event's peer a row, and bring the event into view.
   useEffect(() => {
     const event = lit.selected?.event;
-    if (!event || !sight.picture) return;
-    if (event.peer > 0 && !sight.picture.rowOf.has(event.peer)) sight.addRows([event.peer]);
-    const [from, to] = sight.span;
-    if (event.t < from || event.t > to) sight.look(around(event.t, to - from, sight.end));
-    const row = sight.picture.rowOf.get(event.peer);
-    if (row !== undefined) stage.current?.reveal(row);
-  }, [lit.selected?.event.id, sight.picture === null]);
-  useFollow(sight);
+    if (!event || !range.scene) return;
+    if (event.peer > 0 && !range.scene.rowOf.has(event.peer)) range.addRows([event.peer]);
+    const [from, to] = range.span;
+    if (event.t < from || event.t > to) range.setRange(around(event.t, to - from, range.end));
+    const row = range.scene.rowOf.get(event.peer);
+    if (row !== undefined) viewport.current?.reveal(row);
+  }, [lit.selected?.event.id, range.scene === null]);
+  useFollow(range);
   // Give both ends of a selected link a row.
   const link = route.value.at === "run" ? route.value.link : null;
   useEffect(() => {
-    const missing = link?.filter((peer) => sight.picture && !sight.picture.rowOf.has(peer)) ?? [];
-    if (missing.length > 0) sight.addRows(missing);
-  }, [link?.join(), sight.picture === null]);
+    const missing = link?.filter((peer) => range.scene && !range.scene.rowOf.has(peer)) ?? [];
+    if (missing.length > 0) range.addRows(missing);
+  }, [link?.join(), range.scene === null]);
 
   const path = lit.selected?.cones.path ?? [];
   const showPath = () => {
     const [first, last] = [path[0], path.at(-1)];
     if (!first || !last) return;
-    sight.addRows([...new Set(path.map((event) => event.peer))]);
+    range.addRows([...new Set(path.map((event) => event.peer))]);
     const margin = Math.max((last.t - first.t) * PATH_MARGIN, SPAN_S_MIN, 1e-4);
-    sight.look(inside([first.t - margin, last.t + margin], sight.end));
+    range.setRange(inside([first.t - margin, last.t + margin], range.end));
   };
   const onlyPath = () => {
     const peers = [...new Set(path.map((event) => event.peer))].filter((peer) => peer > 0);
-    adjust({ rows: peers });
+    updateRoute({ rows: peers });
   };
   const pinned = useMemo(() => new Set(at.rows ?? []), [at.rows]);
   return (
     <div class="spacetime">
-      <Tools
-        bench={bench}
-        picture={sight.picture}
-        showAll={sight.showAll}
-        reorder={sight.reorder}
-      />
-      {sight.error && (
+      <Toolbar model={model} scene={range.scene} showAll={range.showAll} reorder={range.reorder} />
+      {range.error && (
         <p class="notice" role="alert">
-          {sight.error}
+          {range.error}
         </p>
       )}
-      <div class="spacetime-stage" aria-busy={sight.busy} data-testid="spacetime-stage">
+      <div class="spacetime-stage" aria-busy={range.busy} data-testid="spacetime-stage">
         <Diagram
-          {...{ bench, landmarks, cones, pinned, stage }}
-          {...{ picture: sight.picture, span: sight.span, end: sight.end }}
+          {...{ model, landmarks, cones, pinned, viewport }}
+          {...{ scene: range.scene, span: range.span, end: range.end }}
           selected={lit.selected}
-          moved={sight.moved}
-          resized={sight.resized}
+          moved={range.moved}
+          resized={range.resized}
           hovered={setHover}
-          showAll={sight.showAll}
+          showAll={range.showAll}
         />
-        {sight.picture && sight.picture.peers.length === 0 && (
+        {range.scene && range.scene.peers.length === 0 && (
           <p class="graph-empty">
             No events in this range. Press Fit to show the whole run. This view needs a recording.
           </p>
         )}
       </div>
-      <Words bench={bench} picture={sight.picture} span={sight.span} landmarks={landmarks} />
-      <Drawer aside={shown && <ConeWords cones={shown.cones} />}>
+      <StatusLine model={model} scene={range.scene} span={range.span} landmarks={landmarks} />
+      <Drawer aside={shown && <ConeSummary cones={shown.cones} />}>
         {drawer.value === "why" && (
-          <Why
-            {...{ bench, showPath, onlyPath }}
+          <CausalChain
+            {...{ model, showPath, onlyPath }}
             chosen={lit.selected}
             error={at.event ? lit.error : null}
           />
         )}
-        {drawer.value === "found" && <FoundList bench={bench} />}
-        {drawer.value === "events" && sight.picture && (
-          <EventsInSight bench={bench} picture={sight.picture} sight={sight.span} />
+        {drawer.value === "found" && <SearchResultList model={model} />}
+        {drawer.value === "events" && range.scene && (
+          <VisibleEvents model={model} scene={range.scene} range={range.span} />
         )}
       </Drawer>
     </div>
@@ -122,12 +117,12 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
 }
 
 /** Keeps the cursor visible during playback. */
-function useFollow({ span, end, look }: Sight): void {
+function useFollow({ span, end, setRange }: VisibleRange): void {
   const t = playing.value ? (cursor.value?.t ?? null) : null;
   useEffect(() => {
     if (t === null || (t >= span[0] && t <= span[1])) return;
     const wide = span[1] - span[0];
-    look(inside([t - wide * PLAYED_SHARE, t + wide * (1 - PLAYED_SHARE)], end));
+    setRange(inside([t - wide * PLAYED_SHARE, t + wide * (1 - PLAYED_SHARE)], end));
   }, [t]);
 }
 

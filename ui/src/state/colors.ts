@@ -1,43 +1,43 @@
 // Gives each message kind and role the same colour in every run of a protocol. The order in which
 // they appear differs between runs, so the browser remembers the first one.
 
-import type { Bench } from "../model/run";
-import { recall, remember } from "./preferences";
+import type { RunModel } from "../model/run";
+import { loadPreference, savePreference } from "./preferences";
 
 const NAMES_MAX = 64;
 const known = new Map<string, string[]>();
 
-function slotOf(sort: string, bench: Bench, name: string): number {
-  const key = `rumormill-${sort}:${bench.communities[0] ?? ""}`;
-  const names = known.get(key) ?? recall(key)?.split("\n") ?? [];
+function slotOf(sort: string, model: RunModel, name: string): number {
+  const key = `rumormill-${sort}:${model.communities[0] ?? ""}`;
+  const names = known.get(key) ?? loadPreference(key)?.split("\n") ?? [];
   known.set(key, names);
   if (!names.includes(name) && names.length < NAMES_MAX) {
     names.push(name);
-    remember(key, names.join("\n"));
+    savePreference(key, names.join("\n"));
   }
   return names.includes(name) ? names.indexOf(name) : NAMES_MAX;
 }
 
 /** Returns the palette slot of each of the run's message kinds. */
-export function kindSlots(bench: Bench): number[] {
-  return bench.kinds.map((name) => slotOf("kinds", bench, name));
+export function kindSlots(model: RunModel): number[] {
+  return model.kinds.map((name) => slotOf("kinds", model, name));
 }
 
 /** Returns the palette slot of each role that a peer currently has. */
-export function roleSlots(bench: Bench): [role: string, slot: number][] {
-  const names = new Set([...bench.published.roles.values()].map((role) => role.name));
+export function roleSlots(model: RunModel): [role: string, slot: number][] {
+  const names = new Set([...model.published.roles.values()].map((role) => role.name));
   names.delete("");
-  return [...names].map((name) => [name, slotOf("roles", bench, name)]);
+  return [...names].map((name) => [name, slotOf("roles", model, name)]);
 }
 
 /** Returns the palette slot of a matrix value. */
-export function matrixSlot(bench: Bench, value: string): number {
-  return slotOf("values", bench, value);
+export function matrixSlot(model: RunModel, value: string): number {
+  return slotOf("values", model, value);
 }
 
 /** Returns the run's message kinds, indexed by palette slot. */
-export function kindsBySlot(bench: Bench): string[] {
+export function kindsBySlot(model: RunModel): string[] {
   const names: string[] = [];
-  for (const name of bench.kinds) names[slotOf("kinds", bench, name)] = name;
+  for (const name of model.kinds) names[slotOf("kinds", model, name)] = name;
   return names;
 }

@@ -2,21 +2,21 @@
 
 import { computed, effect, signal } from "@preact/signals";
 import type { CursorRow } from "../api/types";
-import { bench, line, say, watchRun } from "./bench";
-import { Pace } from "./pace";
-import { adjust, route } from "./route";
+import { connectionState, openModel, sendRequest, watchRun } from "./open-run";
+import { route, updateRoute } from "./route";
+import { RequestThrottle } from "./throttle";
 
 /** Debounce delay before the cursor time is written to the URL. */
-const ADDRESS_AFTER_MS = 250;
+const URL_DEBOUNCE_MS = 250;
 
 /** The cursor of the open run, or null until the lab has sent it. */
 export const cursor = computed<CursorRow | null>(() => {
   watchRun();
-  return bench.value?.cursor ?? null;
+  return openModel.value?.cursor ?? null;
 });
 
 /** The target of a seek that the lab has not completed yet, in seconds, or null. */
-export const wanted = signal<number | null>(null);
+export const seekTarget = signal<number | null>(null);
 
 /** Whether the cursor is before the latest event. */
 export const inPast = computed(() => {
@@ -30,52 +30,52 @@ export const playing = computed(() => {
   return at !== null && !at.live && at.speed > 0;
 });
 
-const pace = new Pace<number>(
-  (t) => say({ type: "seek", t }),
+const throttle = new RequestThrottle<number>(
+  (t) => sendRequest({ type: "seek", t }),
   () => {
-    wanted.value = null;
+    seekTarget.value = null;
   },
 );
 
 /** Seeks to the state after all events up to `t` seconds. */
 export function seek(t: number): void {
   const to = Math.max(0, t);
-  wanted.value = to;
-  pace.want(to);
+  seekTarget.value = to;
+  throttle.request(to);
 }
 
 function leaveSeek(): void {
-  pace.forget();
-  wanted.value = null;
+  throttle.cancel();
+  seekTarget.value = null;
 }
 
 /** Seeks to just after an event. */
 export function seekEvent(event: string): void {
   leaveSeek();
-  say({ type: "seek", event });
+  sendRequest({ type: "seek", event });
 }
 
 /** Steps forward by a number of events, or backward if it is negative. */
 export function step(by: number): void {
   leaveSeek();
-  say({ type: "step", by });
+  sendRequest({ type: "step", by });
 }
 
 /** Plays from the cursor at `speed` run seconds per wall-clock second. */
 export function play(speed: number): void {
   leaveSeek();
-  say({ type: "play", speed });
+  sendRequest({ type: "play", speed });
 }
 
 export function pause(): void {
   leaveSeek();
-  say({ type: "pause" });
+  sendRequest({ type: "pause" });
 }
 
 /** Follows the live run again, or seeks to the end of a finished one. */
 export function goLive(): void {
   leaveSeek();
-  say({ type: "live" });
+  sendRequest({ type: "live" });
 }
 
 /** Returns the cursor time for the URL, or null at the latest event. */
@@ -92,29 +92,29 @@ export function followCursor(): void {
   effect(() => {
     const at = cursor.value;
     clearTimeout(timer);
-    const run = bench.peek()?.run.id;
+    const run = openModel.peek()?.run.id;
     if (!at || !run) return;
-    if (!at.live) pace.answered();
+    if (!at.live) throttle.onResponse();
     timer = setTimeout(() => {
       const here = route.peek();
-      if (here.at !== "run" || here.run !== run || wanted.peek() !== null) return;
+      if (here.at !== "run" || here.run !== run || seekTarget.peek() !== null) return;
       written = { run, t: placeOf(at) };
-      if (at.speed === 0 || at.live) adjust({ t: written.t });
-    }, ADDRESS_AFTER_MS);
+      if (at.speed === 0 || at.live) updateRoute({ t: written.t });
+    }, URL_DEBOUNCE_MS);
   });
 
   // Move the cursor when the URL changes externally or the connection is reopened.
   let fresh: string | null = null;
   effect(() => {
     const here = route.value;
-    const open = line.value === "open" ? (bench.value?.run.id ?? null) : null;
+    const open = connectionState.value === "open" ? (openModel.value?.run.id ?? null) : null;
     if (here.at !== "run" || open !== here.run) {
       fresh = null;
       return;
     }
-    const anew = fresh !== open;
+    const isNew = fresh !== open;
     fresh = open;
-    if (anew) {
+    if (isNew) {
       written = { run: here.run, t: here.t };
       if (here.t !== null) seek(here.t);
       return;

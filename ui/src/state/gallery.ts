@@ -36,14 +36,14 @@ export async function loadRuns(): Promise<void> {
 }
 
 /** Polls the list of runs while the page is visible, and recovers when the lab comes back. */
-export function followLab(): void {
-  const look = async () => {
+export function pollLab(): void {
+  const poll = async () => {
     if (!document.hidden) {
       await loadRuns();
       if (experiments.peek() === null) await loadExperiments();
     }
-    setTimeout(() => void look(), RUNS_EVERY_MS);
+    setTimeout(() => void poll(), RUNS_EVERY_MS);
   };
   void loadExperiments();
-  void look();
+  void poll();
 }

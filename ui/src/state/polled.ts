@@ -10,25 +10,25 @@ export interface Polled<T> {
 }
 
 /**
- * Calls `ask` immediately, and again `every_ms` after each response until `over` returns true. A new `key`
+ * Calls `load` immediately, and again `every_ms` after each response until `isFinal` returns true. A new `key`
  * restarts polling, and the old value stays until the new one arrives.
  */
 export function usePolled<T>(
   key: string,
-  ask: (signal: AbortSignal) => Promise<T>,
+  load: (signal: AbortSignal) => Promise<T>,
   every_ms: number,
-  over: (value: T) => boolean,
+  isFinal: (value: T) => boolean,
 ): Polled<T> {
   const [known, setKnown] = useState<Polled<T>>({ value: null, error: null });
   useEffect(() => {
     const stop = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const look = async () => {
+    const poll = async () => {
       try {
-        const value = await ask(stop.signal);
+        const value = await load(stop.signal);
         if (stop.signal.aborted) return;
         setKnown({ value, error: null });
-        if (over(value)) return;
+        if (isFinal(value)) return;
       } catch (error) {
         if (stop.signal.aborted) return;
         const why = error instanceof LabError ? error.sentence : String(error);
@@ -36,9 +36,9 @@ export function usePolled<T>(
         // Retrying cannot fix a 4xx error, but an unreachable lab may come back.
         if (error instanceof LabError && error.status >= 400 && error.status < 500) return;
       }
-      timer = setTimeout(() => void look(), every_ms);
+      timer = setTimeout(() => void poll(), every_ms);
     };
-    void look();
+    void poll();
     return () => {
       stop.abort();
       clearTimeout(timer);

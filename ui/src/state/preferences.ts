@@ -5,7 +5,7 @@ import { batch, effect, signal } from "@preact/signals";
 export type Theme = "light" | "dark";
 
 /** Reads a value from localStorage. Returns null if it is missing or storage is unavailable. */
-export function recall(key: string): string | null {
+export function loadPreference(key: string): string | null {
   try {
     return localStorage.getItem(key);
   } catch {
@@ -14,7 +14,7 @@ export function recall(key: string): string | null {
 }
 
 /** Writes a value to localStorage. Null removes it. */
-export function remember(key: string, value: string | null): void {
+export function savePreference(key: string, value: string | null): void {
   try {
     if (value === null) localStorage.removeItem(key);
     else localStorage.setItem(key, value);
@@ -24,32 +24,32 @@ export function remember(key: string, value: string | null): void {
 }
 
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");
-const prefersStill = matchMedia("(prefers-reduced-motion: reduce)");
+const prefersReducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** Must match the breakpoint in frame.css. */
 const isNarrow = matchMedia("(max-width: 720px)");
 
-const stored = recall("rumormill-theme");
+const stored = loadPreference("rumormill-theme");
 const own = signal<Theme | null>(stored === "light" || stored === "dark" ? stored : null);
 const system = signal<Theme>(prefersDark.matches ? "dark" : "light");
 
 export const theme = signal<Theme>(own.peek() ?? system.peek());
 /** Whether the user prefers reduced motion. */
-export const still = signal(prefersStill.matches);
+export const reducedMotion = signal(prefersReducedMotion.matches);
 /** Whether the window is too narrow for side panels. They then start collapsed and open as overlays. */
 export const narrow = signal(isNarrow.matches);
-export const leftFolded = signal(narrow.peek() || recall("rumormill-left") === "folded");
-export const rightFolded = signal(narrow.peek() || recall("rumormill-right") === "folded");
+export const leftFolded = signal(narrow.peek() || loadPreference("rumormill-left") === "folded");
+export const rightFolded = signal(narrow.peek() || loadPreference("rumormill-right") === "folded");
 
 prefersDark.addEventListener("change", (event) => {
   system.value = event.matches ? "dark" : "light";
 });
-prefersStill.addEventListener("change", (event) => {
-  still.value = event.matches;
+prefersReducedMotion.addEventListener("change", (event) => {
+  reducedMotion.value = event.matches;
 });
 
 isNarrow.addEventListener("change", ({ matches }) => {
-  const isFolded = (key: string) => matches || recall(key) === "folded";
+  const isFolded = (key: string) => matches || loadPreference(key) === "folded";
   // Batched, so that collapsing for lack of space is not saved as a preference.
   batch(() => {
     narrow.value = matches;
@@ -64,7 +64,7 @@ export const leftTab = signal<"experiments" | "runs" | "services">("experiments"
 /** Switches between the light and dark themes and saves the choice. */
 export function toggleTheme(): void {
   own.value = theme.peek() === "dark" ? "light" : "dark";
-  remember("rumormill-theme", own.peek());
+  savePreference("rumormill-theme", own.peek());
 }
 
 /** Applies the preferences to the document and saves changes. */
@@ -79,6 +79,6 @@ export function followPreferences(): void {
   ] as const)
     effect(() => {
       // In a narrow window, the panels are collapsed for lack of space and not by choice.
-      if (!narrow.value) remember(key, folded.value ? "folded" : null);
+      if (!narrow.value) savePreference(key, folded.value ? "folded" : null);
     });
 }

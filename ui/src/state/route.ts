@@ -184,7 +184,7 @@ function selecting(change: Partial<Extract<Route, { at: "run" }>>) {
 }
 
 /** Updates the current run's route without adding a history entry. */
-export function adjust(change: Partial<Extract<Route, { at: "run" }>>): void {
+export function updateRoute(change: Partial<Extract<Route, { at: "run" }>>): void {
   const now = route.peek();
   if (now.at !== "run") return;
   const hash = format({ ...now, ...selecting(change), ...(change.view && { automatic: false }) });
@@ -193,7 +193,7 @@ export function adjust(change: Partial<Extract<Route, { at: "run" }>>): void {
 }
 
 /** Follows back and forward navigation and manual edits of the URL. */
-export function followAddress(): void {
+export function followUrl(): void {
   const follow = () => {
     route.value = parse(here());
   };

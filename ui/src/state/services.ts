@@ -1,12 +1,12 @@
 // The lab's list of services (stores and trackers) on this machine.
 
 import { signal } from "@preact/signals";
-import { services as api, type ServiceLine } from "../api/services";
+import { services as api, type ServiceInfo } from "../api/services";
 
 const EVERY_MS = 3000;
 
 /** Discovered services first, then manually added ones. Null until loaded. */
-export const services = signal<ServiceLine[] | null>(null);
+export const services = signal<ServiceInfo[] | null>(null);
 
 export async function loadServices(): Promise<void> {
   try {
@@ -17,15 +17,15 @@ export async function loadServices(): Promise<void> {
 }
 
 /** Polls the list while the page is visible. */
-export function followServices(): void {
-  const look = async () => {
+export function pollServices(): void {
+  const poll = async () => {
     if (!document.hidden) await loadServices();
-    setTimeout(() => void look(), EVERY_MS);
+    setTimeout(() => void poll(), EVERY_MS);
   };
-  void look();
+  void poll();
 }
 
 /** Returns a service's display name: its data directory's name, or else its address. */
-export function serviceName({ folder, address }: ServiceLine): string {
+export function serviceName({ folder, address }: ServiceInfo): string {
   return folder?.split("/").filter(Boolean).pop() ?? address;
 }

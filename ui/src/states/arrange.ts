@@ -2,7 +2,7 @@
 // built page would then have to carry its EPL-2.0 or GPL license.
 
 import dagre from "@dagrejs/dagre";
-import type { Chart } from "../api/history";
+import type { Chart } from "../api/trace";
 import {
   arrowsOf,
   type Box,

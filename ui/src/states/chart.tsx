@@ -1,11 +1,11 @@
 // Draws one statechart: nested boxes with the peers in each state, and transitions with their counts. The selected
 // peer's states are highlighted.
 
-import type { Chart, Charts } from "../api/history";
-import type { Bench } from "../model/run";
-import { isNetwork } from "../network/remarks";
-import { adjust } from "../state/route";
-import { exact, plural } from "../words/format";
+import type { Chart, Charts } from "../api/trace";
+import type { RunModel } from "../model/run";
+import { isNetwork } from "../network/status";
+import { updateRoute } from "../state/route";
+import { exact, plural } from "../text/format";
 import { statesOf } from "./charts";
 import { transitionKey } from "./flash";
 import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./layout";
@@ -22,7 +22,7 @@ const NAME_PX = 68;
 const NAME_CHARS_MAX = 11;
 
 interface Props {
-  bench: Bench;
+  model: RunModel;
   chart: Chart;
   charts: Charts;
   layout: Layout;
@@ -30,9 +30,9 @@ interface Props {
   flashes: ReadonlySet<string>;
 }
 
-export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Props) {
+export function ChartDiagram({ model, chart, charts, layout, peer, flashes }: Props) {
   // A statechart network has only a few named charts, so highlight the states of all of them.
-  const lit = peer === null && isNetwork(bench.run) ? held(chart) : [];
+  const lit = peer === null && isNetwork(model.run) ? occupiedStates(chart) : [];
   const active = new Set(peer === null ? lit : statesOf(charts, chart.name, peer));
   const arrows = new Map(arrowsOf(chart).map((arrow) => [`${arrow.from} ${arrow.to}`, arrow]));
   return (
@@ -72,7 +72,7 @@ export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Pr
         ) : (
           <State
             key={box.name}
-            {...{ bench, box, peer }}
+            {...{ model, box, peer }}
             count={chart.states.find((state) => state.name === box.name)?.peers_now ?? 0}
             active={active.has(box.name)}
             peers={peersIn(charts, chart.name, box.name)}
@@ -94,7 +94,7 @@ export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Pr
 }
 
 /** Returns the states that contain at least one peer. */
-function held(chart: Chart): string[] {
+function occupiedStates(chart: Chart): string[] {
   return chart.states.filter((state) => state.peers_now > 0).map((state) => state.name);
 }
 
@@ -106,7 +106,7 @@ function peersIn(charts: Charts, chart: string, state: string): number[] {
 }
 
 interface StateProps {
-  bench: Bench;
+  model: RunModel;
   box: Box;
   count: number;
   active: boolean;
@@ -114,7 +114,7 @@ interface StateProps {
   peer: number | null;
 }
 
-function State({ bench, box, count, active, peers, peer }: StateProps) {
+function State({ model, box, count, active, peers, peer }: StateProps) {
   const { x, y, width, height } = box;
   return (
     <g
@@ -124,7 +124,7 @@ function State({ bench, box, count, active, peers, peer }: StateProps) {
       data-active={active}
     >
       <title>
-        {`${box.name}: ${plural(count, "peer")}${active && peer !== null ? `; peer ${bench.peers.label(peer)} is in this state` : ""}`}
+        {`${box.name}: ${plural(count, "peer")}${active && peer !== null ? `; peer ${model.peers.label(peer)} is in this state` : ""}`}
       </title>
       <rect x={x} y={y} width={width} height={height} rx="8" />
       <text x={x + 12} y={y + HEADER / 2 + 4} class="chart-name">
@@ -133,13 +133,13 @@ function State({ bench, box, count, active, peers, peer }: StateProps) {
       <text x={x + width - 12} y={y + HEADER / 2 + 4} class="chart-count">
         {exact(count)}
       </text>
-      {!box.parent && <Chips {...{ bench, box, peers, count, peer }} />}
+      {!box.parent && <Chips {...{ model, box, peers, count, peer }} />}
     </g>
   );
 }
 
-function Chips({ bench, box, peers, count, peer }: Omit<StateProps, "active">) {
-  const labels = peers.map((id) => bench.peers.label(id));
+function Chips({ model, box, peers, count, peer }: Omit<StateProps, "active">) {
+  const labels = peers.map((id) => model.peers.label(id));
   // Numbers fit into circles, but names need more room.
   const named = labels.some((label) => label.length > DIGITS_MAX);
   if (peers.length > (named ? NAMES_MAX : CHIPS_MAX) || (peers.length === 0 && count > 0))
@@ -164,10 +164,10 @@ function Chips({ bench, box, peers, count, peer }: Omit<StateProps, "active">) {
             role="button"
             tabIndex={0}
             aria-label={`Peer ${label}`}
-            onClick={() => adjust({ peer: id === peer ? null : id, event: null })}
+            onClick={() => updateRoute({ peer: id === peer ? null : id, event: null })}
             onKeyDown={(event) => {
               if (event.key !== "Enter" && event.key !== " ") return;
-              adjust({ peer: id === peer ? null : id, event: null });
+              updateRoute({ peer: id === peer ? null : id, event: null });
               event.preventDefault();
               event.stopPropagation();
             }}

@@ -2,15 +2,15 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { type Charts, trace } from "../api/history";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { cursor, wanted } from "../state/cursor";
+import { type Charts, trace } from "../api/trace";
+import type { RunModel } from "../model/run";
+import { cursor, seekTarget } from "../state/cursor";
+import { watchRun } from "../state/open-run";
 
 /** Minimum interval between requests while the cursor moves. */
-const ASK_EVERY_MS = 200;
+const REQUEST_INTERVAL_MS = 200;
 /** Polling interval for a live run. */
-const AGAIN_MS = 700;
+const POLL_INTERVAL_MS = 700;
 
 export interface ChartsAt {
   charts: Charts | null;
@@ -19,30 +19,30 @@ export interface ChartsAt {
   t: number | null;
 }
 
-export function useCharts(bench: Bench): ChartsAt {
+export function useCharts(model: RunModel): ChartsAt {
   watchRun();
   const at = cursor.value;
   const follows = at === null || at.live;
-  const t = wanted.value ?? (follows ? null : at.t);
-  const running = bench.run.state !== "ended" && t === null;
+  const t = seekTarget.value ?? (follows ? null : at.t);
+  const running = model.run.state !== "ended" && t === null;
   const [now, setNow] = useState<ChartsAt>({ charts: null, error: null, t: null });
-  const askedAt = useRef(0);
+  const requestedAt = useRef(0);
   /** The charts at the end of the recording. */
   const whole = useRef<Charts | null>(null);
   useEffect(() => {
     setNow({ charts: null, error: null, t: null });
     whole.current = null;
-  }, [bench]);
+  }, [model]);
   useEffect(() => {
     const stop = new AbortController();
     const load = async () => {
-      const { id } = bench.run;
+      const { id } = model.run;
       if (t === null || !whole.current) whole.current = await trace.chart(id, {}, stop.signal);
       if (t === null) return whole.current;
       return merged(whole.current, await trace.chart(id, { t }, stop.signal));
     };
-    const ask = () => {
-      askedAt.current = performance.now();
+    const refresh = () => {
+      requestedAt.current = performance.now();
       load()
         .then((charts) => setNow({ charts, error: null, t }))
         .catch((why: unknown) => {
@@ -51,15 +51,15 @@ export function useCharts(bench: Bench): ChartsAt {
           setNow((before) => ({ ...before, error }));
         });
     };
-    const wait = Math.max(0, askedAt.current + ASK_EVERY_MS - performance.now());
-    const first = setTimeout(ask, wait);
-    const again = running ? setInterval(ask, AGAIN_MS) : undefined;
+    const wait = Math.max(0, requestedAt.current + REQUEST_INTERVAL_MS - performance.now());
+    const first = setTimeout(refresh, wait);
+    const again = running ? setInterval(refresh, POLL_INTERVAL_MS) : undefined;
     return () => {
       stop.abort();
       clearTimeout(first);
       clearInterval(again);
     };
-  }, [bench, t, running]);
+  }, [model, t, running]);
   return now;
 }
 
@@ -74,9 +74,11 @@ export function merged(whole: Charts, at: Charts): Charts {
       const now = then?.states.find((s) => s.name === state.name);
       return { ...state, peers_now: now?.peers_now ?? 0 };
     });
-    const transitions = chart.transitions.map((way) => {
-      const now = then?.transitions.find((w) => w.from === way.from && w.to === way.to);
-      return { ...way, count: now?.count ?? 0 };
+    const transitions = chart.transitions.map((transition) => {
+      const now = then?.transitions.find(
+        (w) => w.from === transition.from && w.to === transition.to,
+      );
+      return { ...transition, count: now?.count ?? 0 };
     });
     return { ...chart, states, transitions };
   });

@@ -3,10 +3,10 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LogLine } from "../api/types";
-import { isGap } from "../model/journal";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import { isGap } from "../model/log-buffer";
+import type { RunModel } from "../model/run";
 import { cursor } from "../state/cursor";
+import { watchRun } from "../state/open-run";
 
 /** Duration of the highlight. */
 const LIT_MS = 700;
@@ -31,12 +31,12 @@ export function transitionsIn(lines: readonly LogLine[]): string[] {
 }
 
 /** Returns the keys of the currently highlighted transitions. */
-export function useFlashes(bench: Bench): ReadonlySet<string> {
+export function useFlashes(model: RunModel): ReadonlySet<string> {
   watchRun();
   const last = useRef<string | null>(null);
   const [lit, setLit] = useState<ReadonlySet<string>>(new Set());
-  const fresh = transitionsIn(news(bench, last.current));
-  const newest = bench.journal.entries.at(-1);
+  const fresh = transitionsIn(eventsSince(model, last.current));
+  const newest = model.logBuffer.entries.at(-1);
   const at = cursor.value?.event ?? null;
   const id = (newest && !isGap(newest) ? newest.id : "") + (at?.id ?? "");
   useEffect(() => {
@@ -54,9 +54,9 @@ export function useFlashes(bench: Bench): ReadonlySet<string> {
 }
 
 /** Returns the events after the one with id `last`. */
-function news(bench: Bench, last: string | null): LogLine[] {
+function eventsSince(model: RunModel, last: string | null): LogLine[] {
   const out: LogLine[] = [];
-  const { entries } = bench.journal;
+  const { entries } = model.logBuffer;
   for (let i = entries.length - 1; i >= 0 && out.length < LINES_MAX; i--) {
     const entry = entries[i];
     if (!entry || isGap(entry)) continue;

@@ -1,6 +1,6 @@
 // Types and dimensions of a laid-out statechart.
 
-import type { Chart } from "../api/history";
+import type { Chart } from "../api/trace";
 
 /** Size of a leaf state's box, in pixels. */
 export const STATE_WIDTH = 168;

@@ -1,8 +1,8 @@
 // Brings statecharts up to date. The lab's response comes from the recording, which lags by a second or more, so newer
 // events are applied from the live log.
 
-import type { Chart, Charts } from "../api/history";
-import { type Entry, isGap } from "../model/journal";
+import type { Chart, Charts } from "../api/trace";
+import { type Entry, isGap } from "../model/log-buffer";
 
 /** Applies the log's state events to the charts. Reapplying events that are already recorded changes nothing. */
 export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
@@ -20,24 +20,24 @@ export function advanced(charts: Charts, entries: readonly Entry[]): Charts {
     peers[peer] = entry.kind === "entered" ? [...others, [entry.community, entry.name]] : others;
     moved.add(peer);
   }
-  for (const peer of moved) peers[peer] = surrounded(charts.charts, peers[peer] ?? []);
+  for (const peer of moved) peers[peer] = withAncestors(charts.charts, peers[peer] ?? []);
   return { peers, charts: charts.charts.map((chart) => counted(chart, peers)) };
 }
 
 /** Recomputes a peer's composite states as exactly the ancestors of its leaf states. */
-function surrounded(charts: readonly Chart[], states: Charts["peers"][string]) {
+function withAncestors(charts: readonly Chart[], states: Charts["peers"][string]) {
   const out: Charts["peers"][string] = [];
   for (const [of, state] of states) {
     const all = charts.find((chart) => chart.name === of)?.states ?? [];
     if (all.some(({ parent }) => parent === state)) continue;
-    const way: string[] = [];
+    const ancestors: string[] = [];
     let at: string | null = state;
-    while (at !== null && !way.includes(at)) {
+    while (at !== null && !ancestors.includes(at)) {
       const inner: string = at;
-      way.unshift(inner);
+      ancestors.unshift(inner);
       at = all.find(({ name }) => name === inner)?.parent ?? null;
     }
-    for (const name of way)
+    for (const name of ancestors)
       if (!out.some((known) => known[0] === of && known[1] === name)) out.push([of, name]);
   }
   return out;

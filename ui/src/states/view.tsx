@@ -3,13 +3,13 @@
 
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Chart, Charts } from "../api/history";
-import type { Bench } from "../model/run";
-import { isNetwork, troubleOf } from "../network/remarks";
+import type { Chart, Charts } from "../api/trace";
+import type { RunModel } from "../model/run";
+import { isNetwork, networkProblem } from "../network/status";
 import { experiments } from "../state/gallery";
-import { adjust, go, route, selectedPeer } from "../state/route";
-import { exact, plural, quoted, span } from "../words/format";
-import { ChartPicture } from "./chart";
+import { go, route, selectedPeer, updateRoute } from "../state/route";
+import { exact, plural, quoted, span } from "../text/format";
+import { ChartDiagram } from "./chart";
 import { statesOf, useCharts } from "./charts";
 import { useFlashes } from "./flash";
 import type { Layout } from "./layout";
@@ -18,29 +18,29 @@ import { advanced } from "./live";
 /** Maximum number of charts side by side. Further charts are viewed one at a time. */
 const TILES_MAX = 6;
 
-export function StatesView({ bench }: { bench: Bench }) {
-  const { charts: recorded, error, t } = useCharts(bench);
-  const flashes = useFlashes(bench);
+export function StatesView({ model }: { model: RunModel }) {
+  const { charts: recorded, error, t } = useCharts(model);
+  const flashes = useFlashes(model);
   const wanted = route.value.at === "run" ? route.value.community : null;
   const peer = selectedPeer.value;
   if (error && !recorded) return <p class="empty">{error}</p>;
   if (!recorded) return <p class="empty">Loading states…</p>;
-  const isNow = t === null && bench.run.state !== "ended" && isNetwork(bench.run);
-  const charts = isNow ? advanced(recorded, bench.journal.entries) : recorded;
+  const isNow = t === null && model.run.state !== "ended" && isNetwork(model.run);
+  const charts = isNow ? advanced(recorded, model.logBuffer.entries) : recorded;
   const one = charts.charts.find((chart) => chart.name === wanted);
   const shown = one ? [one] : charts.charts.slice(0, TILES_MAX);
   const [first] = shown;
-  if (!first) return <NoStates bench={bench} />;
+  if (!first) return <NoStates model={model} />;
   const when = isNow ? "Now" : t === null ? "At the end of the recording" : `At ${span(t)}`;
   return (
     <div class="states">
       <div class="states-tools">
         {charts.charts.length > 1 && <Choice charts={charts.charts} now={one ?? null} />}
-        <PeerChoice bench={bench} />
+        <PeerChoice model={model} />
         <p class="states-words number" data-testid="states-words" role="status">
           {when}:{" "}
           {peer !== null
-            ? peerSentence(charts, peer, bench.peers.label(peer))
+            ? peerSentence(charts, peer, model.peers.label(peer))
             : shown.length === 1
               ? countsSentence(first)
               : `${plural(charts.charts.length, "chart")}.`}
@@ -48,9 +48,9 @@ export function StatesView({ bench }: { bench: Bench }) {
       </div>
       <div class={`states-stages tiles-${shown.length}`}>
         {shown.map((chart) => (
-          <Stage
+          <ChartTile
             key={chart.name}
-            {...{ bench, chart, charts, peer, flashes }}
+            {...{ model, chart, charts, peer, flashes }}
             titled={shown.length > 1}
           />
         ))}
@@ -64,17 +64,17 @@ export function StatesView({ bench }: { bench: Bench }) {
   );
 }
 
-type StageProps = Omit<Parameters<typeof ChartPicture>[0], "layout"> & { titled: boolean };
+type ChartTileProps = Omit<Parameters<typeof ChartDiagram>[0], "layout"> & { titled: boolean };
 
 /** One chart, scaled to the available space. */
-function Stage({ titled, ...of }: StageProps) {
+function ChartTile({ titled, ...of }: ChartTileProps) {
   const { name } = of.chart;
-  const stage = useRef<HTMLElement>(null);
-  const layout = useLayout(of.chart, stage);
+  const tile = useRef<HTMLElement>(null);
+  const layout = useLayout(of.chart, tile);
   return (
-    <section class="states-stage" ref={stage} aria-label={`Statechart of ${name || "the peers"}`}>
+    <section class="states-stage" ref={tile} aria-label={`Statechart of ${name || "the peers"}`}>
       {titled && <h2>{name || "peers"}</h2>}
-      {layout && <ChartPicture {...of} layout={layout} />}
+      {layout && <ChartDiagram {...of} layout={layout} />}
     </section>
   );
 }
@@ -99,7 +99,7 @@ export function peerSentence(charts: Charts, peer: number, label: string): strin
 }
 
 /** Lays out a chart, loading the layout library on demand. The layout changes only with the chart's structure. */
-function useLayout(chart: Chart | null, stage: RefObject<HTMLElement | null>): Layout | null {
+function useLayout(chart: Chart | null, tile: RefObject<HTMLElement | null>): Layout | null {
   const [layout, setLayout] = useState<Layout | null>(null);
   const shape = chart && JSON.stringify(shapeOf(chart));
   useEffect(() => {
@@ -109,7 +109,7 @@ function useLayout(chart: Chart | null, stage: RefObject<HTMLElement | null>): L
         if (late) return;
         const across = layoutOf(chart, true);
         const down = layoutOf(chart, false);
-        setLayout(scaleIn(stage.current, down) > scaleIn(stage.current, across) ? down : across);
+        setLayout(scaleIn(tile.current, down) > scaleIn(tile.current, across) ? down : across);
       });
     return () => {
       late = true;
@@ -121,9 +121,9 @@ function useLayout(chart: Chart | null, stage: RefObject<HTMLElement | null>): L
 }
 
 /** Returns the scale at which a layout fits into an element, at most 1. */
-function scaleIn(stage: HTMLElement | null, layout: Layout): number {
-  if (!stage) return 0;
-  return Math.min(1, stage.clientWidth / layout.width, stage.clientHeight / layout.height);
+function scaleIn(tile: HTMLElement | null, layout: Layout): number {
+  if (!tile) return 0;
+  return Math.min(1, tile.clientWidth / layout.width, tile.clientHeight / layout.height);
 }
 
 /** Returns the parts of a chart that affect its layout, which excludes the counts. */
@@ -138,7 +138,11 @@ function shapeOf(chart: Chart) {
 function Choice({ charts, now }: { charts: readonly Chart[]; now: Chart | null }) {
   return (
     <fieldset class="segments" aria-label="Chart">
-      <button type="button" aria-pressed={now === null} onClick={() => adjust({ community: null })}>
+      <button
+        type="button"
+        aria-pressed={now === null}
+        onClick={() => updateRoute({ community: null })}
+      >
         {charts.length > TILES_MAX ? `First ${TILES_MAX}` : "All"}
       </button>
       {charts.map(({ name }) => (
@@ -146,7 +150,7 @@ function Choice({ charts, now }: { charts: readonly Chart[]; now: Chart | null }
           type="button"
           key={name}
           aria-pressed={name === now?.name}
-          onClick={() => adjust({ community: name })}
+          onClick={() => updateRoute({ community: name })}
         >
           {name || "peers"}
         </button>
@@ -158,13 +162,13 @@ function Choice({ charts, now }: { charts: readonly Chart[]; now: Chart | null }
 /** With more peers than this, a text field replaces the menu. */
 const LISTED_MAX = 200;
 
-function PeerChoice({ bench }: { bench: Bench }) {
+function PeerChoice({ model }: { model: RunModel }) {
   const peer = selectedPeer.value;
   const choose = (text: string) => {
     const id = Number(text);
-    adjust({ peer: Number.isInteger(id) && id > 0 && id <= bench.run.peers ? id : null });
+    updateRoute({ peer: Number.isInteger(id) && id > 0 && id <= model.run.peers ? id : null });
   };
-  if (bench.run.peers > LISTED_MAX)
+  if (model.run.peers > LISTED_MAX)
     return (
       <input
         class="short number"
@@ -185,9 +189,9 @@ function PeerChoice({ bench }: { bench: Bench }) {
       onChange={(event) => choose(event.currentTarget.value)}
     >
       <option value="">all peers</option>
-      {Array.from({ length: bench.run.peers }, (_, i) => i + 1).map((id) => (
+      {Array.from({ length: model.run.peers }, (_, i) => i + 1).map((id) => (
         <option key={id} value={id}>
-          peer {bench.peers.label(id)}
+          peer {model.peers.label(id)}
         </option>
       ))}
     </select>
@@ -195,16 +199,17 @@ function PeerChoice({ bench }: { bench: Bench }) {
 }
 
 /** An example experiment whose peers report states. */
-const TELLS_STATES = "election";
+const EXAMPLE_EXPERIMENT = "election";
 
-function NoStates({ bench }: { bench: Bench }) {
-  if (isNetwork(bench.run) && bench.run.state !== "ended")
+function NoStates({ model }: { model: RunModel }) {
+  if (isNetwork(model.run) && model.run.state !== "ended")
     return (
       <p class="empty" data-testid="no-states">
-        {troubleOf(bench) ?? "No chart has reported a state yet. Each chart appears when it does."}
+        {networkProblem(model) ??
+          "No chart has reported a state yet. Each chart appears when it does."}
       </p>
     );
-  const known = experiments.value?.some((e) => e.name === TELLS_STATES && !e.broken);
+  const known = experiments.value?.some((e) => e.name === EXAMPLE_EXPERIMENT && !e.broken);
   return (
     <div class="empty" data-testid="no-states">
       <div>
@@ -216,7 +221,7 @@ function NoStates({ bench }: { bench: Bench }) {
           <button
             type="button"
             class="plain"
-            onClick={() => go({ at: "bench", experiment: TELLS_STATES })}
+            onClick={() => go({ at: "bench", experiment: EXAMPLE_EXPERIMENT })}
           >
             Open the election example
           </button>

@@ -2,19 +2,19 @@
 
 import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { stores as api, type Service } from "../api/stores";
-import { complain } from "../frame/toast";
-import { columnsOf, LineCells, LineHeads } from "../replicas/lines";
+import { type Availability, stores as api } from "../api/stores";
+import { showError } from "../frame/toast";
+import { columnsOf, StreamCells, StreamHeaders } from "../replicas/streams";
 import { services } from "../state/services";
-import type { StoreNow, StoreRow } from "./model";
-import { addCommand, asideWords, spareWords, standingWords } from "./words";
+import type { StoreRow, StoreState } from "./model";
+import { addCommand, detailText, spareText, statusText } from "./text";
 
 /** Props shared by a store's tables. */
 export interface Props {
   address: string;
-  now: StoreNow;
+  now: StoreState;
   /** Polls the store immediately. */
-  look: () => void;
+  refresh: () => void;
   /** Whether the store is responding. */
   live: boolean;
 }
@@ -33,7 +33,7 @@ export function Progress(props: Props) {
         <tr>
           <th scope="col">Replica</th>
           <th scope="col">Availability</th>
-          <LineHeads lines={now.lines} />
+          <StreamHeaders lines={now.lines} />
         </tr>
       </thead>
       <tbody>
@@ -71,7 +71,7 @@ function ProgressRow({ row, ...props }: Props & { row: StoreRow }) {
       <td>
         <Switch row={row} {...props} />
       </td>
-      <LineCells of={String(row.peer)} row={row} lines={now.lines} />
+      <StreamCells of={String(row.peer)} row={row} lines={now.lines} />
     </tr>
   );
 }
@@ -89,12 +89,12 @@ function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
         <span class="store-name">
           replica {row.peer}
           <span class="standing" data-standing={row.standing}>
-            {standingWords(row)}
+            {statusText(row)}
           </span>
         </span>
       </th>
       <td colSpan={1 + columnsOf(now.lines)}>
-        {spareWords(row)}
+        {spareText(row)}
         {row.reached && row.fenced && (
           <>
             : <code>{addCommand(row.peer, address, services.value ?? [])}</code>
@@ -106,14 +106,14 @@ function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
 }
 
 /** A replica's name, status and details. */
-function Name({ row, now }: { row: StoreRow; now: StoreNow }) {
-  const aside = asideWords(row, now.at, now.primary);
+function Name({ row, now }: { row: StoreRow; now: StoreState }) {
+  const aside = detailText(row, now.at, now.primary);
   return (
     <>
       <span class="store-name">
         replica {row.peer}
         <span class="standing" data-standing={row.standing}>
-          {standingWords(row)}
+          {statusText(row)}
         </span>
       </span>
       {aside && (
@@ -128,24 +128,24 @@ function Name({ row, now }: { row: StoreRow; now: StoreNow }) {
   );
 }
 
-const SERVICES: [Service, string, string][] = [
+const SERVICES: [Availability, string, string][] = [
   ["online", "Online", "Serves calls"],
   ["offline", "Offline", "Serves no calls, but still gossips"],
   ["overloaded", "Overloaded", "Rejects calls as overloaded"],
 ];
 
 /** Switches a replica between online, offline and overloaded. */
-function Switch({ address, row, look, live }: Props & { row: StoreRow }) {
+function Switch({ address, row, refresh, live }: Props & { row: StoreRow }) {
   const [busy, setBusy] = useState(false);
-  const change = async (service: Service) => {
+  const change = async (service: Availability) => {
     setBusy(true);
     try {
       await api.switch(address, row.peer, service);
     } catch (error) {
-      complain(error instanceof LabError ? error.sentence : String(error));
+      showError(error instanceof LabError ? error.sentence : String(error));
     }
     setBusy(false);
-    look();
+    refresh();
   };
   return (
     <fieldset class="segments" aria-label={`Availability of replica ${row.peer}`}>

@@ -2,12 +2,12 @@
 
 import { LabError } from "../api/client";
 import { stores } from "../api/stores";
-import { complain, tell } from "../frame/toast";
-import { exact } from "../words/format";
+import { showError, showToast } from "../frame/toast";
+import { exact } from "../text/format";
 import { COUNTERS, type Counter, type StoreRow, spanOf } from "./model";
 import type { Props } from "./progress";
-import { Spark } from "./spark";
-import { rateWords } from "./words";
+import { Sparkline } from "./sparkline";
+import { formatRate } from "./text";
 
 const TITLES: Record<Counter, [title: string, what: string]> = {
   gossip_sent: ["gossip sent", "Gossip messages sent per second"],
@@ -65,7 +65,7 @@ export function Traffic(props: Props) {
 
 /** Returns the shared scale of the sparklines: the peak rate in the window, and at least 1 per second. */
 function mostOf(rows: readonly StoreRow[], of: Counter): number {
-  const all = rows.flatMap((row) => row.looks.map(({ rates }) => rates[of] ?? 0));
+  const all = rows.flatMap((row) => row.samples.map(({ rates }) => rates[of] ?? 0));
   return Math.max(1, ...all);
 }
 
@@ -75,7 +75,7 @@ function TrafficRow({
   span,
   ...props
 }: Props & { row: StoreRow; most: Record<string, number>; span: number }) {
-  const { now, address, look, live } = props;
+  const { now, address, refresh, live } = props;
   const kept = (count: number | null) => (count === null ? "" : exact(count));
   return (
     <tr class="store-row" data-testid={`traffic-${row.peer}`} data-standing={row.standing}>
@@ -85,8 +85,14 @@ function TrafficRow({
         return (
           <td key={of} data-head={TITLES[of][0]} data-counter={of} data-rate={rate ?? ""}>
             <div class="spark-cell">
-              <span class="number">{rateWords(rate) || <span class="unseen">unknown</span>}</span>
-              <Spark looks={row.looks} of={of} now={now.at} span={span} most={most[of] ?? 1} />
+              <span class="number">{formatRate(rate) || <span class="unseen">unknown</span>}</span>
+              <Sparkline
+                samples={row.samples}
+                of={of}
+                now={now.at}
+                span={span}
+                most={most[of] ?? 1}
+              />
             </div>
           </td>
         );
@@ -101,22 +107,22 @@ function TrafficRow({
         {kept(row.log === null ? null : row.waiting)}
       </td>
       <td class="number">
-        <Gossip address={address} row={row} look={look} live={live} />
+        <Gossip address={address} row={row} refresh={refresh} live={live} />
       </td>
     </tr>
   );
 }
 
 /** The button that makes a replica gossip immediately. */
-function Gossip({ address, row, look, live }: Omit<Props, "now"> & { row: StoreRow }) {
+function Gossip({ address, row, refresh, live }: Omit<Props, "now"> & { row: StoreRow }) {
   const gossip = async () => {
     try {
       await stores.gossip(address, row.peer);
-      tell(`Replica ${row.peer} sent gossip to the other replicas.`);
+      showToast(`Replica ${row.peer} sent gossip to the other replicas.`);
     } catch (error) {
-      complain(error instanceof LabError ? error.sentence : String(error));
+      showError(error instanceof LabError ? error.sentence : String(error));
     }
-    look();
+    refresh();
   };
   return (
     <button

@@ -1,31 +1,31 @@
 // The view of a running store: replication progress, throughput and availability of each replica.
 
-import { type ReplicaTold, stores } from "../api/stores";
-import { gapOf } from "../replicas/model";
+import { type ReplicaStatus, stores } from "../api/stores";
+import { lagOf } from "../replicas/model";
+import { lagSentence } from "../replicas/text";
 import { Legend } from "../replicas/view";
-import { gapSentence } from "../replicas/words";
-import { type Source, useService } from "../services/following";
 import { ServiceFrame } from "../services/frame";
-import { lengthWords } from "../services/words";
-import { type StoreNow, spanOf, Watch } from "./model";
+import { type Source, useService } from "../services/polling";
+import { formatSeconds } from "../services/text";
+import { StoreHistory, type StoreState, spanOf } from "./model";
 import { Progress } from "./progress";
+import { describeChanges, unknownSentence } from "./text";
 import { Traffic } from "./traffic";
-import { changeWords, unknownSentence } from "./words";
 
-const SOURCE: Source<readonly ReplicaTold[], StoreNow> = {
+const SOURCE: Source<readonly ReplicaStatus[], StoreState> = {
   status: stores.status,
-  watch: () => new Watch(),
+  history: () => new StoreHistory(),
 };
 
 export function StoreView({ address }: { address: string }) {
-  const { look, ...of } = useService(address, SOURCE);
+  const { refresh, ...of } = useService(address, SOURCE);
   const live = of.answers === true;
   return (
     <ServiceFrame
       kind="store"
       address={address}
       of={of}
-      news={(before, now) => changeWords(before?.rows ?? null, now.rows)}
+      describeChange={(before, now) => describeChanges(before?.rows ?? null, now.rows)}
     >
       {(now) => (
         <section
@@ -35,12 +35,12 @@ export function StoreView({ address }: { address: string }) {
           // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard
           tabIndex={0}
         >
-          <HowFar address={address} now={now} />
-          <Progress address={address} now={now} look={look} live={live} />
+          <LagSummary address={address} now={now} />
+          <Progress address={address} now={now} refresh={refresh} live={live} />
           <h2>
-            Throughput <span class="quiet">in the last {lengthWords(spanOf(now))}</span>
+            Throughput <span class="quiet">in the last {formatSeconds(spanOf(now))}</span>
           </h2>
-          <Traffic address={address} now={now} look={look} live={live} />
+          <Traffic address={address} now={now} refresh={refresh} live={live} />
         </section>
       )}
     </ServiceFrame>
@@ -48,11 +48,11 @@ export function StoreView({ address }: { address: string }) {
 }
 
 /** The summary and legend above the bars. */
-function HowFar({ address, now }: { address: string; now: StoreNow }) {
+function LagSummary({ address, now }: { address: string; now: StoreState }) {
   const members = now.rows.filter(({ member }) => member);
   const known = members.filter(({ silent }) => !silent);
-  const gap = gapOf({ lines: now.lines, rows: known });
-  const words = gapSentence(gap, known.length, String);
+  const gap = lagOf({ lines: now.lines, rows: known });
+  const words = lagSentence(gap, known.length, String);
   return (
     <div class="store-words">
       <p class="number" data-testid="store-words">

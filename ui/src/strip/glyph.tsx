@@ -1,6 +1,6 @@
 // The icon for each kind of timeline marker. Shapes differ, so they can be distinguished without colour.
 
-import type { MarkKind } from "../api/past";
+import type { MarkKind } from "../api/recording";
 
 const PATHS: Record<MarkKind, string> = {
   fault: "M6 1.5 11 10.5H1Z",

@@ -1,8 +1,8 @@
 // Groups, positions and describes the markers on the timeline.
 
-import type { Mark, MarkKind } from "../api/past";
-import { plural, quoted } from "../words/format";
-import { violationWords } from "../words/sentences";
+import type { Mark, MarkKind } from "../api/recording";
+import { plural, quoted } from "../text/format";
+import { describeViolation } from "../text/sentences";
 
 /** Marker kinds by priority, which orders markers at the same position. */
 export const MARK_KINDS: readonly MarkKind[] = [
@@ -16,7 +16,7 @@ export const MARK_KINDS: readonly MarkKind[] = [
 ];
 
 /** The name of each kind of mark, singular and plural. */
-const MARK_WORDS: Record<MarkKind, [one: string, many: string]> = {
+const MARK_LABELS: Record<MarkKind, [one: string, many: string]> = {
   violated: ["violation", "violations"],
   fault: ["fault", "faults"],
   crash: ["crash", "crashes"],
@@ -28,7 +28,7 @@ const MARK_WORDS: Record<MarkKind, [one: string, many: string]> = {
 
 /** "2 more crashes" */
 export function moreMarks(count: number, kind: MarkKind): string {
-  const [one, many] = MARK_WORDS[kind];
+  const [one, many] = MARK_LABELS[kind];
   return plural(count, `more ${one}`, `more ${many}`);
 }
 
@@ -106,7 +106,7 @@ export function markSentence(mark: Mark): string {
     case "done":
       return mark.text || (who ? `${who} is done` : "every peer is done");
     case "violated":
-      return `${violationWords(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
+      return `${describeViolation(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
     default:
       if (mark.name === "request") return what;
       return [who, what].filter(Boolean).join(": ") || "a note";

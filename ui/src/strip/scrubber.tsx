@@ -1,12 +1,12 @@
 // The scrubber over the whole run: drag to move the cursor, or click a marker to seek to it.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Timeline } from "../api/past";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { cursor, inPast, seek, seekEvent, wanted } from "../state/cursor";
+import type { Timeline } from "../api/recording";
+import type { RunModel } from "../model/run";
+import { cursor, inPast, seek, seekEvent, seekTarget } from "../state/cursor";
+import { watchRun } from "../state/open-run";
 import { runEnd, timeline } from "../state/timeline";
-import { exact, span } from "../words/format";
+import { exact, span } from "../text/format";
 import { Glyph } from "./glyph";
 import { area, columns, ticks, WIDE } from "./lanes";
 import { groupMarks, type MarkGroup, markSentence, moreMarks } from "./marks";
@@ -14,18 +14,18 @@ import { groupMarks, type MarkGroup, markSentence, moreMarks } from "./marks";
 const DONE_HIGH = 16;
 const SENT_HIGH = 20;
 
-export function Scrubber({ of }: { of: Bench }) {
+export function Scrubber({ of }: { of: RunModel }) {
   watchRun();
   const host = useRef<HTMLDivElement>(null);
   const wide = useWidth(host);
   const [hover, setHover] = useState<number | null>(null);
   const end = runEnd.value;
-  const told = timeline.value;
+  const data = timeline.value;
   const at = cursor.value;
-  const groups = useMemo(() => groupMarks(told?.marks ?? [], end, wide), [told, end, wide]);
-  const t = wanted.value ?? (at && !at.live ? at.t : end);
+  const groups = useMemo(() => groupMarks(data?.marks ?? [], end, wide), [data, end, wide]);
+  const t = seekTarget.value ?? (at && !at.live ? at.t : end);
   const share = end > 0 ? Math.min(1, t / end) : 1;
-  const able = at !== null && told?.recorded !== false;
+  const able = at !== null && data?.recorded !== false;
 
   const placeOf = (event: PointerEvent): number => {
     const box = host.current?.getBoundingClientRect();
@@ -48,7 +48,7 @@ export function Scrubber({ of }: { of: Bench }) {
       class="scrubber"
       data-testid="timeline"
       data-end={end}
-      data-marks={told?.marks.length ?? 0}
+      data-marks={data?.marks.length ?? 0}
     >
       <Marks groups={groups} />
       <div
@@ -66,7 +66,7 @@ export function Scrubber({ of }: { of: Bench }) {
         onPointerMove={move}
         onPointerLeave={() => setHover(null)}
       >
-        {told && <Lanes told={told} of={of} end={end} />}
+        {data && <Lanes data={data} of={of} end={end} />}
         {inPast.value && <i class="ahead" style={{ left: `${share * 100}%` }} />}
         {hover !== null && end > 0 && (
           <i class="hover-line" style={{ left: `${(hover / end) * 100}%` }} />
@@ -81,29 +81,29 @@ export function Scrubber({ of }: { of: Bench }) {
           data-live={at?.live ?? ""}
           data-speed={at?.speed ?? ""}
         />
-        {hover !== null && told && end > 0 && <HoverTip told={told} t={hover} end={end} />}
+        {hover !== null && data && end > 0 && <HoverTip data={data} t={hover} end={end} />}
       </div>
       <Axis end={end} wide={wide} />
     </div>
   );
 }
 
-function Lanes({ told, of, end }: { told: Timeline; of: Bench; end: number }) {
+function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number }) {
   watchRun();
   // The last column may extend past the end, and the run may have advanced since the timeline was loaded.
-  const reach = end > 0 ? ((told.dt * told.sent.length) / end) * 100 : 100;
+  const reach = end > 0 ? ((data.dt * data.sent.length) / end) * 100 : 100;
   const targets = Object.values(of.run.targets);
   const goals = targets.reduce((sum, target) => sum + target.peers, 0);
-  const [course, whole] = goals > 0 ? [told.met, goals] : [told.done, of.run.peers];
+  const [course, whole] = goals > 0 ? [data.met, goals] : [data.done, of.run.peers];
   // The strip re-renders on every frame, but its columns change only once per second.
   const [done, sent, dropped] = useMemo(() => {
-    const most = Math.max(1, ...told.sent, ...told.dropped);
+    const most = Math.max(1, ...data.sent, ...data.dropped);
     return [
       area(course, Math.max(whole, ...course), DONE_HIGH),
-      columns(told.sent, most, SENT_HIGH),
-      columns(told.dropped, most, SENT_HIGH),
+      columns(data.sent, most, SENT_HIGH),
+      columns(data.dropped, most, SENT_HIGH),
     ] as const;
-  }, [told, whole]);
+  }, [data, whole]);
   return (
     <div class="lanes">
       <svg
@@ -162,10 +162,10 @@ function Marks({ groups }: { groups: MarkGroup[] }) {
   );
 }
 
-function HoverTip({ told, t, end }: { told: Timeline; t: number; end: number }) {
-  const column = told.dt > 0 ? Math.floor((t - told.from) / told.dt) : -1;
-  const sent = told.sent[column];
-  const lost = told.dropped[column] ?? 0;
+function HoverTip({ data, t, end }: { data: Timeline; t: number; end: number }) {
+  const column = data.dt > 0 ? Math.floor((t - data.from) / data.dt) : -1;
+  const sent = data.sent[column];
+  const lost = data.dropped[column] ?? 0;
   const side =
     t / end > 0.5 ? { right: `${(1 - t / end) * 100}%` } : { left: `${(t / end) * 100}%` };
   return (
@@ -174,7 +174,7 @@ function HoverTip({ told, t, end }: { told: Timeline; t: number; end: number }) 
       {sent !== undefined && (
         <>
           {" "}
-          · {exact(sent)} sent{lost > 0 ? `, ${exact(lost)} lost` : ""} in {span(told.dt)}
+          · {exact(sent)} sent{lost > 0 ? `, ${exact(lost)} lost` : ""} in {span(data.dt)}
         </>
       )}
     </div>

@@ -1,19 +1,19 @@
 // The timeline strip at the bottom. All views show the run at its cursor.
 
-import { bench, watchRun } from "../state/bench";
-import { Band } from "./band";
+import { openModel, watchRun } from "../state/open-run";
+import { CursorSummary } from "./cursor-summary";
 import { Scrubber } from "./scrubber";
 import { Transport } from "./transport";
 
 export function Strip() {
-  const of = bench.value;
+  const of = openModel.value;
   if (!of) return null;
   watchRun();
   return (
     <section class="strip" aria-label="Timeline">
       <Transport />
       <div class="strip-course">
-        <Band of={of} />
+        <CursorSummary of={of} />
         <Scrubber of={of} />
       </div>
     </section>

@@ -2,16 +2,16 @@
 
 import { LabError, lab } from "../api/client";
 import type { Run } from "../api/types";
-import { complain } from "../frame/toast";
-import { bench, refreshRun, watchRun } from "../state/bench";
+import { showError } from "../frame/toast";
 import { cursor, goLive, inPast, playing, step } from "../state/cursor";
+import { openModel, refreshRun, watchRun } from "../state/open-run";
 import { timeline } from "../state/timeline";
-import { playSpeed, setPlaySpeed, togglePlay } from "./playing";
+import { playSpeed, setPlaySpeed, togglePlay } from "./playback";
 import { SPEEDS } from "./speeds";
 
 export function Transport() {
   watchRun();
-  const of = bench.value;
+  const of = openModel.value;
   if (!of) return null;
   const ended = of.present.state === "ended";
   const moves = cursor.value !== null && timeline.value?.recorded !== false;
@@ -86,7 +86,7 @@ function RunSpeed({ run }: { run: Run }) {
       .setSpeed(run.id, speed)
       .then(refreshRun)
       .catch((error: unknown) =>
-        complain(error instanceof LabError ? error.sentence : String(error)),
+        showError(error instanceof LabError ? error.sentence : String(error)),
       );
   return (
     <select

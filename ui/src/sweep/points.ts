@@ -1,6 +1,6 @@
 // Converts a sweep into a plot of each point's mean and range over its seeds.
 
-import type { Measure, Sweep } from "../api/figures";
+import type { MetricStats, Sweep } from "../api/analysis";
 import type { Curve, PlotData } from "../plot/model";
 
 /** Values that span at least this factor get a logarithmic axis. */
@@ -35,7 +35,7 @@ export function places(of: Sweep): { x: number[]; named: boolean } {
 export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
   const { x, named } = places(of);
   const order = x.map((_, i) => i).sort((a, b) => (x[a] ?? 0) - (x[b] ?? 0));
-  const at = (i: number): Measure | undefined => of.points[i]?.measures[name];
+  const at = (i: number): MetricStats | undefined => of.points[i]?.measures[name];
   const curve: Curve = {
     id: name,
     name: "mean over seeds",

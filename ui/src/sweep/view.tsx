@@ -1,14 +1,14 @@
 // The sweep view: one parameter at several values, each run with every seed.
 
 import { useState } from "preact/hooks";
+import { analysis, type Sweep } from "../api/analysis";
 import { LabError } from "../api/client";
-import { figures, type Sweep } from "../api/figures";
 import { kindColor } from "../graph/colors";
 import { PlotFigure } from "../plot/figure";
 import { inUnit } from "../plot/units";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
-import { outOf, percent } from "../words/format";
+import { outOf, percent } from "../text/format";
 import { measureName, sweepPlot } from "./points";
 import "../metrics/metrics.css";
 import "../compare/compare.css";
@@ -19,7 +19,7 @@ const EVERY_MS = 400;
 export function SweepView({ job }: { job: string }) {
   const { value, error } = usePolled(
     job,
-    () => figures.sweepOf(job),
+    () => analysis.sweepOf(job),
     EVERY_MS,
     (now) => now.state !== "running",
   );
@@ -29,7 +29,7 @@ export function SweepView({ job }: { job: string }) {
   const measure = chosen ?? value.measures[0] ?? null;
   const stop = async () => {
     try {
-      await figures.stopSweep(job);
+      await analysis.stopSweep(job);
     } catch (why) {
       setRefused(why instanceof LabError ? why.sentence : String(why));
     }

@@ -1,25 +1,25 @@
 // The targets table for very large runs, with one row per group of peers.
 
-import { Rows } from "../frame/rows";
+import { VirtualList } from "../frame/virtual-list";
 import { groupProgress } from "../model/groups";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { exact } from "../words/format";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { exact } from "../text/format";
 import { Bar } from "./bar";
 
 const ROW_PX = 28;
 
-export function GroupTable({ bench }: { bench: Bench }) {
+export function GroupTable({ model }: { model: RunModel }) {
   watchRun();
-  const { groups } = bench;
+  const { groups } = model;
   return (
     <div class="table" style={{ "--targets": 1 }}>
       <div class="table-head">
         <span>Peers</span>
         <span>Status</span>
-        <span>{bench.targets.join(", ")}</span>
+        <span>{model.targets.join(", ")}</span>
       </div>
-      <Rows
+      <VirtualList
         count={groups.list.length}
         height={ROW_PX}
         label="Groups of peers"

@@ -1,15 +1,15 @@
 // The table of message and byte counts by kind.
 
 import { kindColor } from "../graph/colors";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
 import { kindSlots } from "../state/colors";
+import { watchRun } from "../state/open-run";
 import { theme } from "../state/preferences";
-import { bytes, exact } from "../words/format";
+import { bytes, exact } from "../text/format";
 
-export function Kinds({ bench }: { bench: Bench }) {
+export function Kinds({ model }: { model: RunModel }) {
   watchRun();
-  const { messages } = bench.run;
+  const { messages } = model.run;
   const dark = theme.value === "dark";
   return (
     <table class="kinds">
@@ -25,14 +25,14 @@ export function Kinds({ bench }: { bench: Bench }) {
         </tr>
       </thead>
       <tbody>
-        {bench.kinds.map((name, kind) => {
-          const of = bench.kindCounts[kind];
+        {model.kinds.map((name, kind) => {
+          const of = model.kindCounts[kind];
           return of ? (
             <tr key={name}>
               <th scope="row">
                 <i
                   class="swatch"
-                  style={{ background: kindColor(kindSlots(bench)[kind] ?? kind, dark) }}
+                  style={{ background: kindColor(kindSlots(model)[kind] ?? kind, dark) }}
                 />{" "}
                 {name || "message"}
               </th>

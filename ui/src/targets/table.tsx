@@ -1,24 +1,24 @@
 // The sortable table of peers, with a progress bar for each target.
 
 import { useState } from "preact/hooks";
-import { Rows } from "../frame/rows";
-import { Status, statusWord } from "../model/peers";
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { adjust, selectedPeer } from "../state/route";
-import { exact, quoted } from "../words/format";
+import { VirtualList } from "../frame/virtual-list";
+import { Status, statusLabel } from "../model/peers";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { selectedPeer, updateRoute } from "../state/route";
+import { exact, quoted } from "../text/format";
 import { Bar } from "./bar";
 import { type Column, type Order, sorted } from "./order";
 
 const ROW_PX = 28;
 
-export function PeerTable({ bench }: { bench: Bench }) {
+export function PeerTable({ model }: { model: RunModel }) {
   watchRun();
   const [order, setOrder] = useState<Order>({ by: "peer", down: false });
-  const ids = sorted(bench, order);
+  const ids = sorted(model, order);
   const sort = (by: Column) =>
     setOrder({ by, down: order.by === by ? !order.down : by !== "peer" });
-  const columns = bench.targets.map((_, index) => index);
+  const columns = model.targets.map((_, index) => index);
   return (
     <div class="table" style={{ "--targets": columns.length }}>
       <div class="table-head">
@@ -27,19 +27,19 @@ export function PeerTable({ bench }: { bench: Bench }) {
         {columns.map((target) => (
           <Head
             key={target}
-            text={bench.targets[target] ?? ""}
+            text={model.targets[target] ?? ""}
             by={target}
             order={order}
             sort={sort}
           />
         ))}
       </div>
-      <Rows
+      <VirtualList
         count={ids.length}
         height={ROW_PX}
         label="Peers and their targets"
         testid="peer-rows"
-        row={(i) => <PeerRow key={ids[i]} bench={bench} id={ids[i] ?? 0} columns={columns} />}
+        row={(i) => <PeerRow key={ids[i]} model={model} id={ids[i] ?? 0} columns={columns} />}
       />
     </div>
   );
@@ -67,12 +67,12 @@ function Head({ text, by, order, sort }: HeadProps) {
   );
 }
 
-function PeerRow({ bench, id, columns }: { bench: Bench; id: number; columns: number[] }) {
+function PeerRow({ model, id, columns }: { model: RunModel; id: number; columns: number[] }) {
   watchRun();
-  const { peers } = bench;
-  const status = statusWord(peers.status[id] ?? Status.Waiting);
+  const { peers } = model;
+  const status = statusLabel(peers.status[id] ?? Status.Waiting);
   const cells = peers.targets(id);
-  const select = () => adjust({ peer: selectedPeer.peek() === id ? null : id });
+  const select = () => updateRoute({ peer: selectedPeer.peek() === id ? null : id });
   return (
     <li class="table-row" aria-current={selectedPeer.value === id} data-peer={id}>
       <button type="button" class="row-button number" onClick={select}>
@@ -90,7 +90,7 @@ function PeerRow({ bench, id, columns }: { bench: Bench; id: number; columns: nu
           <span key={target} class="bar-cell">
             <Bar
               share={goal > 0 ? current / goal : 1}
-              label={`Target ${quoted(bench.targets[target] ?? "")} of peer ${peers.label(id)}`}
+              label={`Target ${quoted(model.targets[target] ?? "")} of peer ${peers.label(id)}`}
             />
             <span class="number">
               {exact(current)}/{exact(goal)}

@@ -1,25 +1,25 @@
 // Totals per target: the number of peers that have met it, and their combined progress.
 
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
-import { exact, percent } from "../words/format";
-import { metWords } from "../words/sentences";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
+import { exact, percent } from "../text/format";
+import { metText } from "../text/sentences";
 import { Bar } from "./bar";
 
-export function Totals({ bench }: { bench: Bench }) {
+export function Totals({ model }: { model: RunModel }) {
   watchRun();
-  const names = Object.keys(bench.run.targets);
+  const names = Object.keys(model.run.targets);
   if (names.length === 0)
     return (
       <p class="quiet">
         No peer has reported a target yet. A protocol reports one with cx.progress.
       </p>
     );
-  const sums = sumsOf(bench);
+  const sums = sumsOf(model);
   return (
     <ul class="totals" aria-label="Targets">
       {names.map((name) => (
-        <Total key={name} name={name} bench={bench} sum={sums.get(name)} />
+        <Total key={name} name={name} model={model} sum={sums.get(name)} />
       ))}
     </ul>
   );
@@ -30,14 +30,14 @@ interface Sum {
   goal: number;
 }
 
-function Total({ name, bench, sum }: { name: string; bench: Bench; sum: Sum | undefined }) {
-  const { met, peers } = bench.run.targets[name] ?? { met: 0, peers: 0 };
+function Total({ name, model, sum }: { name: string; model: RunModel; sum: Sum | undefined }) {
+  const { met, peers } = model.run.targets[name] ?? { met: 0, peers: 0 };
   const share = sum && sum.goal > 0 ? sum.current / sum.goal : met / Math.max(1, peers);
   return (
     <li class="total" data-testid={`target-row-${name}`} data-met={met} data-peers={peers}>
       <div class="total-words">
         <strong>{name}</strong>
-        <span class="number">{metWords({ met, peers })}</span>
+        <span class="number">{metText({ met, peers })}</span>
         {sum && sum.goal > 0 && (
           <span class="number quiet">
             {exact(sum.current)} of {exact(sum.goal)}
@@ -50,7 +50,7 @@ function Total({ name, bench, sum }: { name: string; bench: Bench; sum: Sum | un
   );
 }
 
-function sumsOf(bench: Bench): Map<string, Sum> {
+function sumsOf(model: RunModel): Map<string, Sum> {
   const sums = new Map<string, Sum>();
   const add = (name: string | undefined, current: number, goal: number) => {
     if (name === undefined) return;
@@ -59,15 +59,15 @@ function sumsOf(bench: Bench): Map<string, Sum> {
     sum.goal += goal;
     sums.set(name, sum);
   };
-  if (bench.aggregated) {
+  if (model.aggregated) {
     // Groups report one sum over all targets, which is only usable if there is a single target.
-    if (bench.targets.length === 1)
-      for (const group of bench.groups.list)
-        if (group) add(bench.targets[0], group.current, group.goal);
+    if (model.targets.length === 1)
+      for (const group of model.groups.list)
+        if (group) add(model.targets[0], group.current, group.goal);
     return sums;
   }
-  for (let id = 1; id <= bench.peers.size; id++)
-    for (const [target, current, goal] of bench.peers.targets(id))
-      add(bench.targets[target], current, goal);
+  for (let id = 1; id <= model.peers.size; id++)
+    for (const [target, current, goal] of model.peers.targets(id))
+      add(model.targets[target], current, goal);
   return sums;
 }

@@ -1,21 +1,21 @@
 // The targets view: overall progress, progress per peer, and message totals.
 
-import type { Bench } from "../model/run";
-import { watchRun } from "../state/bench";
+import type { RunModel } from "../model/run";
+import { watchRun } from "../state/open-run";
 import { GroupTable } from "./groups";
 import { Kinds } from "./kinds";
 import { PeerTable } from "./table";
 import { Totals } from "./totals";
 
-export function TargetsView({ bench }: { bench: Bench }) {
+export function TargetsView({ model }: { model: RunModel }) {
   watchRun();
   return (
     <div class="targets">
       <div class="targets-head">
-        <Totals bench={bench} />
-        <Kinds bench={bench} />
+        <Totals model={model} />
+        <Kinds model={model} />
       </div>
-      {bench.aggregated ? <GroupTable bench={bench} /> : <PeerTable bench={bench} />}
+      {model.aggregated ? <GroupTable model={model} /> : <PeerTable model={model} />}
     </div>
   );
 }

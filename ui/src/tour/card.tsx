@@ -9,7 +9,7 @@ const GAP = 14;
 /** Height of the graph's toolbar. */
 const TOOLS = 46;
 /** The position is polled, because panels collapse and runs open during the tour. */
-const LOOK_AGAIN_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 interface Place {
   ring: { left: number; top: number; width: number; height: number };
@@ -50,16 +50,16 @@ export function Tour() {
   const [place, setPlace] = useState<Place | null>(null);
   useEffect(() => {
     if (!step) return;
-    const look = () => {
+    const updatePlace = () => {
       const now = placeOf(step);
       setPlace((before) => (JSON.stringify(before) === JSON.stringify(now) ? before : now));
     };
-    look();
-    const timer = setInterval(look, LOOK_AGAIN_MS);
-    addEventListener("resize", look);
+    updatePlace();
+    const timer = setInterval(updatePlace, POLL_INTERVAL_MS);
+    addEventListener("resize", updatePlace);
     return () => {
       clearInterval(timer);
-      removeEventListener("resize", look);
+      removeEventListener("resize", updatePlace);
     };
   }, [step]);
   if (!step || at === null || !place) return null;

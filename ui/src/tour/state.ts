@@ -4,7 +4,7 @@
 // the URL also disables it.
 
 import { effect, signal } from "@preact/signals";
-import { recall, remember } from "../state/preferences";
+import { loadPreference, savePreference } from "../state/preferences";
 import { route } from "../state/route";
 import { STEPS } from "./steps";
 
@@ -20,7 +20,7 @@ export function startTour(): void {
 /** Ends the tour and prevents it from starting automatically again. */
 export function endTour(): void {
   tourStep.value = null;
-  remember(KEY, "seen");
+  savePreference(KEY, "seen");
 }
 
 export function nextStep(): void {
@@ -34,8 +34,8 @@ export function nextStep(): void {
 export function followTour(): void {
   const off = new URL(location.href).searchParams.get("tour") === "off";
   // Do not interrupt a user who followed a link to a run.
-  const bench = route.peek().at === "bench";
-  if (!off && bench && recall(KEY) === null) tourStep.value = 0;
+  const model = route.peek().at === "bench";
+  if (!off && model && loadPreference(KEY) === null) tourStep.value = 0;
   effect(() => {
     const at = tourStep.value;
     // The last step stays open until the user closes it.

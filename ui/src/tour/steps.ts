@@ -1,9 +1,9 @@
 // The four steps of the tour of the flood experiment, each with its anchor and completion condition.
 
-import type { Bench } from "../model/run";
-import { bench } from "../state/bench";
+import type { RunModel } from "../model/run";
 import { inPast } from "../state/cursor";
-import { branchOpen, planFaults } from "../state/hands";
+import { branchOpen, planFaults } from "../state/faults";
+import { openModel } from "../state/open-run";
 import { route } from "../state/route";
 
 export interface Step {
@@ -18,8 +18,8 @@ export interface Step {
 }
 
 const peerSelected = () => route.value.at === "run" && route.value.peer !== null;
-const byHand = (of: Bench | null) => of !== null && (of.run.by_hand ?? 0) > 0;
-const isBranch = (of: Bench | null) => of?.run.parent != null;
+const byHand = (of: RunModel | null) => of !== null && (of.run.by_hand ?? 0) > 0;
+const isBranch = (of: RunModel | null) => of?.run.parent != null;
 
 export const STEPS: readonly Step[] = [
   {
@@ -27,7 +27,7 @@ export const STEPS: readonly Step[] = [
     text: "An experiment is a protocol with its parameters, a network and its faults. Click one to run it. The simulation is deterministic: the same seed gives the same run.",
     at: ['[data-testid="experiment-flood"]', ".landing"],
     side: "right",
-    done: () => bench.value !== null,
+    done: () => openModel.value !== null,
   },
   {
     title: "Inspect a peer",
@@ -50,8 +50,8 @@ export const STEPS: readonly Step[] = [
     side: "left",
     done: () =>
       branchOpen.value ||
-      byHand(bench.value) ||
-      isBranch(bench.value) ||
-      (bench.value !== null && planFaults(bench.value.run).length > 0),
+      byHand(openModel.value) ||
+      isBranch(openModel.value) ||
+      (openModel.value !== null && planFaults(openModel.value.run).length > 0),
   },
 ];

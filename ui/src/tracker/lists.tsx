@@ -1,16 +1,16 @@
 // The lists of an overlay's nodes and membership events.
 
-import { Rows } from "../frame/rows";
-import { ago } from "../services/words";
-import { plural, span } from "../words/format";
-import { lifeOf, type OverlayNode, type OverlayNow } from "./model";
-import { happenedWords, linksWords } from "./words";
+import { VirtualList } from "../frame/virtual-list";
+import { ago } from "../services/text";
+import { plural, span } from "../text/format";
+import { type OverlayNode, type OverlayState, timeoutRemaining } from "./model";
+import { describeLinks, describeMembershipEvent } from "./text";
 
 const NODE_PX = 40;
 const LINE_PX = 22;
 
 interface Props {
-  now: OverlayNow;
+  now: OverlayState;
   chosen: string | null;
   choose(node: string | null): void;
 }
@@ -19,7 +19,7 @@ interface Props {
 export function Nodes({ now, chosen, choose }: Props) {
   const { nodes, silence_s } = now;
   return (
-    <Rows
+    <VirtualList
       count={nodes.length}
       height={NODE_PX}
       label="Nodes"
@@ -69,11 +69,11 @@ function NodeRow({ node, silence_s, chosen, choose }: RowProps) {
         class="node-life"
         title={`The tracker probes a node after ${span(silence_s)} of silence`}
       >
-        <i style={{ transform: `scaleX(${lifeOf(node, silence_s)})` }} />
+        <i style={{ transform: `scaleX(${timeoutRemaining(node, silence_s)})` }} />
       </span>
       <span class="number">seen {ago(silent_s * 1000)}</span>
       <span class="quiet number node-aside">
-        {linksWords(node)}
+        {describeLinks(node)}
         {incarnation > 1 && ` · registered ${incarnation} times`}
         {reporters.length > 0 && ` · reported by ${plural(reporters.length, "node")}`}
       </span>
@@ -82,9 +82,9 @@ function NodeRow({ node, silence_s, chosen, choose }: RowProps) {
 }
 
 /** Lists the membership events, newest first. */
-export function Happened({ now: { log }, choose }: Omit<Props, "chosen">) {
+export function MembershipEvents({ now: { log }, choose }: Omit<Props, "chosen">) {
   return (
-    <Rows
+    <VirtualList
       count={log.length}
       height={LINE_PX}
       label="Membership events"
@@ -98,7 +98,7 @@ export function Happened({ now: { log }, choose }: Omit<Props, "chosen">) {
             <button type="button" class="row-button" onClick={() => choose(line.node)}>
               {line.node}
             </button>
-            <span title={happenedWords(line)}>{happenedWords(line)}</span>
+            <span title={describeMembershipEvent(line)}>{describeMembershipEvent(line)}</span>
           </li>
         );
       }}

@@ -1,7 +1,7 @@
 // The page's model of a tracker's overlay.
 
-import type { NodeTold, OverlayTold } from "../api/trackers";
-import type { Watch } from "../services/following";
+import type { NodeStatus, OverlayStatus } from "../api/trackers";
+import type { StatusHistory } from "../services/polling";
 
 /** An outgoing link. */
 export interface NodeLink {
@@ -9,7 +9,7 @@ export interface NodeLink {
   cost_ms: number;
 }
 
-export interface OverlayNode extends NodeTold {
+export interface OverlayNode extends NodeStatus {
   /** The address without the parts that all nodes share. */
   short: string;
   /** Cheapest first. */
@@ -17,7 +17,7 @@ export interface OverlayNode extends NodeTold {
 }
 
 /** An overlay at the latest poll. */
-export interface OverlayNow extends Omit<OverlayTold, "nodes" | "links"> {
+export interface OverlayState extends Omit<OverlayStatus, "nodes" | "links"> {
   /** Sorted by address. */
   nodes: OverlayNode[];
   /** [source index in `nodes`, destination index, cost in milliseconds] */
@@ -25,45 +25,48 @@ export interface OverlayNow extends Omit<OverlayTold, "nodes" | "links"> {
 }
 
 /** Holds a tracker's latest status. */
-export class OverlayWatch implements Watch<OverlayTold, OverlayNow> {
-  private latest: OverlayNow | null = null;
+export class OverlayHistory implements StatusHistory<OverlayStatus, OverlayState> {
+  private latest: OverlayState | null = null;
 
-  take(_asked: number, told: OverlayTold): void {
-    this.latest = arranged(told);
+  record(_sentAt: number, status: OverlayStatus): void {
+    this.latest = arranged(status);
   }
 
   pause(): void {
     // Keep the last status.
   }
 
-  now(): OverlayNow | null {
+  now(): OverlayState | null {
     return this.latest;
   }
 }
 
 /** Number of heartbeat intervals in the suspicion timeout. */
-const TURNS = 3;
+const HEARTBEATS_PER_TIMEOUT = 3;
 
 /** Returns the remaining fraction of a node's timeout. It stays at 1 until a heartbeat is overdue. */
-export function lifeOf({ silent_s }: Pick<NodeTold, "silent_s">, silence_s: number): number {
-  const turn_s = silence_s / TURNS;
-  return Math.min(1, Math.max(0, silence_s - silent_s) / (silence_s - turn_s));
+export function timeoutRemaining(
+  { silent_s }: Pick<NodeStatus, "silent_s">,
+  silence_s: number,
+): number {
+  const heartbeat_s = silence_s / HEARTBEATS_PER_TIMEOUT;
+  return Math.min(1, Math.max(0, silence_s - silent_s) / (silence_s - heartbeat_s));
 }
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Sorts the nodes by address and attaches their links. */
-export function arranged(told: OverlayTold): OverlayNow {
-  const order = told.nodes.map((_, i) => i);
-  const name = (i: number) => told.nodes[i]?.node ?? "";
+export function arranged(status: OverlayStatus): OverlayState {
+  const order = status.nodes.map((_, i) => i);
+  const name = (i: number) => status.nodes[i]?.node ?? "";
   order.sort((a, b) => byName(name(a), name(b)));
   const places = new Map(order.map((i, place) => [i, place]));
-  const short = shortener(told.nodes.map(({ node }) => node));
+  const short = shortener(status.nodes.map(({ node }) => node));
   const nodes = order.flatMap((i) => {
-    const node = told.nodes[i];
+    const node = status.nodes[i];
     return node ? [{ ...node, short: short(node.node), links: [] as NodeLink[] }] : [];
   });
-  const links = told.links.map(([from, to, cost]): [number, number, number] => [
+  const links = status.links.map(([from, to, cost]): [number, number, number] => [
     places.get(from) ?? 0,
     places.get(to) ?? 0,
     cost,
@@ -71,7 +74,7 @@ export function arranged(told: OverlayTold): OverlayNow {
   for (const [from, to, cost_ms] of links)
     nodes[from]?.links.push({ to: nodes[to]?.node ?? "", cost_ms });
   for (const node of nodes) node.links.sort((a, b) => a.cost_ms - b.cost_ms);
-  return { ...told, nodes, links };
+  return { ...status, nodes, links };
 }
 
 /** Shortens addresses to fit a disc: to the port on a single host, or to part of the host if ports are equal. */
@@ -88,6 +91,6 @@ export function shortener(names: readonly string[]): (name: string) => string {
     const [whole] = split(name);
     return isNumbered ? whole.slice(whole.lastIndexOf(".")) : (whole.split(".")[0] ?? whole);
   };
-  const isTold = new Set([...hosts].map((whole) => host(`${whole}:1`))).size === hosts.size;
-  return ports.size <= 1 && isTold ? host : (name) => name;
+  const isUnique = new Set([...hosts].map((whole) => host(`${whole}:1`))).size === hosts.size;
+  return ports.size <= 1 && isUnique ? host : (name) => name;
 }

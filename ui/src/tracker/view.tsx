@@ -1,37 +1,37 @@
 // The tracker view: the overlay's nodes, its links with their costs, and membership events.
 
 import { useState } from "preact/hooks";
-import { type OverlayTold, trackers } from "../api/trackers";
-import { type Source, useService } from "../services/following";
+import { type OverlayStatus, trackers } from "../api/trackers";
 import { ServiceFrame } from "../services/frame";
-import { ago } from "../services/words";
-import { Happened, Nodes } from "./lists";
-import { type OverlayNode, type OverlayNow, OverlayWatch } from "./model";
-import { Picture } from "./picture";
-import { changeWords, costWords, overlaySentence } from "./words";
+import { type Source, useService } from "../services/polling";
+import { ago } from "../services/text";
+import { OverlayGraph } from "./graph";
+import { MembershipEvents, Nodes } from "./lists";
+import { OverlayHistory, type OverlayNode, type OverlayState } from "./model";
+import { describeChanges, formatCost, overlaySentence } from "./text";
 
-const SOURCE: Source<OverlayTold, OverlayNow> = {
+const SOURCE: Source<OverlayStatus, OverlayState> = {
   status: trackers.status,
-  watch: () => new OverlayWatch(),
+  history: () => new OverlayHistory(),
 };
 
 export function TrackerView({ address }: { address: string }) {
   const of = useService(address, SOURCE);
   return (
-    <ServiceFrame kind="tracker" address={address} of={of} news={changeWords}>
-      {(now) => <Stage now={now} />}
+    <ServiceFrame kind="tracker" address={address} of={of} describeChange={describeChanges}>
+      {(now) => <TrackerBody now={now} />}
     </ServiceFrame>
   );
 }
 
-function Stage({ now }: { now: OverlayNow }) {
+function TrackerBody({ now }: { now: OverlayState }) {
   const [chosen, choose] = useState<string | null>(null);
   const node = now.nodes.find(({ node }) => node === chosen);
   return (
     <div class="tracker-stage">
       <figure>
         <div class="tracker-picture">
-          <Picture now={now} chosen={chosen} choose={choose} />
+          <OverlayGraph now={now} chosen={chosen} choose={choose} />
           {now.totals.nodes === 0 && (
             <p class="graph-empty">
               <span>
@@ -42,21 +42,21 @@ function Stage({ now }: { now: OverlayNow }) {
             </p>
           )}
         </div>
-        {node ? <Links of={node} /> : now.links.length > 0 && <Reading />}
+        {node ? <Links of={node} /> : now.links.length > 0 && <GraphCaption />}
       </figure>
       <section class="tracker-lists">
         <h2 data-testid="tracker-words">{overlaySentence(now)}</h2>
         <Nodes now={now} chosen={chosen} choose={choose} />
-        <GoneWords now={now} />
+        <RemovedNodes now={now} />
         <h2>Membership events</h2>
-        <Happened now={now} choose={choose} />
+        <MembershipEvents now={now} choose={choose} />
       </section>
     </div>
   );
 }
 
 /** The caption that explains the graph. */
-function Reading() {
+function GraphCaption() {
   return (
     <figcaption class="quiet">
       Cheaper links are wider and shorter. A node's ring empties while its heartbeat is overdue.
@@ -73,7 +73,7 @@ function Links({ of: { node, links } }: { of: OverlayNode }) {
       <ul class="number">
         {links.map(({ to, cost_ms }) => (
           <li key={to}>
-            {to} <span class="quiet">{costWords(cost_ms)}</span>
+            {to} <span class="quiet">{formatCost(cost_ms)}</span>
           </li>
         ))}
       </ul>
@@ -84,7 +84,7 @@ function Links({ of: { node, links } }: { of: OverlayNode }) {
 /** Maximum number of removed nodes listed. */
 const NAMED_MAX = 5;
 
-function GoneWords({ now: { gone } }: { now: OverlayNow }) {
+function RemovedNodes({ now: { gone } }: { now: OverlayState }) {
   if (gone.length === 0) return null;
   const names = gone.slice(0, NAMED_MAX).map(([node, ago_s]) => `${node} ${ago(ago_s * 1000)}`);
   const more = gone.length > NAMED_MAX ? `, and ${gone.length - NAMED_MAX} more` : "";

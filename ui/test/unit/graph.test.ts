@@ -4,21 +4,21 @@ import { describe, expect, it } from "vitest";
 import type { PeerRow } from "../../src/api/types";
 import { inPolygon } from "../../src/graph/lasso";
 import { scale } from "../../src/graph/layout/mds";
-import { geographic, sunflower } from "../../src/graph/layout/places";
-import { type Branch, branchesOf, forest, radial, wayTo } from "../../src/graph/layout/tree";
-import { nearest, Places } from "../../src/graph/nearby";
+import { geographic, sunflower } from "../../src/graph/layout/sites";
+import { type Branch, branchesOf, forest, pathTo, radial } from "../../src/graph/layout/tree";
 import { Arrangement } from "../../src/graph/paint/arrange";
-import { hitLink } from "../../src/graph/paint/hit";
+import { hitLink } from "../../src/graph/paint/hit-test";
 import { Links } from "../../src/graph/paint/links";
 import { shortest } from "../../src/graph/paint/paths";
 import { Scene, unitsOf } from "../../src/graph/paint/scene";
+import { nearest, SpatialIndex } from "../../src/graph/spatial-index";
 import { packed } from "../../src/graph/tree";
 import { connected, grouping } from "../../src/model/grouping";
 import { partitionAt, sidesOf } from "../../src/model/partition";
-import { sitesOf } from "../../src/model/places";
-import type { Bench } from "../../src/model/run";
-import { revive, snapshot } from "../../src/model/snapshot";
-import { benchOf } from "./bench";
+import type { RunModel } from "../../src/model/run";
+import { sitesOf } from "../../src/model/sites";
+import { restore, snapshot } from "../../src/model/snapshot";
+import { modelOf } from "./run-model";
 
 const span = (ms: number) => ({ secs: Math.floor(ms / 1000), nanos: (ms % 1000) * 1e6 });
 const REGIONS = {
@@ -37,8 +37,8 @@ function distance(points: Float32Array, a: number, b: number): number {
   return Math.hypot(at(2 * a) - at(2 * b), at(2 * a + 1) - at(2 * b + 1));
 }
 
-describe("places", () => {
-  it("keep the proportions of distances that fit into a plane", () => {
+describe("the site layout", () => {
+  it("preserves the ratios of planar distances", () => {
     const corners = [0, 0, 3, 0, 3, 4, 0, 4];
     const given = new Float64Array(16);
     for (let a = 0; a < 4; a++)
@@ -50,7 +50,7 @@ describe("places", () => {
     expect(distance(points, 1, 3) / unit).toBeCloseTo(5, 3);
   });
 
-  it("are in the plan when it has regions or a small matrix", () => {
+  it("reads sites from a plan with regions or a latency matrix", () => {
     expect(sitesOf(REGIONS)?.names).toEqual(["eu", "us", "asia"]);
     expect(sitesOf(REGIONS)?.latency[2]).toBeCloseTo(0.09);
     const matrix = { sites: 2, round_trip_us: [100, 20_000, 20_000, 100] };
@@ -59,9 +59,9 @@ describe("places", () => {
     expect(sitesOf(null)).toBeNull();
   });
 
-  it("hold their peers together: number p at place (p - 1) % places", () => {
+  it("places peer p near site (p - 1) % sites", () => {
     const sites = sitesOf(REGIONS);
-    if (!sites) throw new Error("there are regions");
+    if (!sites) throw new Error("expected sites");
     const peers = Array.from({ length: 30 }, (_, i) => i + 1);
     const points = geographic(sites, peers);
     // Append three points for the centroids of the sites.
@@ -76,7 +76,7 @@ describe("places", () => {
     }
   });
 
-  it("give every peer of a place a spot of its own", () => {
+  it("gives every peer of a site a distinct position", () => {
     const spots = sunflower(200, 1, 2, 0.5);
     for (let i = 0; i < 200; i++) {
       expect(Math.hypot((spots[2 * i] ?? 0) - 1, (spots[2 * i + 1] ?? 0) - 2)).toBeLessThan(0.5);
@@ -92,7 +92,7 @@ describe("the tree of first deliveries", () => {
     { peer: 4, parent: 3, t: 0.3 },
   ];
 
-  it("puts who began into the middle and each message one ring further", () => {
+  it("puts the origin at the centre and each hop one ring further out", () => {
     const points = radial(branches, [1, 2, 3, 4]);
     const far = [0, 1, 2, 3].map((i) => Math.hypot(points[2 * i] ?? 0, points[2 * i + 1] ?? 0));
     expect(far[0]).toBeCloseTo(0);
@@ -101,17 +101,17 @@ describe("the tree of first deliveries", () => {
     expect(far[3]).toBeCloseTo(1);
   });
 
-  it("puts those whom nobody reached outside", () => {
+  it("puts unreached peers on an outer ring", () => {
     const points = radial(branches, [1, 2, 3, 4, 5]);
     expect(Math.hypot(points[8] ?? 0, points[9] ?? 0)).toBeCloseTo(1.25);
   });
 
-  it("tells the way to a peer", () => {
-    expect(wayTo(branches, 4)).toEqual([1, 3, 4]);
-    expect(wayTo(branches, 1)).toEqual([1]);
+  it("returns the path from the root to a peer", () => {
+    expect(pathTo(branches, 4)).toEqual([1, 3, 4]);
+    expect(pathTo(branches, 1)).toEqual([1]);
   });
 
-  it("begins with the first of those that heard from each other", () => {
+  it("breaks a cycle at the peer that was reached first", () => {
     const circle = [
       { peer: 2, parent: 1, t: 0.2 },
       { peer: 1, parent: 2, t: 0.1 },
@@ -119,12 +119,12 @@ describe("the tree of first deliveries", () => {
     ];
     const grown = forest(circle);
     expect(grown.map((b) => b.peer)).toEqual([2, 3]);
-    expect(wayTo(grown, 3)).toEqual([1, 2, 3]);
+    expect(pathTo(grown, 3)).toEqual([1, 2, 3]);
     const points = radial(grown, [1, 2, 3]);
     expect(Math.max(...points.map(Math.abs))).toBeLessThanOrEqual(1.0001);
   });
 
-  it("travels between threads", () => {
+  it("round-trips through its packed form", () => {
     expect(branchesOf(packed(branches))).toEqual(branches);
   });
 });
@@ -140,7 +140,7 @@ describe("partitions", () => {
     ],
   };
 
-  it("are in force from their time until they are healed", () => {
+  it("are active from their start until they are healed", () => {
     expect(partitionAt(plan, 2.9)).toBeNull();
     expect(partitionAt(plan, 3)).toHaveLength(2);
     expect(partitionAt(plan, 5.9)).toHaveLength(2);
@@ -148,14 +148,14 @@ describe("partitions", () => {
     expect(partitionAt(undefined, 6)).toBeNull();
   });
 
-  it("put each peer on the first side that has it, and the rest on one more", () => {
+  it("put each peer in the first group that lists it, and the rest on an extra side", () => {
     const sides = sidesOf(partitionAt(plan, 4) ?? [], 6);
     expect([...(sides?.of.slice(1) ?? [])]).toEqual([1, 0, 1, 0, 2, 2]);
     expect(sides?.counts).toEqual([2, 2, 2]);
     expect(sidesOf(["all"], 3)?.counts).toEqual([3]);
   });
 
-  it("are those that the run drew, and not guessed when nobody said which", () => {
+  it("use the listed peers of a random group, and are unknown without that list", () => {
     const drawn = { count: 2, draw: 1 };
     expect(sidesOf([{ random: drawn }], 6)).toBeNull();
     const sides = sidesOf([{ random: { ...drawn, peers: [2, 5] } }], 6);
@@ -164,42 +164,42 @@ describe("partitions", () => {
 });
 
 describe("groups", () => {
-  it("hold those who are connected, whatever the direction", () => {
-    const bench = benchOf(6, [
+  it("are the weakly connected components", () => {
+    const model = modelOf(6, [
       [3, 2, 0, 1],
       [3, 4, 0, 1],
       [6, 5, 0, 1],
     ]);
-    const { of, counts, names } = connected(bench.edges, 6);
+    const { of, counts, names } = connected(model.edges, 6);
     expect([...of.slice(1)]).toEqual([0, 1, 1, 1, 2, 2]);
     expect(counts).toEqual([1, 3, 2]);
     expect(names[1]).toBe("Component of peer 2");
   });
 
-  it("do not hold those whose messages were all lost", () => {
-    const bench = benchOf(2, []);
-    bench.take({ type: "frame", t: 1, edges: [[1, 2, 0, 0, 3, 96, 3]] });
-    expect(connected(bench.edges, 2).counts).toEqual([1, 1]);
+  it("ignore links whose messages were all lost", () => {
+    const model = modelOf(2, []);
+    model.apply({ type: "frame", t: 1, edges: [[1, 2, 0, 0, 3, 96, 3]] });
+    expect(connected(model.edges, 2).counts).toEqual([1, 1]);
   });
 
-  it("stand for their peers until they are opened; a group of one is its peer", () => {
-    const bench = benchOf(4, [
+  it("replace their peers until expanded, unless they have only one peer", () => {
+    const model = modelOf(4, [
       [1, 2, 0, 1],
       [2, 3, 0, 1],
       [3, 4, 0, 1],
     ]);
-    bench.run.plan = {
+    model.run.plan = {
       network: {
         latency: { regions: { names: ["a", "b", "c"], latency: new Array(9).fill(span(5)) } },
       },
     };
-    const groups = grouping(bench, "place");
+    const groups = grouping(model, "place");
     expect(groups?.counts).toEqual([2, 1, 1]);
-    expect([...unitsOf(bench, null, groups, [])]).toEqual([-1, 2, 3]);
-    expect([...unitsOf(bench, null, groups, [0])]).toEqual([1, 2, 3, 4]);
-    const scene = new Scene(bench, unitsOf(bench, null, groups, []), groups);
+    expect([...unitsOf(model, null, groups, [])]).toEqual([-1, 2, 3]);
+    expect([...unitsOf(model, null, groups, [0])]).toEqual([1, 2, 3, 4]);
+    const scene = new Scene(model, unitsOf(model, null, groups, []), groups);
     const links = new Links();
-    links.gather(bench, scene, null, new Set());
+    links.gather(model, scene, null, new Set());
     const ends = links.list.map((l) => [scene.units[l.from], scene.units[l.to]]);
     expect(ends).toEqual([
       [-1, 2],
@@ -208,29 +208,29 @@ describe("groups", () => {
     ]);
   });
 
-  it("sum up the links between them", () => {
-    const bench = benchOf(4, [
+  it("merge the links between them", () => {
+    const model = modelOf(4, [
       [1, 3, 0, 1],
       [2, 4, 0, 2],
       [1, 2, 0, 3],
     ]);
     const groups = { of: Int32Array.from([-1, 0, 0, 1, 1]), names: ["a", "b"], counts: [2, 2] };
-    const scene = new Scene(bench, unitsOf(bench, null, groups, []), groups);
+    const scene = new Scene(model, unitsOf(model, null, groups, []), groups);
     const links = new Links();
-    links.gather(bench, scene, null, new Set());
+    links.gather(model, scene, null, new Set());
     expect(links.list).toHaveLength(1);
     expect(links.list[0]).toMatchObject({ from: 0, to: 1, count: 2, bytes: 192, last: 2 });
   });
 });
 
-describe("ways", () => {
+describe("shortest paths", () => {
   const edgesOf = (links: [number, number][]) =>
-    benchOf(
+    modelOf(
       9,
       links.map(([a, b]) => [a, b, 0, 1]),
     ).edges.list;
 
-  it("are as short as can be, along the messages", () => {
+  it("follow the direction of messages", () => {
     const edges = edgesOf([
       [1, 2],
       [2, 3],
@@ -241,7 +241,7 @@ describe("ways", () => {
     expect(shortest(edges, 1, 4)).toEqual({ peers: [1, 5, 4], forward: true });
   });
 
-  it("go against messages only when there is no other", () => {
+  it("ignore direction only if there is no directed path", () => {
     const edges = edgesOf([
       [2, 1],
       [2, 3],
@@ -252,15 +252,15 @@ describe("ways", () => {
   });
 });
 
-describe("what is under the pointer", () => {
+describe("hit testing", () => {
   function placed(units: number[], places: number[]) {
     return {
       ...{ units: Int32Array.from(units), places: Float32Array.from(places), sizes: null },
-      ...{ gap: 1, inner: null, anew: false },
+      ...{ gap: 1, inner: null, isNew: false },
     };
   }
 
-  it("is the nearest disc within its reach, as by looking at each", () => {
+  it("finds the same nearest disc as a linear scan", () => {
     let seed = 7;
     const random = () => {
       seed = (seed * 1103515245 + 12345) % 2147483648;
@@ -271,7 +271,7 @@ describe("what is under the pointer", () => {
       Array.from({ length: 200 }, (_, i) => i + 1),
       spots,
     );
-    const index = new Places(all);
+    const index = new SpatialIndex(all);
     for (let i = 0; i < 300; i++) {
       const at: [number, number] = [random() * 1.2 - 0.1, random() * 1.2 - 0.1];
       const far = (k: number) =>
@@ -283,18 +283,18 @@ describe("what is under the pointer", () => {
     }
   });
 
-  it("is a peer before the group it stands in", () => {
-    const index = new Places(placed([-1, 5], [0, 0, 0.4, 0]));
+  it("prefers a peer to the group that contains it", () => {
+    const index = new SpatialIndex(placed([-1, 5], [0, 0, 0.4, 0]));
     expect(nearest(index, [0.35, 0], (i) => (i === 0 ? 1 : 0.1))).toBe(1);
     expect(nearest(index, [-0.3, 0], (i) => (i === 0 ? 1 : 0.1))).toBe(0);
   });
 
-  it("is a link when it is close to its line or curve", () => {
-    const bench = benchOf(2, [[1, 2, 0, 1]]);
-    const scene = new Scene(bench, unitsOf(bench, null, null, []), null);
+  it("finds a link near its line or curve", () => {
+    const model = modelOf(2, [[1, 2, 0, 1]]);
+    const scene = new Scene(model, unitsOf(model, null, null, []), null);
     scene.places = Float32Array.from([-1, 0, 1, 0]);
     const links = new Links();
-    links.gather(bench, scene, null, new Set());
+    links.gather(model, scene, null, new Set());
     const look = [
       { x: 0, y: 0, scale: 100 },
       { width: 400, height: 200 },
@@ -308,7 +308,7 @@ describe("what is under the pointer", () => {
     expect(hit([200, 100], true)).toBe(false);
   });
 
-  it("is inside a lasso, also one with a bay", () => {
+  it("detects points inside a concave lasso", () => {
     const bay: [number, number][] = [
       [0, 0],
       [10, 0],
@@ -325,23 +325,23 @@ describe("what is under the pointer", () => {
 });
 
 describe("an arrangement", () => {
-  const sceneOf = (bench: Bench) => new Scene(bench, unitsOf(bench, null, null, []), null);
+  const sceneOf = (model: RunModel) => new Scene(model, unitsOf(model, null, null, []), null);
 
-  it("stays as it is when the run is told anew", () => {
-    const bench = benchOf(12, []);
+  it("keeps dragged positions when the scene is rebuilt", () => {
+    const model = modelOf(12, []);
     const arrangement = new Arrangement(() => {});
-    const before = sceneOf(bench);
+    const before = sceneOf(model);
     expect(arrangement.place(before, "ring")).toBe(true);
     arrangement.drag(3, 0.2, 0.3, false);
-    const after = sceneOf(bench);
+    const after = sceneOf(model);
     expect(arrangement.place(after, "ring")).toBe(false);
     expect([...after.places]).toEqual([...before.places]);
     expect(after.places[4]).toBeCloseTo(0.2);
   });
 
-  it("takes the protocol's own places", () => {
-    const bench = benchOf(2, []);
-    bench.take({
+  it("uses the positions reported by the protocol", () => {
+    const model = modelOf(2, []);
+    model.apply({
       type: "frame",
       t: 1,
       positions: [
@@ -349,26 +349,26 @@ describe("an arrangement", () => {
         [2, 1, 1],
       ],
     });
-    const scene = sceneOf(bench);
+    const scene = sceneOf(model);
     new Arrangement(() => {}).place(scene, "own");
     expect([...scene.places]).toEqual([0, -0.5, 1, 1]);
   });
 });
 
-it("is the same run on another thread", () => {
-  const bench = benchOf(3, [
+it("restores an equal run model from a cloned snapshot", () => {
+  const model = modelOf(3, [
     [1, 2, 0, 0.5],
     [1, 2, 1, 1.5],
     [2, 3, 0, 1],
   ]);
   const rows: PeerRow[] = [[2, 3, 1, [[0, 4, 8]], [0], 77]];
-  bench.take({ type: "frame", t: 2, peers: rows, labels: { 3: "ten" }, edges_hidden: 5 });
-  const copy = revive(structuredClone(snapshot(bench)));
-  expect(copy.edges.list).toEqual(bench.edges.list);
+  model.apply({ type: "frame", t: 2, peers: rows, labels: { 3: "ten" }, edges_hidden: 5 });
+  const copy = restore(structuredClone(snapshot(model)));
+  expect(copy.edges.list).toEqual(model.edges.list);
   expect(copy.edges.hidden).toBe(5);
-  expect(copy.t).toBe(bench.t);
+  expect(copy.t).toBe(model.t);
   expect(copy.peers.targets(2)).toEqual([[0, 4, 8]]);
-  expect([...copy.peers.status]).toEqual([...bench.peers.status]);
+  expect([...copy.peers.status]).toEqual([...model.peers.status]);
   expect(copy.peers.label(3)).toBe("ten");
-  expect(copy.caption(2)).toBe(bench.caption(2));
+  expect(copy.caption(2)).toBe(model.caption(2));
 });

@@ -2,28 +2,28 @@
 
 import { expect, it } from "vitest";
 import { append, join } from "../../src/log/lines";
-import { isGap } from "../../src/model/journal";
-import { line } from "./line";
+import { isGap } from "../../src/model/log-buffer";
+import { line } from "./log-line";
 
 const names = (entries: readonly object[]) =>
   entries.map((e) => ("gap" in e ? `+${e.gap}` : (e as { id: string }).id));
 
-it("continues behind the last line that both know", () => {
+it("appends the live events after the last event in both lists", () => {
   const found = ["1", "2", "3"].map((id) => line({ id, t: Number(id) }));
-  const heard = [{ gap: 4 }, line({ id: "3", t: 3 }), { gap: 2 }, line({ id: "9", t: 9 })];
-  expect(names(join(found, heard))).toEqual(["1", "2", "3", "+2", "9"]);
+  const live = [{ gap: 4 }, line({ id: "3", t: 3 }), { gap: 2 }, line({ id: "9", t: 9 })];
+  expect(names(join(found, live))).toEqual(["1", "2", "3", "+2", "9"]);
 });
 
-it("shows what was heard when nothing was found, and what was found when nothing was heard", () => {
-  const heard = [line({ id: "1" })];
-  expect(join([], heard)).toBe(heard);
+it("returns the other list if either is empty", () => {
+  const live = [line({ id: "1" })];
+  expect(join([], live)).toBe(live);
   expect(names(join([line({ id: "7" })], []))).toEqual(["7"]);
 });
 
-it("leaves out what was heard before the found lines end", () => {
+it("omits live events older than the last fetched event", () => {
   const found = [line({ id: "5", t: 5 })];
-  const heard = [line({ id: "4", t: 4 }), line({ id: "6", t: 6 })];
-  expect(names(join(found, heard)).filter((n) => !n.startsWith("+"))).toEqual(["5", "6"]);
+  const live = [line({ id: "4", t: 4 }), line({ id: "6", t: 6 })];
+  expect(names(join(found, live)).filter((n) => !n.startsWith("+"))).toEqual(["5", "6"]);
 });
 
 it("appends a newer page without repeating a line", () => {

@@ -1,11 +1,11 @@
 // Tests of the link density map, the link budget and the expansion of cells.
 
 import { describe, expect, it } from "vitest";
-import { cellsInSight } from "../../src/graph/looking";
+import { expandedCells } from "../../src/graph/expanded-cells";
 import { Density } from "../../src/graph/paint/density";
-import { Pace } from "../../src/graph/paint/pace";
+import { LinkBudget } from "../../src/graph/paint/link-budget";
 import { pack, type Raster, type Rgb } from "../../src/graph/paint/raster";
-import type { Stage } from "../../src/graph/stage";
+import type { Viewport } from "../../src/graph/viewport";
 
 const BLUE = pack("#0000ff");
 const RED = pack("#ff0000");
@@ -27,8 +27,8 @@ function covers(density: Density, strength = 1): Map<Rgb, number[]> {
 
 const at = (x: number, y: number) => y * SIDE + x;
 
-describe("summed links", () => {
-  it("are darkest where most cross, whatever their order", () => {
+describe("the link density map", () => {
+  it("is darkest where most links cross, regardless of their order", () => {
     const lines: [number, number, number, number][] = [
       [0, 5, 19, 5],
       [0, 10, 19, 10],
@@ -44,7 +44,7 @@ describe("summed links", () => {
     expect(cover[at(1, 1)]).toBe(0);
   });
 
-  it("thin out from sender to receiver", () => {
+  it("fades from sender to receiver", () => {
     const density = new Density(SIDE, SIDE);
     density.add(0, 3, 19, 3, 1, BLUE);
     const cover = covers(density).get(BLUE) ?? [];
@@ -52,7 +52,7 @@ describe("summed links", () => {
     expect(cover[at(18, 3)]).toBeGreaterThan(0);
   });
 
-  it("are cut at the edges of the picture, and leave it alone when none is in sight", () => {
+  it("clips links to the canvas and draws nothing for off-screen links", () => {
     const density = new Density(SIDE, SIDE);
     density.add(-1e6, 4, 1e6, 4, 1, BLUE);
     const cover = covers(density).get(BLUE) ?? [];
@@ -63,7 +63,7 @@ describe("summed links", () => {
     expect(covers(outside).size).toBe(0);
   });
 
-  it("keep kinds apart and can be dimmed", () => {
+  it("keeps colours separate and can be dimmed", () => {
     const density = new Density(SIDE, SIDE);
     density.add(0, 2, 19, 2, 1, BLUE);
     density.add(0, 8, 19, 8, 1, RED);
@@ -74,34 +74,34 @@ describe("summed links", () => {
   });
 });
 
-it("draws fewer links when pictures take too long, and more when there is time", () => {
-  const pace = new Pace(12);
+it("draws fewer links when frames are slow and more when they are fast", () => {
+  const pace = new LinkBudget(12);
   const start = pace.links(false);
-  for (let i = 0; i < 20; i++) pace.took(100);
+  for (let i = 0; i < 20; i++) pace.record(100);
   expect(pace.links(false)).toBe(400);
-  for (let i = 0; i < 100; i++) pace.took(1);
+  for (let i = 0; i < 100; i++) pace.record(1);
   expect(pace.links(false)).toBeGreaterThan(start);
   expect(pace.links(true)).toBeLessThan(1000);
 });
 
 describe("cells", () => {
   /** A grid of 1,000 cells of size `cell`, 40 per row, starting at the top left corner. */
-  function stageOf(cell: number): Stage {
-    const stage = {
-      ...{ cell, size: { width: 800, height: 600 }, bench: { groups: { count: 1000 } } },
+  function viewportOf(cell: number): Viewport {
+    const viewport = {
+      ...{ cell, size: { width: 800, height: 600 }, model: { groups: { count: 1000 } } },
       at: (i: number) => [((i % 40) + 0.5) * cell, (Math.floor(i / 40) + 0.5) * cell],
     };
-    return stage as unknown as Stage;
+    return viewport as unknown as Viewport;
   }
 
-  it("stay whole until they are large", () => {
-    expect(cellsInSight(stageOf(15))).toEqual([]);
-    expect(cellsInSight(stageOf(100))).toEqual([]);
+  it("stay collapsed while they are small", () => {
+    expect(expandedCells(viewportOf(15))).toEqual([]);
+    expect(expandedCells(viewportOf(100))).toEqual([]);
   });
 
-  it("dissolve when they are in sight, at most sixteen, the nearest to the middle", () => {
-    expect(cellsInSight(stageOf(400))).toEqual([0, 1, 40, 41]);
-    const near = cellsInSight(stageOf(120));
+  it("expand when visible, up to the sixteen nearest the centre", () => {
+    expect(expandedCells(viewportOf(400))).toEqual([0, 1, 40, 41]);
+    const near = expandedCells(viewportOf(120));
     expect(near).toHaveLength(16);
     // The centre of the viewport is in the third row, in the fourth cell.
     expect(near).toContain(83);

@@ -19,23 +19,23 @@ const data: PlotData = {
 };
 
 describe("plots", () => {
-  it("keep a name from becoming a formula", () => {
+  it("escape CSV fields that a spreadsheet would treat as formulas", () => {
     expect(csv({ ...data, xName: "=1+1", xUnit: "" })).toMatch(/^'=1\+1,/);
   });
 
-  it("become tables that keep gaps, spreads and quotes", () => {
+  it("export gaps, bands and quotes to CSV", () => {
     expect(csv(data)).toBe(
       'time [s],"say, ""a"" [messages/s]",b [messages/s],b low [messages/s],b high [messages/s]\r\n' +
         "0,1,4,3,5\r\n1,,5,,\r\n2,3,6,6,7\r\n",
     );
   });
 
-  it("find the place that is nearest, and the column that holds", () => {
+  it("find the nearest x value and the containing step", () => {
     expect([-1, 0.4, 0.6, 9].map((at) => nearest(data.x, at))).toEqual([0, 0, 1, 2]);
     expect([-1, 0.4, 0.6, 1, 9].map((at) => column(data.x, at))).toEqual([0, 0, 0, 1, 2]);
   });
 
-  it("begin at zero, show all of a spread, and need no values", () => {
+  it("start the y axis at zero, include bands and accept empty data", () => {
     const frame = { left: 10, top: 0, width: 100, height: 100 };
     const { x, y } = scales(data, frame);
     expect([x(0), x(2), y(0)]).toEqual([10, 110, 100]);
@@ -43,14 +43,14 @@ describe("plots", () => {
     expect(scales({ ...data, x: [], curves: [] }, frame).y(0)).toBe(100);
   });
 
-  it("use a logarithm only where there is one", () => {
+  it("use a logarithmic scale only for positive values", () => {
     const frame = { left: 0, top: 0, width: 100, height: 100 };
     const decades = { ...data, x: [1, 10, 100], logX: true };
     expect(scales(decades, frame).x(10)).toBeCloseTo(50);
     expect(scales({ ...data, logX: true }, frame).x(1)).toBeCloseTo(50);
   });
 
-  it("say values with their units", () => {
+  it("format values with their units", () => {
     expect(inUnit(1234, "messages/s")).toBe("1.23 k messages/s");
     expect(inUnit(0.0123, "s")).toBe("12.3 ms");
     expect(inUnit(12, "peers")).toBe("12 peers");
@@ -60,12 +60,12 @@ describe("plots", () => {
     expect(onAxis(50_000, "B/s")).toBe("50 kB");
   });
 
-  it("have file names without surprises", () => {
+  it("derive safe file names from titles", () => {
     expect(fileName("Latency: push / pull", "svg")).toBe("latency-push-pull.svg");
     expect(fileName("…", "csv")).toBe("plot.csv");
   });
 
-  it("write histograms bucket by bucket", () => {
+  it("export histograms with one row per bucket", () => {
     const of = { id: "h", name: "h", unit: "s", p50: 1, p90: 2, p99: 2, max: 2, n: 3 };
     expect(histogramCsv({ ...of, buckets: [[0, 1, 2]] })).toBe(
       "from [s],to [s],count\r\n0,1,2\r\n",

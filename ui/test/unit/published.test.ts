@@ -4,9 +4,9 @@ import { describe, expect, it } from "vitest";
 import type { Frame } from "../../src/api/types";
 import { type Log, Published } from "../../src/model/published";
 import { columnsOf, lastIndex } from "../../src/protocol/columns";
-import { rendered } from "../../src/words/values";
+import { formatDebugText } from "../../src/text/values";
 
-describe("values", () => {
+describe("debug text", () => {
   it.each([
     ['Got { call: 3, result: Ok(Some("x")) }', 'Got: call 3, result "x"'],
     ["Ok(Some(Seen([Dot { actor: 1, counter: 2 }])))", "Seen [Dot(actor 1, counter 2)]"],
@@ -19,8 +19,8 @@ describe("values", () => {
     ["A(\n    B {\n        c: [\n  1,\n  2,\n ],\n    },\n)", "A B: c [1, 2]"],
     ['{"type": "read"}', '{"type": "read"}'],
     ["Leader is peer 3 (term 2)", "Leader is peer 3 (term 2)"],
-  ])("render %s", (text, expected) => {
-    expect(rendered(text)).toBe(expected);
+  ])("is formatted for display: %s", (text, expected) => {
+    expect(formatDebugText(text)).toBe(expected);
   });
 });
 
@@ -54,7 +54,7 @@ describe("logs side by side", () => {
 it("forgets what a peer published before it restarted", () => {
   const published = new Published();
   const take = (...rows: [number, string, string][]) =>
-    published.take({ published: rows } as unknown as Frame);
+    published.apply({ published: rows } as unknown as Frame);
   take([1, "role", "leader\tterm 2"], [2, "role", "follower"], [1, "log", "Log\t1\t0\t2 a b"]);
   expect(published.roles.get(1)).toEqual({ name: "leader", detail: "term 2" });
   expect(published.logs.get("Log")?.get(1)?.runs).toEqual([{ count: 2, text: "a b" }]);

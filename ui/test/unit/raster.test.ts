@@ -30,7 +30,7 @@ function drawn(draw: (raster: Raster) => void): (x: number, y: number) => number
 }
 
 describe("a tapered line", () => {
-  it("is wide where it begins and narrow where it ends", () => {
+  it("is wide at its start and narrow at its end", () => {
     const dark = drawn((r) => r.taper(0, 5, 19, 5, 5, INK, 1));
     const column = (x: number) =>
       Array.from({ length: 10 }, (_, y) => dark(x, y)).reduce((a, b) => a + b);
@@ -41,12 +41,12 @@ describe("a tapered line", () => {
     expect(dark(10, 0)).toBe(0);
   });
 
-  it("mixes with what lies under it", () => {
+  it("blends with the background", () => {
     const dark = drawn((r) => r.taper(10, 0, 10, 9, 6, INK, 0.5));
     expect(dark(10, 1)).toBeCloseTo(0.5, 1);
   });
 
-  it("is cut at the picture's edge, wherever it comes from", () => {
+  it("is clipped at every edge of the raster", () => {
     const dark = drawn((r) => {
       r.taper(-500, -300, 600, 400, 9, INK, 1);
       r.taper(5, -1000, 5, 1000, 3, INK, 1);
@@ -57,10 +57,10 @@ describe("a tapered line", () => {
   });
 });
 
-describe("a small picture", () => {
+describe("a sprite", () => {
   const sprite = { side: 2, pixels: Int32Array.from([INK, INK, INK, 0]) };
 
-  it("is copied with its middle where told, holes and all", () => {
+  it("is drawn centred on the given point, keeping transparent pixels", () => {
     const dark = drawn((r) => r.blit(sprite, 5, 5));
     expect(dark(4, 4)).toBeCloseTo(1, 1);
     expect(dark(5, 4)).toBeCloseTo(1, 1);
@@ -68,7 +68,7 @@ describe("a small picture", () => {
     expect(dark(6, 5)).toBe(0);
   });
 
-  it("may be dimmed, and may lie across the edge", () => {
+  it("can be dimmed and can overlap the edge", () => {
     const dark = drawn((r) => {
       r.blit(sprite, 0, 0);
       r.blit(sprite, 20, 10);

@@ -3,11 +3,11 @@
 import { describe, expect, it } from "vitest";
 import type { GaugeRow } from "../../src/api/types";
 import { Gauges } from "../../src/model/gauges";
-import { answerWords } from "../../src/replicas/answers";
-import { gapOf, hasReplicas, replicasOf } from "../../src/replicas/model";
-import { cellSentence, gapSentence, lineName, lineTitle } from "../../src/replicas/words";
+import { hasReplicas, lagOf, replicasOf } from "../../src/replicas/model";
+import { responseText } from "../../src/replicas/responses";
+import { cellSentence, lagSentence, streamName, streamTitle } from "../../src/replicas/text";
 import { isOffered } from "../../src/state/views";
-import { benchOf } from "./bench";
+import { modelOf } from "./run-model";
 
 const NAMES = [
   ...["replica timestamp 2", "value timestamp 2", "replica timestamp 1", "value timestamp 1"],
@@ -17,14 +17,14 @@ const NAMES = [
 
 function gauges(...rows: GaugeRow[]): Gauges {
   const of = new Gauges();
-  of.take(rows, NAMES);
+  of.apply(rows, NAMES);
   return of;
 }
 
 const label = String;
 
 describe("replicas", () => {
-  it("are the peers that tell how far they are", () => {
+  it("are identified by their replication gauges", () => {
     expect(hasReplicas(gauges([1, 9, 500]))).toBe(false);
     // A `log` gauge alone does not identify a replica.
     expect(hasReplicas(gauges([1, 6, 0]))).toBe(false);
@@ -32,7 +32,7 @@ describe("replicas", () => {
     expect(hasReplicas(gauges([1, 2, 1]))).toBe(true);
   });
 
-  it("hold and have executed what they measured, of the most that any holds", () => {
+  it("show received and executed counts against the maximum of any replica", () => {
     const { lines, rows } = replicasOf(
       gauges(
         [2, 0, 3],
@@ -81,10 +81,10 @@ describe("replicas", () => {
     ]);
   });
 
-  it("have a line for each life, and the forced updates come last", () => {
+  it("have one stream per incarnation, with forced updates last", () => {
     const { lines } = replicasOf(gauges([1, 5, 1], [1, 4, 1], [1, 0, 1], [1, 2, 1]));
     expect(lines.map(({ slot }) => slot)).toEqual(["1", "1.3fa", "2", "F"]);
-    expect(lines.map(lineTitle)).toEqual([
+    expect(lines.map(streamTitle)).toEqual([
       "updates from replica 1",
       "updates from replica 1, incarnation 3fa",
       "updates from replica 2",
@@ -92,34 +92,34 @@ describe("replicas", () => {
     ]);
   });
 
-  it("have short names for lines where there is little room", () => {
+  it("have short stream names", () => {
     const { lines } = replicasOf(gauges([1, 12, 1], [1, 5, 1], [1, 2, 1]));
-    expect(lines.map(lineName)).toEqual(["1", "3.ab12", "forced"]);
+    expect(lines.map(streamName)).toEqual(["1", "3.ab12", "forced"]);
   });
 
-  it("do not count how many lines have ended as updates", () => {
+  it("do not treat the retired-stream counter as a stream", () => {
     expect(replicasOf(gauges([1, 2, 1], [1, 11, 3])).lines.map(({ slot }) => slot)).toEqual(["1"]);
   });
 
-  it("have no line for one that has ended, whatever one says that is down", () => {
+  it("omit a retired stream even if a stale replica still reports it", () => {
     const of = gauges([1, 2, 5], [1, 0, 3], [2, 2, 5], [2, 0, 4]);
     expect(replicasOf(of).lines.map(({ slot }) => slot)).toEqual(["1", "2"]);
-    of.take([[1, 0, 0]], NAMES);
+    of.apply([[1, 0, 0]], NAMES);
     expect(replicasOf(of).lines.map(({ slot }) => slot)).toEqual(["1"]);
-    expect(gapOf(replicasOf(of)).missing).toEqual([]);
+    expect(lagOf(replicasOf(of)).missing).toEqual([]);
   });
 
-  it("are not waited for when they are no members", () => {
+  it("exclude non-members from the lag", () => {
     const of = gauges([1, 2, 5], [2, 2, 9], [2, 10, 0], [1, 10, 1]);
     const replicas = replicasOf(of);
     expect(replicas.rows.map(({ member }) => member)).toEqual([true, false]);
-    expect(gapOf(replicas)).toEqual({ all: 5, missing: [], pending: [[1, 5]] });
+    expect(lagOf(replicas)).toEqual({ all: 5, missing: [], pending: [[1, 5]] });
   });
 
-  it("keep their row when they boot, or when the page goes back, without what they said before", () => {
+  it("keep their row but lose their values after a restart or a seek", () => {
     const of = gauges([1, 2, 4], [2, 2, 4], [2, 8, 1]);
     expect(replicasOf(of).rows[1]?.service).toBe("offline");
-    of.take(
+    of.apply(
       [
         [2, 2, null],
         [2, 8, null],
@@ -134,19 +134,19 @@ describe("replicas", () => {
       service: "online",
     });
     expect(lines[0]?.most).toBe(4);
-    of.forget();
+    of.clear();
     expect(replicasOf(of).rows.map(({ silent }) => silent)).toEqual([true, true]);
     expect(hasReplicas(of)).toBe(true);
   });
 
-  it("are told apart in words", () => {
+  it("describe their lag in a sentence", () => {
     const of = gauges([1, 2, 5], [1, 3, 3], [2, 2, 4], [2, 3, 4]);
     const replicas = replicasOf(of);
-    expect(gapOf(replicas)).toEqual({ all: 5, missing: [[2, 1]], pending: [[1, 2]] });
-    expect(gapSentence(gapOf(replicas), 2, label)).toBe(
+    expect(lagOf(replicas)).toEqual({ all: 5, missing: [[2, 1]], pending: [[1, 2]] });
+    expect(lagSentence(lagOf(replicas), 2, label)).toBe(
       "5 updates; replica 2 is missing 1; replica 1 has yet to execute 2.",
     );
-    of.take(
+    of.apply(
       [
         [1, 3, 5],
         [2, 2, 5],
@@ -154,14 +154,14 @@ describe("replicas", () => {
       ],
       NAMES,
     );
-    expect(gapSentence(gapOf(replicasOf(of)), 2, label)).toBe(
+    expect(lagSentence(lagOf(replicasOf(of)), 2, label)).toBe(
       "5 updates, executed at all 2 replicas.",
     );
-    expect(gapSentence({ all: 0, missing: [], pending: [] }, 3, label)).toBe(
+    expect(lagSentence({ all: 0, missing: [], pending: [] }, 3, label)).toBe(
       "no replica has an update yet.",
     );
     const many = [1, 2, 3, 4, 5].map((peer): [number, number] => [peer, 1]);
-    expect(gapSentence({ all: 9, missing: many, pending: [] }, 6, label)).toBe(
+    expect(lagSentence({ all: 9, missing: many, pending: [] }, 6, label)).toBe(
       "9 updates; 5 replicas are missing updates.",
     );
     expect(cellSentence({ held: 5, executed: 3 }, 7)).toBe("received 5 of 7, executed 3");
@@ -172,33 +172,33 @@ describe("replicas", () => {
 });
 
 describe("the page", () => {
-  it("hears what peers measure, and forgets it with a fresh line", () => {
-    const bench = benchOf(3, []);
-    expect(isOffered("replicas", bench)).toBe(false);
-    expect(isOffered("log", bench)).toBe(true);
-    bench.take({
+  it("records gauges and clears them on a hello", () => {
+    const model = modelOf(3, []);
+    expect(isOffered("replicas", model)).toBe(false);
+    expect(isOffered("log", model)).toBe(true);
+    model.apply({
       type: "frame",
       t: 1,
       dict: { measures: NAMES },
       gauges: [[1, 2, 7]],
       gauges_left_out: 3,
     });
-    expect(bench.gauges.of(1).get("replica timestamp 1")).toBe(7);
-    expect(bench.gauges.leftOut).toBe(3);
-    expect(isOffered("replicas", bench)).toBe(true);
-    const { run, communities, kinds, targets } = bench;
+    expect(model.gauges.of(1).get("replica timestamp 1")).toBe(7);
+    expect(model.gauges.leftOut).toBe(3);
+    expect(isOffered("replicas", model)).toBe(true);
+    const { run, communities, kinds, targets } = model;
     const names = { communities, kinds, targets, measures: [] };
-    bench.take({ type: "hello", run, peers: 3, aggregated: false, past: true, ...names });
-    expect(bench.gauges.of(1).size).toBe(0);
-    expect(bench.gauges.leftOut).toBe(0);
-    expect(isOffered("replicas", bench)).toBe(true);
+    model.apply({ type: "hello", run, peers: 3, aggregated: false, past: true, ...names });
+    expect(model.gauges.of(1).size).toBe(0);
+    expect(model.gauges.leftOut).toBe(0);
+    expect(isOffered("replicas", model)).toBe(true);
   });
 
-  it("shows of an answer what it says", () => {
+  it("extracts the result from a response", () => {
     const text =
       "Answers([Answered { ticket: 0, session: s0, result: Ok(Some(Ratings(Rating(Some(4.5))))), token: Token { label: ⟨1:2⟩, time: 7 } }])";
-    expect(answerWords({ text, name: "Answers" })).toBe("Rating(Some(4.5))");
-    expect(answerWords({ text: "Switched(Offline)", name: "Switched" })).toBe("Switched(Offline)");
-    expect(answerWords({ text: "", name: "Told" })).toBe("Told");
+    expect(responseText({ text, name: "Answers" })).toBe("Rating(Some(4.5))");
+    expect(responseText({ text: "Switched(Offline)", name: "Switched" })).toBe("Switched(Offline)");
+    expect(responseText({ text: "", name: "Told" })).toBe("Told");
   });
 });

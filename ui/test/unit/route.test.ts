@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { format, parse, type Route, runRoute } from "../../src/state/route";
 
-describe("addresses", () => {
+describe("routes", () => {
   const routes: Route[] = [
     { at: "bench", experiment: null },
     { at: "bench", experiment: "flood-faults" },
@@ -19,11 +19,11 @@ describe("addresses", () => {
     { at: "tracker", address: "127.0.0.1:40231" },
   ];
 
-  it.each(routes)("come back as they went: %o", (route) => {
+  it.each(routes)("round-trip through the URL: %o", (route) => {
     expect(parse(format(route))).toEqual(route);
   });
 
-  it("forgive what is not understood", () => {
+  it("fall back to defaults for invalid parts", () => {
     expect(parse("#/run/r1/nothing?peer=x")).toEqual(runRoute("r1"));
     expect(parse("#/run/r1/graph?t=-1&link=3&event=x")).toEqual(runRoute("r1", { view: "graph" }));
     expect(parse("#/run/r1/spacetime?from=2&to=1&rows=x,0")).toEqual(

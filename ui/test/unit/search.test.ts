@@ -1,7 +1,7 @@
 // Tests of converting search box input into queries.
 
 import { describe, expect, it } from "vitest";
-import { EXAMPLES, isPattern, read } from "../../src/search/language";
+import { EXAMPLES, isPattern, parseQuery } from "../../src/search/query";
 
 describe("searches", () => {
   it.each([
@@ -11,18 +11,18 @@ describe("searches", () => {
     ["peer 12", { pattern: "peer 12" }],
     ["rumor 17", { text: "rumor 17" }],
     ["  ", { text: "" }],
-  ])("%s", (words, query) => {
-    expect(read(words)).toEqual(query);
+  ])("parse the query '%s'", (words, query) => {
+    expect(parseQuery(words)).toEqual(query);
   });
 
-  it("leave patterns to the lab", () => {
+  it("pass patterns to the lab unparsed", () => {
     const pattern = 'sent push then delivered "a then b" within 500ms on the same peer';
-    expect(read(` ${pattern} `)).toEqual({ pattern });
+    expect(parseQuery(` ${pattern} `)).toEqual({ pattern });
     expect(isPattern('note "then"')).toBe(false);
     expect(isPattern("sent not followed by delivered within 1s")).toBe(true);
   });
 
-  it("are shown by examples that the lab reads", () => {
-    for (const [words] of EXAMPLES) expect(read(words)).toEqual({ pattern: words });
+  it("treat every example as a pattern", () => {
+    for (const [words] of EXAMPLES) expect(parseQuery(words)).toEqual({ pattern: words });
   });
 });

@@ -1,8 +1,8 @@
 // Tests of the space-time diagram's geometry, hit testing and causal cones.
 
 import { describe, expect, it } from "vitest";
-import type { Spacetime } from "../../src/api/history";
-import { conesOf, inFuture, inPast, reaches, unknownEdges } from "../../src/spacetime/cones";
+import type { Spacetime } from "../../src/api/trace";
+import { conesOf, inFuture, inPast, reaches, unknownFrontier } from "../../src/spacetime/cones";
 import { sideOf } from "../../src/spacetime/draw/arrows";
 import { countAt } from "../../src/spacetime/draw/density";
 import { shapeOf } from "../../src/spacetime/draw/marks";
@@ -19,12 +19,12 @@ import {
   yOf,
   zoom,
 } from "../../src/spacetime/geometry";
-import { eventOf, hit, lineOf } from "../../src/spacetime/hit";
+import { eventOf, hit, lineOf } from "../../src/spacetime/hit-test";
 import { downSpans, pausedSpans } from "../../src/spacetime/landmarks";
-import { countOf, eventAt, peerOf, pictureOf } from "../../src/spacetime/picture";
-import { joined, readPeers, writePeers } from "../../src/spacetime/rows";
-import { estimate } from "../../src/spacetime/source";
-import { line } from "./line";
+import { estimate } from "../../src/spacetime/loader";
+import { formatPeers, joined, parsePeers } from "../../src/spacetime/rows";
+import { countOf, eventAt, peerOf, sceneOf } from "../../src/spacetime/scene";
+import { line } from "./log-line";
 
 const frame: Frame = { span: [1, 3], width: 878, height: 438, row: 40, scroll: 0 };
 
@@ -50,11 +50,11 @@ const answer: Spacetime = {
     [eventAt(1, 3), eventAt(7, 1), 1, 7, 1.5, 1.6, "push", false, 8],
   ],
 };
-const picture = pictureOf(answer, ["pull", "push"]);
+const scene = sceneOf(answer, ["pull", "push"]);
 const none = new Set<number>();
 
 describe("geometry", () => {
-  it("goes to pixels and back", () => {
+  it("converts times and rows to pixels and back", () => {
     for (const t of [1, 1.25, 2.9]) expect(timeAt(frame, xOf(frame, t))).toBeCloseTo(t, 9);
     for (const row of [0, 3, 9]) expect(rowAt(frame, yOf(frame, row))).toBe(row);
     expect(rowAt({ ...frame, scroll: 80 }, yOf(frame, 0))).toBe(2);
@@ -70,7 +70,7 @@ describe("geometry", () => {
     expect(around(0.1, 1, 10)).toEqual([0, 1]);
   });
 
-  it("puts ticks at round times with digits that tell them apart", () => {
+  it("puts ticks at round times with distinct labels", () => {
     const { step, at } = ticks(frame);
     expect(step).toBe(0.5);
     expect(at).toEqual([1, 1.5, 2, 2.5, 3]);
@@ -83,33 +83,33 @@ describe("geometry", () => {
 });
 
 describe("event ids", () => {
-  it("name the peer and its count, beyond what a number holds", () => {
+  it("encode a peer and a sequence number beyond the safe integer range", () => {
     const id = eventAt(16_000_000, 1_099_511_627_775);
     expect([peerOf(id), countOf(id)]).toEqual([16_000_000, 1_099_511_627_775]);
     expect(eventAt(3, 1)).toBe("3298534883329");
   });
 });
 
-describe("pictures", () => {
+describe("scenes", () => {
   it("give each peer its row and each message its ends", () => {
-    expect(picture.rowOf.get(1)).toBe(1);
-    expect(picture.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.fate])).toEqual([
+    expect(scene.rowOf.get(1)).toBe(1);
+    expect(scene.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.fate])).toEqual([
       [0, 1, 1, "delivered"],
       [1, 0, 0, "lost"],
       [1, -1, 1, "delivered"],
     ]);
-    expect(picture.byRow.map((row) => row.length)).toEqual([2, 3]);
+    expect(scene.byRow.map((row) => row.length)).toEqual([2, 3]);
   });
 
-  it("end a lost message half-way, leaning as those that arrive", () => {
-    const lost = picture.arrows[1];
+  it("end a lost message halfway, with the slope of a delivered one", () => {
+    const lost = scene.arrows[1];
     const [x0, y0, x1, y1] = (lost && lineOf(frame, lost)) ?? [];
     expect(y1).toBe(((y0 ?? 0) + yOf(frame, 0)) / 2);
     expect(x1).toBeGreaterThan(x0 ?? 0);
   });
 
   it("show one end of a message whose other end has no row", () => {
-    const alone = pictureOf({ ...answer, peers: [1], messages: [] }, ["pull", "push"]);
+    const alone = sceneOf({ ...answer, peers: [1], messages: [] }, ["pull", "push"]);
     expect([alone.of, alone.stubs]).toEqual([0, 2]);
     expect(alone.arrows.map((a) => [a.sent, a.fromRow, a.toRow, a.fate])).toEqual([
       [eventAt(2, 2), -1, 0, "delivered"],
@@ -117,8 +117,8 @@ describe("pictures", () => {
     ]);
   });
 
-  it("count in columns where there are too many events", () => {
-    const dense = pictureOf(
+  it("aggregate events into columns when there are too many", () => {
+    const dense = sceneOf(
       {
         ...{ from: 0, to: 4, total: 9, peers: [1], hidden_peers: 2, quiet_peers: 1, messages: [] },
         ...{ detail: false, columns: 4, rows: [[1, [1, 5, 0, 3]]], shown: 0, of: 70 },
@@ -133,7 +133,7 @@ describe("pictures", () => {
     expect(estimate(dense, [5, 6])).toBeNull();
   });
 
-  it("show a met target and a violation each in a shape of its own", () => {
+  it("use distinct shapes for a met target and a violation", () => {
     const shape = (kind: string, value = 0, goal = 0) =>
       shapeOf({ event: { id: "1", t: 0, peer: 1, name: "", kind, value, goal } });
     expect(shape("progress", 3, 5)).not.toBe(shape("progress", 5, 5));
@@ -142,25 +142,25 @@ describe("pictures", () => {
   });
 });
 
-describe("what is under the pointer", () => {
-  it("is the event first, then the message, then the row", () => {
+describe("hit testing", () => {
+  it("prefers an event, then a message, then a row", () => {
     const [x, y] = [xOf(frame, 2), yOf(frame, 1)];
-    expect(eventOf(hit(picture, frame, x + 2, y - 2, none))).toBe(eventAt(1, 4));
-    const middle = hit(picture, frame, xOf(frame, 1.6), (yOf(frame, 0) + y) / 2, none);
+    expect(eventOf(hit(scene, frame, x + 2, y - 2, none))).toBe(eventAt(1, 4));
+    const middle = hit(scene, frame, xOf(frame, 1.6), (yOf(frame, 0) + y) / 2, none);
     expect(middle.at).toBe("arrow");
     expect(eventOf(middle)).toBe(eventAt(1, 4));
-    const row = hit(picture, frame, xOf(frame, 2.9), y, none);
+    const row = hit(scene, frame, xOf(frame, 2.9), y, none);
     expect(row).toMatchObject({ at: "row", row: 1, peer: 1 });
-    expect(hit(picture, frame, x, 430, none).at).toBe("nothing");
+    expect(hit(scene, frame, x, 430, none).at).toBe("nothing");
   });
 
-  it("is not what is hidden", () => {
+  it("ignores hidden message kinds", () => {
     const at = [xOf(frame, 1.6), (yOf(frame, 0) + yOf(frame, 1)) / 2] as const;
-    expect(hit(picture, frame, ...at, new Set([1])).at).not.toBe("arrow");
+    expect(hit(scene, frame, ...at, new Set([1])).at).not.toBe("arrow");
   });
 });
 
-describe("cones", () => {
+describe("causal cones", () => {
   const event = line({ id: eventAt(1, 4), t: 2, peer: 1, kind: "delivered" });
   const cones = conesOf({
     event,
@@ -175,34 +175,34 @@ describe("cones", () => {
     path: [line({ id: eventAt(2, 1), t: 1, peer: 2 }), event],
   });
 
-  it("hold what led to the event and what followed, and nothing beside", () => {
+  it("contain the causal past and future but no concurrent events", () => {
     expect(inPast(cones, eventAt(2, 2))).toBe(true);
     expect(inPast(cones, eventAt(2, 3))).toBe(false);
     expect(inPast(cones, eventAt(9, 1))).toBe(false);
     expect(inFuture(cones, eventAt(1, 5))).toBe(true);
     expect(inFuture(cones, eventAt(2, 3))).toBe(false);
-    const sides = picture.arrows.map((arrow) => sideOf({ cones, link: [1, 2] }, arrow));
+    const sides = scene.arrows.map((arrow) => sideOf({ cones, link: [1, 2] }, arrow));
     expect(sides).toEqual(["past", "future", "beside"]);
   });
 
-  it("give way to a link when there are none", () => {
-    const sides = picture.arrows.map((arrow) => sideOf({ cones: null, link: [1, 2] }, arrow));
+  it("take precedence over a selected link, which is highlighted without them", () => {
+    const sides = scene.arrows.map((arrow) => sideOf({ cones: null, link: [1, 2] }, arrow));
     expect(sides).toEqual(["link", "link", "beside"]);
   });
 
-  it("reach on each row as far as its events do", () => {
-    expect(reaches(cones, picture)).toEqual([
+  it("extend on each row to their frontier event", () => {
+    expect(reaches(cones, scene)).toEqual([
       { past: 1.2, future: null },
       { past: 2, future: 2 },
     ]);
-    expect(unknownEdges(cones, picture)).toEqual([]);
-    const elsewhere = pictureOf({ ...answer, events: [] }, []);
-    expect(unknownEdges(cones, elsewhere)).toEqual([eventAt(2, 2)]);
+    expect(unknownFrontier(cones, scene)).toEqual([]);
+    const elsewhere = sceneOf({ ...answer, events: [] }, []);
+    expect(unknownFrontier(cones, elsewhere)).toEqual([eventAt(2, 2)]);
   });
 });
 
 describe("landmarks", () => {
-  it("tell when peers were down", () => {
+  it("include the intervals in which peers were down", () => {
     const lives = [
       line({ id: "3", t: 2, peer: 4, kind: "restarted" }),
       line({ id: "1", t: 1, peer: 4, kind: "crashed" }),
@@ -215,7 +215,7 @@ describe("landmarks", () => {
     ]);
   });
 
-  it("tell when peers were paused, of those that are named", () => {
+  it("include the pauses of peers that are listed by number", () => {
     const fault = (t: number, name: string, text: string) =>
       line({ id: String(t), t, peer: 0, kind: "fault", name, text });
     const spans = pausedSpans([
@@ -229,17 +229,17 @@ describe("landmarks", () => {
 });
 
 describe("rows", () => {
-  it("are written and read as ranges", () => {
-    expect(writePeers([1, 2, 3, 4, 8, 9, 12])).toBe("1-4, 8, 9, 12");
-    expect(readPeers("1-4, 8 9,12", 20)).toEqual([1, 2, 3, 4, 8, 9, 12]);
-    expect(readPeers(" ", 20)).toBeNull();
-    expect(readPeers("3-1", 20)).toBeInstanceOf(Error);
-    expect(readPeers("x", 20)).toBeInstanceOf(Error);
-    expect(readPeers("21", 20)).toEqual(new Error("there is no peer 21: this run has 20 peers"));
-    expect(readPeers("1-1000000", 1_000_000)).toBeInstanceOf(Error);
+  it("are formatted and parsed as ranges", () => {
+    expect(formatPeers([1, 2, 3, 4, 8, 9, 12])).toBe("1-4, 8, 9, 12");
+    expect(parsePeers("1-4, 8 9,12", 20)).toEqual([1, 2, 3, 4, 8, 9, 12]);
+    expect(parsePeers(" ", 20)).toBeNull();
+    expect(parsePeers("3-1", 20)).toBeInstanceOf(Error);
+    expect(parsePeers("x", 20)).toBeInstanceOf(Error);
+    expect(parsePeers("21", 20)).toEqual(new Error("there is no peer 21: this run has 20 peers"));
+    expect(parsePeers("1-1000000", 1_000_000)).toBeInstanceOf(Error);
   });
 
-  it("keep their order when others join", () => {
+  it("keep their order when rows are added", () => {
     expect(joined([5, 2], [2, 7, 0])).toEqual([5, 2, 7]);
   });
 });

@@ -1,16 +1,16 @@
 // Tests of statechart layout, live updates and transition detection.
 
 import { describe, expect, it } from "vitest";
-import type { Chart } from "../../src/api/history";
+import type { Chart } from "../../src/api/trace";
 import { layoutOf } from "../../src/states/arrange";
 import { merged, statesOf } from "../../src/states/charts";
 import { transitionKey, transitionsIn } from "../../src/states/flash";
 import { arrowsOf, INITIAL } from "../../src/states/layout";
 import { advanced } from "../../src/states/live";
-import { line } from "./line";
+import { line } from "./log-line";
 
 const state = (name: string, parent: string | null = null) => ({ name, parent, peers_now: 0 });
-const way = (
+const transition = (
   from: string | null,
   to: string | null,
   count: number,
@@ -27,19 +27,19 @@ const chart: Chart = {
   initial: "up",
   states: [state("up"), state("follower", "up"), state("leader", "up"), state("down")],
   transitions: [
-    way(null, "follower", 3),
-    way("follower", "leader", 2, "timeout"),
-    way("follower", "leader", 1, "vote"),
-    way("leader", "leader", 4),
-    way("up", "down", 1, "crash"),
+    transition(null, "follower", 3),
+    transition("follower", "leader", 2, "timeout"),
+    transition("follower", "leader", 1, "vote"),
+    transition("leader", "leader", 4),
+    transition("up", "down", 1, "crash"),
   ],
 };
 
-describe.each([true, false])("a chart, across: %s", (across) => {
+describe.each([true, false])("a chart layout (horizontal: %s)", (across) => {
   const layout = layoutOf(chart, across);
   const box = (name: string) => layout.boxes.find((b) => b.name === name);
 
-  it("has a box for each state, within its parent's", () => {
+  it("nests each state's box within its parent's", () => {
     const up = box("up");
     for (const name of ["follower", "leader"]) {
       const inner = box(name);
@@ -54,7 +54,7 @@ describe.each([true, false])("a chart, across: %s", (across) => {
     expect(box(INITIAL)).toBeDefined();
   });
 
-  it("keeps boxes that are not nested apart, and everything in the picture", () => {
+  it("keeps leaf states from overlapping and all boxes within bounds", () => {
     const leaves = layout.boxes.filter((b) => !b.parent);
     for (const a of leaves)
       for (const b of leaves)
@@ -72,7 +72,7 @@ describe.each([true, false])("a chart, across: %s", (across) => {
     }
   });
 
-  it("ends an arrow from a state with states within at that state's edge", () => {
+  it("starts an arrow from a composite state at its border", () => {
     const path = layout.paths.find((p) => p.from === "up" && p.to === "down");
     const [x, y] = path?.points[0] ?? [0, 0];
     const up = box("up");
@@ -83,15 +83,15 @@ describe.each([true, false])("a chart, across: %s", (across) => {
   });
 });
 
-describe("a moment of the past", () => {
-  it("has every state of the whole run, with the counts of then", () => {
+describe("a chart at a past time", () => {
+  it("has all states of the run, with the counts at that time", () => {
     const whole = { charts: [chart], peers: { "1": inElection("up", "leader") } };
     const then = {
       charts: [
         {
           ...chart,
           states: [{ ...state("follower", "up"), peers_now: 2 }],
-          transitions: [way("follower", "leader", 1)],
+          transitions: [transition("follower", "leader", 1)],
         },
       ],
       peers: { "1": inElection("up", "follower") },
@@ -109,7 +109,7 @@ describe("a moment of the past", () => {
   });
 });
 
-describe("a run that goes on", () => {
+describe("a live chart", () => {
   const charts = { charts: [chart], peers: { "1": inElection("up", "follower"), "2": [] } };
   const of = (kind: string, peer: number, name: string) =>
     line({ kind, peer, name, community: "election" });
@@ -119,7 +119,7 @@ describe("a run that goes on", () => {
     return [held?.map((s) => `${s.name} ${s.peers_now}`), peers["1"]?.map(([, state]) => state)];
   };
 
-  it("is ahead of its recording by what the log has", () => {
+  it("applies log events that are newer than the recording", () => {
     expect(now()).toEqual([
       ["up 1", "follower 1"],
       ["up", "follower"],
@@ -133,28 +133,28 @@ describe("a run that goes on", () => {
     expect(now(...led, of("exited", 1, "leader"), of("entered", 1, "down"))[1]).toEqual(["down"]);
   });
 
-  it("is not what it was before lines that nobody has heard", () => {
+  it("ignores events before a gap in the log", () => {
     expect(now(of("entered", 1, "leader"), { gap: 9 })[1]).toEqual(["up", "follower"]);
   });
 
-  it("is without those who have gone", () => {
+  it("removes peers that have stopped", () => {
     expect(now(of("entered", 1, "leader"), of("stopped", 1, ""))).toEqual([[], []]);
   });
 
-  it("is not changed by what is recorded already", () => {
+  it("is unchanged by events that are already recorded", () => {
     const again = [of("entered", 1, "leader"), of("exited", 1, "leader")];
     expect(now(...again, of("entered", 1, "follower"))[1]).toEqual(["up", "follower"]);
   });
 });
 
 describe("transitions", () => {
-  it("between the same states are one arrow with all its causes", () => {
+  it("between the same states merge into one arrow with all triggers", () => {
     const arrows = arrowsOf(chart);
     expect(arrows).toHaveLength(3);
     expect(arrows[0]).toMatchObject({ count: 3, words: "timeout, vote × 3" });
   });
 
-  it("are what a peer leaves and enters at once", () => {
+  it("pair an exit with an entry by the same peer at the same time", () => {
     const of = (kind: string, peer: number, name: string, t = 1) =>
       line({ kind, peer, name, t, community: "election" });
     const found = transitionsIn([

@@ -2,38 +2,38 @@
 
 import { type ComponentChild, h, render } from "preact";
 import { describe, expect, it, vi } from "vitest";
-import type { Chart } from "../../src/api/history";
-import type { Mark } from "../../src/api/past";
+import type { Mark } from "../../src/api/recording";
+import type { Chart } from "../../src/api/trace";
 import type { Run } from "../../src/api/types";
-import { benchOf } from "./bench";
-import { line } from "./line";
-import { setStage } from "./stage";
+import { stubBrowser } from "./fake-browser";
+import { line } from "./log-line";
+import { modelOf } from "./run-model";
 
 // The stubs stay in place: Preact may run effects after the last test.
-setStage({});
+stubBrowser({});
 
 // Some of these modules read browser globals on import.
-const { eventWords } = await import("../../src/compare/difference");
-const { Wall } = await import("../../src/explore/wall");
+const { eventSummary } = await import("../../src/compare/difference");
+const { OutcomeGrid } = await import("../../src/explore/outcome-grid");
 const { Legend } = await import("../../src/graph/legend");
-const { describe: describeEvent } = await import("../../src/log/words");
+const { describe: describeEvent } = await import("../../src/log/format");
 const { sampleSentence } = await import("../../src/plot/figure");
-const { lineTitle } = await import("../../src/replicas/words");
+const { streamTitle } = await import("../../src/replicas/text");
 const { Field } = await import("../../src/setup/field");
-const { readPeers } = await import("../../src/spacetime/rows");
-const { eventTitle } = await import("../../src/spacetime/why");
-const { check } = await import("../../src/state/draft");
+const { parsePeers } = await import("../../src/spacetime/rows");
+const { eventTitle } = await import("../../src/spacetime/causal-chain");
+const { check } = await import("../../src/state/run-form");
 const { countsSentence, peerSentence } = await import("../../src/states/view");
 const { markSentence, moreMarks } = await import("../../src/strip/marks");
 const { Totals } = await import("../../src/targets/totals");
-const { nameAndText, outOf, plural, quoted } = await import("../../src/words/format");
-const { coneWords, noPeerSentence, outcomeSentence, sizeWords, targetsSentence, withSeed } =
-  await import("../../src/words/sentences");
+const { nameAndText, outOf, plural, quoted } = await import("../../src/text/format");
+const { describeCone, noPeerSentence, outcomeSentence, describeSize, targetsSentence, withSeed } =
+  await import("../../src/text/sentences");
 
-type Element = ReturnType<typeof setStage>;
+type Element = ReturnType<typeof stubBrowser>;
 
 function draw(component: ComponentChild): Element {
-  const body = setStage({});
+  const body = stubBrowser({});
   render(component, body as unknown as HTMLElement);
   return body;
 }
@@ -93,19 +93,19 @@ describe("protocol-supplied names", () => {
     const param = { name: "is_leader", kind: "expression" as const, default: "1" };
     for (const total of [1, 5]) {
       check.value = { ok: true, errors: [], totals: { is_leader: total } };
-      const shown = draw(h(Field, { param })).named("total-is_leader");
+      const shown = draw(h(Field, { param })).byTestId("total-is_leader");
       expect(shown && textOf(shown)).toBe(`= ${total} in total`);
     }
   });
 
   it("are not repeated when the text equals or starts with them", () => {
     const timer = (text: string) => line({ kind: "timer", name: "Again", text });
-    expect(eventWords(timer("Again"))).toBe("peer 1 timer Again");
-    expect(eventWords(timer("Again(3)"))).toBe("peer 1 timer Again 3");
+    expect(eventSummary(timer("Again"))).toBe("peer 1 timer Again");
+    expect(eventSummary(timer("Again(3)"))).toBe("peer 1 timer Again 3");
     expect(describeEvent(timer("Again { round: 3 }"))).toBe("Again: round 3");
     expect(describeEvent(timer("Against"))).toBe("Again · Against");
     expect(describeEvent(timer(""))).toBe("Again");
-    expect(eventWords(line({ kind: "sent", name: "Ping", other: 2, text: "Ping" }))).toBe(
+    expect(eventSummary(line({ kind: "sent", name: "Ping", other: 2, text: "Ping" }))).toBe(
       "peer 1 sent Ping to peer 2",
     );
     expect(nameAndText("agreement", "agreement is lost", ": ")).toBe("agreement is lost");
@@ -137,20 +137,20 @@ describe("counts", () => {
     expect([outOf(0, 1, "peer"), outOf(1, 2, "peer")]).toEqual(["0 of 1 peer", "1 of 2 peers"]);
     expect([1, 2].map((n) => plural(n, "match", "matches"))).toEqual(["1 match", "2 matches"]);
     expect([1, 2].map((n) => moreMarks(n, "crash"))).toEqual(["1 more crash", "2 more crashes"]);
-    expect(sizeWords({ mode: "sim", peers: 1 })).toBe("1 peer");
-    expect([1, 2].map((peers) => sizeWords({ mode: "processes", peers }))).toEqual([
+    expect(describeSize({ mode: "sim", peers: 1 })).toBe("1 peer");
+    expect([1, 2].map((peers) => describeSize({ mode: "processes", peers }))).toEqual([
       "1 process",
       "2 processes",
     ]);
-    expect(coneWords(1, 1)).toBe("1 event on 1 peer");
+    expect(describeCone(1, 1)).toBe("1 event on 1 peer");
     expect(noPeerSentence(2, 1)).toBe("There is no peer 2: this run has 1 peer.");
-    expect(readPeers("2", 1)).toEqual(new Error("there is no peer 2: this run has 1 peer"));
+    expect(parsePeers("2", 1)).toEqual(new Error("there is no peer 2: this run has 1 peer"));
   });
 
   it("agree with their noun in tooltips and labels", () => {
-    const bench = benchOf(2, []);
-    bench.take({ type: "frame", t: 0, kinds: [[0, 1, 1]] });
-    expect(attributesOf(draw(h(Legend, { bench })), "title")).toContain(
+    const model = modelOf(2, []);
+    model.apply({ type: "frame", t: 0, kinds: [[0, 1, 1]] });
+    expect(attributesOf(draw(h(Legend, { model })), "title")).toContain(
       "1 message, 1 byte. Click to hide.",
     );
     vi.stubGlobal(
@@ -160,21 +160,21 @@ describe("counts", () => {
         disconnect() {}
       },
     );
-    const wall = draw(h(Wall, { outcomes: "c", first: 1, found: null, pick: () => {} }));
+    const wall = draw(h(OutcomeGrid, { outcomes: "c", first: 1, found: null, pick: () => {} }));
     expect(attributesOf(wall, "aria-label").join("")).toMatch(/^Outcomes of 1 seed: /);
   });
 
   it("are never 0 of 0", () => {
     expect(outOf(0, 0, "link")).toBe("no links");
-    expect(coneWords(0, 1)).toBe("empty");
+    expect(describeCone(0, 1)).toBe("empty");
     expect(noPeerSentence("n1", 0)).toBe("There is no peer n1: this run has no peers yet.");
     const unused = { met: 0, peers: 0 };
     expect(targetsSentence({ targets: { unused }, peers: 3 })).toBe("3 peers, no target");
     const targets = { unused, leader: { met: 1, peers: 3 } };
     expect(targetsSentence({ targets, peers: 3 })).toBe('1 of 3 peers met target "leader"');
-    const bench = benchOf(3, []);
-    bench.run.targets = targets;
-    expect(textOf(draw(h(Totals, { bench })))).toMatch(/no peers met it.*1 of 3 peers met it/);
+    const model = modelOf(3, []);
+    model.run.targets = targets;
+    expect(textOf(draw(h(Totals, { model })))).toMatch(/no peers met it.*1 of 3 peers met it/);
   });
 
   it("need no ordinal suffix", () => {
@@ -193,13 +193,13 @@ describe("optional values", () => {
 
   it("end an error with one full stop, and replace an empty one", () => {
     const failed = (error: string) =>
-      outcomeSentence({ ...benchOf(1, []).run, outcome: "failed", error });
+      outcomeSentence({ ...modelOf(1, []).run, outcome: "failed", error });
     expect(failed("Disk full.")).toBe("Failed after 0 s: Disk full.");
     expect(failed("")).toBe("Failed after 0 s: no reason was reported.");
   });
 
   it("name the stream of a removed replica without a number", () => {
-    const stream = { slot: "gone.b", replica: "a removed replica", life: "b", most: 1 };
-    expect(lineTitle(stream)).toBe("updates from a removed replica, incarnation b");
+    const stream = { slot: "gone.b", replica: "a removed replica", incarnation: "b", most: 1 };
+    expect(streamTitle(stream)).toBe("updates from a removed replica, incarnation b");
   });
 });

@@ -1,26 +1,26 @@
 // Tests of a tracker overlay's layout, node labels and change announcements.
 
 import { describe, expect, it } from "vitest";
-import type { NodeTold, OverlayTold } from "../../src/api/trackers";
+import type { NodeStatus, OverlayStatus } from "../../src/api/trackers";
 import { Status } from "../../src/model/peers";
-import { Drawing } from "../../src/tracker/drawing";
+import { OverlayGraphModel } from "../../src/tracker/graph-model";
+import { overlayLayout, pathCosts } from "../../src/tracker/layout";
 import { arranged, shortener } from "../../src/tracker/model";
-import { placesOf, ways } from "../../src/tracker/places";
-import { changeWords, happenedWords, overlaySentence } from "../../src/tracker/words";
+import { describeChanges, describeMembershipEvent, overlaySentence } from "../../src/tracker/text";
 
-const node = (port: number, more: Partial<NodeTold> = {}): NodeTold => ({
+const node = (port: number, more: Partial<NodeStatus> = {}): NodeStatus => ({
   ...{ node: `127.0.0.1:${port}`, standing: "alive", silent_s: 20 },
   ...{ incarnation: 1, reporters: [], ...more },
 });
 
-function overlay(nodes: NodeTold[], links: OverlayTold["links"] = []): OverlayTold {
+function overlay(nodes: NodeStatus[], links: OverlayStatus["links"] = []): OverlayStatus {
   const suspects = nodes.filter(({ standing }) => standing === "suspect").length;
   const totals = { nodes: nodes.length, suspects, links: links.length };
   return { totals, nodes, links, gone: [], log: [], silence_s: 180 };
 }
 
 describe("an overlay", () => {
-  it("has its nodes by address, with their links, whatever the order they are told in", () => {
+  it("sorts its nodes by address and keeps their links", () => {
     const suspect = node(10_000, { standing: "suspect" });
     const now = arranged(
       overlay(
@@ -44,7 +44,7 @@ describe("an overlay", () => {
     );
   });
 
-  it("calls nodes by what tells them apart", () => {
+  it("labels nodes with the distinguishing part of their address", () => {
     const short = (...names: string[]) => names.map(shortener(names));
     expect(short("10.0.0.1:7000", "10.0.0.12:7000")).toEqual([".1", ".12"]);
     expect(short("10.0.0.1:7000", "10.0.1.1:7000")).toEqual(["10.0.0.1:7000", "10.0.1.1:7000"]);
@@ -52,15 +52,15 @@ describe("an overlay", () => {
     expect(short("a:7000", "b:7001")).toEqual(["a:7000", "b:7001"]);
   });
 
-  it("puts nodes as far apart as the way between them costs", () => {
+  it("spaces nodes by shortest path cost", () => {
     const links: [number, number, number][] = [
       [0, 1, 10],
       [1, 2, 10],
       [2, 3, 100],
     ];
-    const far = ways(5, links);
+    const far = pathCosts(5, links);
     expect([far[2], far[3], far[3 * 5], far[4]]).toEqual([20, 120, 120, 180]);
-    const places = placesOf(4, links);
+    const places = overlayLayout(4, links);
     const apart = (a: number, b: number) =>
       Math.hypot(
         (places[2 * a] ?? 0) - (places[2 * b] ?? 0),
@@ -68,17 +68,17 @@ describe("an overlay", () => {
       );
     expect(apart(0, 3)).toBeGreaterThan(2 * apart(0, 1));
     for (const count of [1, 2, 3, 400])
-      for (const at of placesOf(count, links.slice(0, 1))) {
+      for (const at of overlayLayout(count, links.slice(0, 1))) {
         expect(at).toBeGreaterThanOrEqual(0);
         expect(at).toBeLessThanOrEqual(1);
       }
   });
 
-  it("is drawn as it is now, also when links and nodes have gone", () => {
-    const drawing = new Drawing();
-    const { bench } = drawing;
+  it("updates its graph when nodes and links are removed", () => {
+    const drawing = new OverlayGraphModel();
+    const { model } = drawing;
     const [a, b, c] = [node(1), node(2, { silent_s: 120 }), node(3, { standing: "suspect" })];
-    drawing.take(
+    drawing.update(
       arranged(
         overlay(
           [a, b, c],
@@ -89,25 +89,25 @@ describe("an overlay", () => {
         ),
       ),
     );
-    expect([bench.peers.label(2), bench.peers.progress[2]]).toEqual(["2", 0.5]);
-    expect(bench.peers.status[3]).toBe(Status.Crashed);
-    const [cheap, dear] = bench.edges.list;
+    expect([model.peers.label(2), model.peers.progress[2]]).toEqual(["2", 0.5]);
+    expect(model.peers.status[3]).toBe(Status.Crashed);
+    const [cheap, dear] = model.edges.list;
     expect(cheap?.count).toBeGreaterThan(2 * (dear?.count ?? 0));
-    drawing.take(arranged(overlay([a, b], [[1, 0, 10]])));
-    expect([bench.peers.size, bench.edges.list.length, bench.edges.list[0]?.from]).toEqual([
+    drawing.update(arranged(overlay([a, b], [[1, 0, 10]])));
+    expect([model.peers.size, model.edges.list.length, model.edges.list[0]?.from]).toEqual([
       2, 1, 2,
     ]);
   });
 
-  it("says what has changed", () => {
+  it("announces joins, suspicions and removals", () => {
     const before = arranged(overlay([node(1), node(2), node(3)]));
     const now = arranged(overlay([node(1), node(2, { standing: "suspect" }), node(4)]));
-    expect(changeWords(null, now)).toBeNull();
-    expect(changeWords(now, now)).toBeNull();
-    expect(changeWords(before, now)).toBe(
+    expect(describeChanges(null, now)).toBeNull();
+    expect(describeChanges(now, now)).toBeNull();
+    expect(describeChanges(before, now)).toBe(
       "127.0.0.1:4 joined. 127.0.0.1:2 is suspected. 127.0.0.1:3 was removed.",
     );
-    expect(happenedWords({ event: "REMOVE", by: "10.0.0.1:7000" })).toBe(
+    expect(describeMembershipEvent({ event: "REMOVE", by: "10.0.0.1:7000" })).toBe(
       "reported by 10.0.0.1:7000",
     );
   });

@@ -28,21 +28,21 @@ export class Force {
         event.data.points.map((v) => v / SPREAD),
         event.data.resting,
       );
-    this.tell({ points: points.map((v) => v * SPREAD) });
+    this.post({ points: points.map((v) => v * SPREAD) });
   }
 
-  private tell(word: ToForce): void {
-    this.worker.postMessage(word);
+  private post(message: ToForce): void {
+    this.worker.postMessage(message);
   }
 
   /** Sets the links that attract peers to each other. */
   link(links: Float32Array): void {
-    this.tell({ links });
+    this.post({ links });
   }
 
   /** Pins a dragged peer to a position, or releases it. */
   pin(index: number, x: number, y: number, held: boolean): void {
-    this.tell({ pin: { index, x: x * SPREAD, y: y * SPREAD, held } });
+    this.post({ pin: { index, x: x * SPREAD, y: y * SPREAD, held } });
   }
 
   end(): void {

@@ -77,11 +77,11 @@ function report(resting: boolean): void {
     points[2 * i] = nodes[i * PER_NODE + X] ?? 0;
     points[2 * i + 1] = nodes[i * PER_NODE + Y] ?? 0;
   }
-  const word: FromForce = { points, resting };
-  postMessage(word, { transfer: [points.buffer] });
+  const message: FromForce = { points, resting };
+  postMessage(message, { transfer: [points.buffer] });
 }
 
-function turn(): void {
+function runBatch(): void {
   const until = performance.now() + REPORT_MS;
   const options = settings(nodes.length / PER_NODE);
   while (steps > 0 && performance.now() < until) {
@@ -90,25 +90,25 @@ function turn(): void {
   }
   running = steps > 0;
   report(!running);
-  if (running) setTimeout(turn, nodes.length > LARGE * PER_NODE ? PAUSE_LARGE_MS : PAUSE_MS);
+  if (running) setTimeout(runBatch, nodes.length > LARGE * PER_NODE ? PAUSE_LARGE_MS : PAUSE_MS);
 }
 
-function go(more: number): void {
+function schedule(more: number): void {
   steps = Math.max(steps, more);
   if (running || nodes.length === 0) return;
   running = true;
-  setTimeout(turn, 0);
+  setTimeout(runBatch, 0);
 }
 
 addEventListener("message", (event: MessageEvent<ToForce>) => {
-  const word = event.data;
-  if (word.points) place(word.points);
-  if (word.links) link(word.links);
-  if (word.pin) {
-    const at = word.pin.index * PER_NODE;
-    nodes[at + X] = word.pin.x;
-    nodes[at + Y] = word.pin.y;
-    nodes[at + FIXED] = word.pin.held ? 1 : 0;
+  const message = event.data;
+  if (message.points) place(message.points);
+  if (message.links) link(message.links);
+  if (message.pin) {
+    const at = message.pin.index * PER_NODE;
+    nodes[at + X] = message.pin.x;
+    nodes[at + Y] = message.pin.y;
+    nodes[at + FIXED] = message.pin.held ? 1 : 0;
   }
-  go(word.points ? STEPS_FRESH : STEPS_MORE);
+  schedule(message.points ? STEPS_FRESH : STEPS_MORE);
 });

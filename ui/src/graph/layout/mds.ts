@@ -8,9 +8,9 @@ const ROUNDS = 200;
 export function scale(distances: Float64Array, n: number): Float32Array {
   const out = new Float32Array(2 * n);
   if (n < 2) return out;
-  const b = centred(distances, n);
+  const b = doubleCentre(distances, n);
   for (const axis of [0, 1] as const) {
-    const { vector, value } = strongest(b, n, axis);
+    const { vector, value } = dominantEigenvector(b, n, axis);
     const length = Math.sqrt(Math.max(0, value));
     for (let i = 0; i < n; i++) {
       out[2 * i + axis] = (vector[i] ?? 0) * length;
@@ -19,11 +19,11 @@ export function scale(distances: Float64Array, n: number): Float32Array {
         b[i * n + j] = (b[i * n + j] ?? 0) - value * (vector[i] ?? 0) * (vector[j] ?? 0);
     }
   }
-  return fitted(out);
+  return normalize(out);
 }
 
 /** Double-centres the squared distances and multiplies them by -1/2. */
-function centred(distances: Float64Array, n: number): Float64Array {
+function doubleCentre(distances: Float64Array, n: number): Float64Array {
   const at = (i: number, j: number) =>
     i === j ? 0 : ((distances[i * n + j] ?? 0) + (distances[j * n + i] ?? 0)) / 2;
   const rows = new Float64Array(n);
@@ -40,7 +40,7 @@ function centred(distances: Float64Array, n: number): Float64Array {
 }
 
 /** Finds the dominant eigenvector by power iteration from a deterministic start. */
-function strongest(b: Float64Array, n: number, axis: number) {
+function dominantEigenvector(b: Float64Array, n: number, axis: number) {
   let vector: Float64Array = Float64Array.from({ length: n }, (_, i) =>
     Math.sin((i + 1) * (axis + 1.3)),
   );
@@ -57,7 +57,7 @@ function strongest(b: Float64Array, n: number, axis: number) {
   return { vector, value };
 }
 
-function fitted(points: Float32Array): Float32Array {
+function normalize(points: Float32Array): Float32Array {
   let reach = 0;
   for (let i = 0; i < points.length; i += 2)
     reach = Math.max(reach, Math.hypot(points[i] ?? 0, points[i + 1] ?? 0));

@@ -24,15 +24,15 @@ export function forest(branches: readonly Branch[]): Branch[] {
   const byPeer = new Map(branches.map((branch) => [branch.peer, branch]));
   const safe = new Set<number>();
   for (const { peer } of branches) {
-    const way: number[] = [];
+    const path: number[] = [];
     let at: Branch | undefined = byPeer.get(peer);
-    while (at && !safe.has(at.peer) && !way.includes(at.peer)) {
-      way.push(at.peer);
+    while (at && !safe.has(at.peer) && !path.includes(at.peer)) {
+      path.push(at.peer);
       at = byPeer.get(at.parent);
     }
-    const start = at ? way.indexOf(at.peer) : -1;
-    if (start >= 0) byPeer.delete(earliest(way.slice(start), byPeer));
-    for (const seen of way) safe.add(seen);
+    const start = at ? path.indexOf(at.peer) : -1;
+    if (start >= 0) byPeer.delete(earliest(path.slice(start), byPeer));
+    for (const seen of path) safe.add(seen);
   }
   return [...byPeer.values()];
 }
@@ -43,7 +43,7 @@ function earliest(circle: readonly number[], byPeer: ReadonlyMap<number, Branch>
 }
 
 /** Returns the path from the root to a peer. */
-export function wayTo(branches: readonly Branch[], peer: number): number[] {
+export function pathTo(branches: readonly Branch[], peer: number): number[] {
   const parents = new Map(branches.map((branch) => [branch.peer, branch.parent]));
   const out: number[] = [];
   let at: number | undefined = peer;
@@ -65,14 +65,14 @@ interface Node {
 
 /** Returns the peers' positions. Unreached peers go on an outer ring. */
 export function radial(branches: readonly Branch[], peers: ArrayLike<number>): Float32Array {
-  const { nodes, roots, order } = grow(branches, peers);
+  const { nodes, roots, order } = buildNodes(branches, peers);
   for (const peer of [...order].reverse()) {
     const node = nodes.get(peer);
     if (!node) continue;
     const sum = node.children.reduce((all, child) => all + (nodes.get(child)?.leaves ?? 0), 0);
     node.leaves = Math.max(1, sum);
   }
-  const angles = fan(nodes, roots);
+  const angles = sectorAngles(nodes, roots);
   const deepest = order.reduce((most, peer) => Math.max(most, nodes.get(peer)?.depth ?? 0), 0);
   const middle = roots.length === 1 ? 0 : 1;
   const rings = deepest + middle;
@@ -123,7 +123,7 @@ function staggered(
 }
 
 /** Builds the nodes and assigns their depths, breadth first from the roots. */
-function grow(branches: readonly Branch[], peers: ArrayLike<number>) {
+function buildNodes(branches: readonly Branch[], peers: ArrayLike<number>) {
   const shown = new Set(Array.from(peers));
   const nodes = new Map<number, Node>();
   const node = (peer: number) => {
@@ -153,7 +153,7 @@ function grow(branches: readonly Branch[], peers: ArrayLike<number>) {
 }
 
 /** Gives each node a sector proportional to its leaf count, and returns the sectors' centre angles. */
-function fan(nodes: Map<number, Node>, roots: readonly number[]): Map<number, number> {
+function sectorAngles(nodes: Map<number, Node>, roots: readonly number[]): Map<number, number> {
   const all = roots.reduce((sum, root) => sum + (nodes.get(root)?.leaves ?? 0), 0);
   const angles = new Map<number, number>();
   const open: [readonly number[], number][] = [[roots, 0]];

@@ -1,19 +1,19 @@
 // Computes disc positions from the chosen layout, the force simulation and manual drags.
 
 import { turnOf } from "../../model/circle";
-import { sitesOf } from "../../model/places";
-import { apart, around } from "../layout/around";
+import { sitesOf } from "../../model/sites";
+import { beeswarm, spaceFor } from "../layout/beeswarm";
+import { placeAround, separate } from "../layout/clusters";
 import { Force } from "../layout/force";
-import { geographic } from "../layout/places";
 import { circle, grid, spacing } from "../layout/ring";
-import { spaceFor, swarm } from "../layout/swarm";
+import { geographic } from "../layout/sites";
 import { type Branch, radial } from "../layout/tree";
-import { groupOfUnit, type Layout, type Unit } from "../talk";
-import { linksOf } from "./pull";
+import { groupOfUnit, type Layout, type Unit } from "../worker-messages";
+import { linksOf } from "./force-links";
 import type { Scene } from "./scene";
 
 /** The force layout is updated when the number of links has grown by this factor. */
-const STIR = 1.1;
+const RESTART_GROWTH = 1.1;
 /** Spacing multiplier that enlarges the discs on a key ring until they nearly touch. */
 const DENSE = 1.45;
 /** Upper limit on the separation enforced between collapsed groups, as a fraction of the circle's radius. */
@@ -21,8 +21,8 @@ const GROUPS_APART = 0.5;
 
 export class Arrangement {
   private force: Force | null = null;
-  private fed = 0;
-  private byHand = new Map<Unit, [number, number]>();
+  private linksSent = 0;
+  private dragged = new Map<Unit, [number, number]>();
   private layout: Layout | null = null;
   private scene: Scene | null = null;
   branches: Branch[] = [];
@@ -34,24 +34,24 @@ export class Arrangement {
   place(scene: Scene, layout: Layout): boolean {
     const before = this.scene;
     const other = layout !== this.layout || before === null;
-    if (other) this.byHand.clear();
+    if (other) this.dragged.clear();
     this.layout = layout;
     this.scene = scene;
     this.force?.end();
     this.force = null;
     scene.places = this.start(scene, layout);
     scene.gap = scene.isCircle(layout) ? spaceFor(scene.count) * DENSE : null;
-    if (layout === "force") this.release(scene, other ? null : before);
-    for (const [unit, [x, y]] of this.byHand) {
+    if (layout === "force") this.startForce(scene, other ? null : before);
+    for (const [unit, [x, y]] of this.dragged) {
       const index = scene.indexOfUnit(unit);
       if (index >= 0) scene.places.set([x, y], 2 * index);
     }
-    inside(scene);
+    placeMembers(scene);
     return other;
   }
 
   /** Sets the tree of first deliveries. Returns whether the discs moved as a result. */
-  grow(branches: Branch[]): boolean {
+  setTree(branches: Branch[]): boolean {
     this.branches = branches;
     if (this.layout !== "tree" || !this.scene) return false;
     this.place(this.scene, "tree");
@@ -59,36 +59,36 @@ export class Arrangement {
   }
 
   private start(scene: Scene, layout: Layout): Float32Array {
-    if (scene.bench.aggregated) return this.ofGroups(scene, layout);
+    if (scene.model.aggregated) return this.ofGroups(scene, layout);
     if (!scene.grouping) return this.ofPeers(scene, layout, scene.units);
     return layout === "ring" || layout === "grid" || layout === "force"
-      ? gathered(scene, layout)
+      ? groupedLayout(scene, layout)
       : this.centred(scene, layout);
   }
 
   private ofGroups(scene: Scene, layout: Layout): Float32Array {
     const out = new Float32Array(2 * scene.count);
-    const { count } = scene.bench.groups;
+    const { count } = scene.model.groups;
     out.set(layout === "ring" ? circle(count) : grid(count));
     return out;
   }
 
   private ofPeers(scene: Scene, layout: Layout, peers: ArrayLike<number>): Float32Array {
-    const { bench } = scene;
+    const { model } = scene;
     if (layout === "grid") return grid(peers.length);
     if (layout === "tree") return radial(this.branches, peers);
     if (layout === "own")
       return scene.isCircle(layout)
-        ? swarm(Array.from(peers, (peer) => turnAt(bench.positions, peer)))
-        : ownPlaces(bench.positions, peers);
-    const sites = layout === "places" ? sitesOf(bench.run.plan) : null;
+        ? beeswarm(Array.from(peers, (peer) => turnAt(model.positions, peer)))
+        : protocolLayout(model.positions, peers);
+    const sites = layout === "places" ? sitesOf(model.run.plan) : null;
     return sites ? geographic(sites, peers) : circle(peers.length);
   }
 
   /** Places each collapsed group at the centroid of its peers. */
   private centred(scene: Scene, layout: Layout): Float32Array {
-    const { bench, grouping, units } = scene;
-    const peers = Int32Array.from({ length: bench.peers.size }, (_, i) => i + 1);
+    const { model, grouping, units } = scene;
+    const peers = Int32Array.from({ length: model.peers.size }, (_, i) => i + 1);
     const all = this.ofPeers(scene, layout, peers);
     const out = new Float32Array(2 * units.length);
     const weights = new Float32Array(units.length);
@@ -103,12 +103,12 @@ export class Arrangement {
     const groups = units.findIndex((unit) => unit > 0);
     const closed = groups < 0 ? units.length : groups;
     if (closed > 1)
-      apart(out.subarray(0, 2 * closed), Math.min(GROUPS_APART, 1.6 / Math.sqrt(closed)));
+      separate(out.subarray(0, 2 * closed), Math.min(GROUPS_APART, 1.6 / Math.sqrt(closed)));
     return out;
   }
 
   /** Starts the force layout, from the discs' previous positions where known. */
-  private release(scene: Scene, before: Scene | null): void {
+  private startForce(scene: Scene, before: Scene | null): void {
     if (scene.count < 2) return;
     if (before) {
       const known = new Map<Unit, number>();
@@ -121,24 +121,30 @@ export class Arrangement {
         scene.places.set(before.places.subarray(2 * was, 2 * was + 2), 2 * i);
       });
     }
-    const outer = scene.bench.aggregated ? scene.bench.groups.count : scene.count;
+    const outer = scene.model.aggregated ? scene.model.groups.count : scene.count;
     const mine = new Force(scene.places.slice(0, 2 * outer), (points) => {
       if (this.force !== mine || points.length > scene.places.length) return;
       scene.places.set(points);
-      inside(scene);
+      placeMembers(scene);
       this.moved();
     });
     this.force = mine;
-    this.fed = 0;
-    this.feed();
+    this.linksSent = 0;
+    this.updateForceLinks();
   }
 
   /** Sends the current links to the force layout if their number has grown enough. */
-  feed(): void {
+  updateForceLinks(): void {
     const { scene } = this;
-    const count = scene?.bench.edges.list.length ?? 0;
-    if (!this.force || !scene || count === this.fed || count < this.fed * STIR) return;
-    this.fed = count;
+    const count = scene?.model.edges.list.length ?? 0;
+    if (
+      !this.force ||
+      !scene ||
+      count === this.linksSent ||
+      count < this.linksSent * RESTART_GROWTH
+    )
+      return;
+    this.linksSent = count;
     this.force.link(linksOf(scene));
   }
 
@@ -146,12 +152,12 @@ export class Arrangement {
   drag(unit: Unit, x: number, y: number, held: boolean): void {
     const index = this.scene?.indexOfUnit(unit) ?? -1;
     if (index < 0) return;
-    this.byHand.set(unit, [x, y]);
+    this.dragged.set(unit, [x, y]);
     this.scene?.places.set([x, y], 2 * index);
     this.force?.pin(index, x, y, held);
   }
 
-  end(): void {
+  dispose(): void {
     this.force?.end();
   }
 }
@@ -163,7 +169,7 @@ function turnAt(positions: ReadonlyMap<number, [number, number]>, peer: number):
 }
 
 /** Uses the positions reported by the protocol. Peers without one are placed below the rest. */
-function ownPlaces(
+function protocolLayout(
   positions: ReadonlyMap<number, [number, number]>,
   peers: ArrayLike<number>,
 ): Float32Array {
@@ -178,7 +184,7 @@ function ownPlaces(
 }
 
 /** Places groups on a circle or grid, with the peers of an expanded group around its position. */
-function gathered(scene: Scene, layout: Layout): Float32Array {
+function groupedLayout(scene: Scene, layout: Layout): Float32Array {
   const { units, grouping } = scene;
   const lists = new Map<string, number[]>();
   units.forEach((unit, i) => {
@@ -190,15 +196,15 @@ function gathered(scene: Scene, layout: Layout): Float32Array {
   });
   const middles = layout === "grid" ? grid(lists.size) : circle(lists.size);
   const out = new Float32Array(2 * units.length);
-  around(middles, [...lists.values()], out);
+  placeAround(middles, [...lists.values()], out);
   return out;
 }
 
 /** Places the peers of zoomed-in groups inside their cells. */
-function inside(scene: Scene): void {
-  const { bench, units, places } = scene;
-  if (!bench.aggregated) return;
-  const { groups } = bench;
+function placeMembers(scene: Scene): void {
+  const { model, units, places } = scene;
+  if (!model.aggregated) return;
+  const { groups } = model;
   const side = innerGap(scene) ?? 0;
   const columns = columnsOf(groups.each);
   for (let i = groups.count; i < units.length; i++) {
@@ -215,15 +221,15 @@ const columnsOf = (peers: number) => Math.max(1, Math.ceil(Math.sqrt(peers)));
 
 /** Returns the spacing of the peers inside a cell, or null if no cell is expanded. */
 export function innerGap(scene: Scene): number | null {
-  const { bench } = scene;
-  if (!bench.aggregated || scene.count <= bench.groups.count) return null;
-  return (outerGap(scene) * 0.84) / columnsOf(bench.groups.each);
+  const { model } = scene;
+  if (!model.aggregated || scene.count <= model.groups.count) return null;
+  return (outerGap(scene) * 0.84) / columnsOf(model.groups.each);
 }
 
 /** Returns the typical spacing between discs, reduced if some discs are enlarged. */
 export function outerGap(scene: Scene): number {
-  const { bench, sizes, places } = scene;
-  if (bench.aggregated) return spacing(places.subarray(0, 2 * bench.groups.count));
+  const { model, sizes, places } = scene;
+  if (model.aggregated) return spacing(places.subarray(0, 2 * model.groups.count));
   const gap = scene.gap ?? spacing(places);
   if (!sizes || sizes.length === 0) return gap;
   return gap / Math.sqrt(sizes.reduce((sum, size) => sum + size * size, 0) / sizes.length);

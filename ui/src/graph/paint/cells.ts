@@ -20,11 +20,11 @@ export function drawCells(
   raster: Raster,
   scene: Scene,
   side: number,
-  looked: ReadonlySet<number>,
+  expanded: ReadonlySet<number>,
   { camera, size, palette, ratio }: { camera: Camera; size: Size; palette: Palette; ratio: number },
 ): void {
   const [rim, empty] = [pack(palette.line), pack(palette.surface)];
-  for (let i = 0; i < scene.bench.groups.count; i++) {
+  for (let i = 0; i < scene.model.groups.count; i++) {
     const [x, y] = toScreen(camera, size, scene.places[2 * i] ?? 0, scene.places[2 * i + 1] ?? 0);
     const [left, top] = [(x - side / 2) * ratio, (y - side / 2) * ratio];
     const long = side * ratio;
@@ -34,11 +34,11 @@ export function drawCells(
     const inset = side >= RIM_PX ? ratio : 0;
     const inner = long - 2 * inset;
     raster.rect(left + inset, top + inset, inner, inner, empty, 1);
-    const { progress } = scene.look(i);
+    const { progress } = scene.appearance(i);
     if (progress <= 0) continue;
     const level = inner * progress;
     const color = pack(progressColor(progress, palette));
-    const alpha = looked.has(i) ? 0.12 : 0.85;
+    const alpha = expanded.has(i) ? 0.12 : 0.85;
     raster.rect(left + inset, top + inset + inner - level, inner, level, color, alpha);
   }
 }

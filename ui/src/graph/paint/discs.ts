@@ -4,8 +4,8 @@
 import { Status } from "../../model/peers";
 import { mix, type Palette, progressColor } from "../colors";
 import type { Raster, Sprite } from "./raster";
-import type { Look } from "./scene";
-import type { Pen } from "./strokes";
+import type { Appearance } from "./scene";
+import type { Context2D } from "./strokes";
 
 /** Number of distinct progress levels. */
 const STEPS = 48;
@@ -19,14 +19,14 @@ const TRACK = 0.4;
 const SIZES_MAX = 24;
 
 /** A cached disc, as a bitmap for the canvas and as pixels for the raster. */
-interface Made {
+interface CachedDisc {
   bitmap: ImageBitmap;
   sprite: Sprite;
 }
 
 /** Sprite cache for one radius, theme and pixel ratio. */
 export class Discs {
-  private readonly made = new Map<number, Made>();
+  private readonly cache = new Map<number, CachedDisc>();
   private readonly half: number;
 
   constructor(
@@ -38,81 +38,82 @@ export class Discs {
   }
 
   /** Draws a disc on the canvas, centred at (x, y). */
-  draw(g: Pen, look: Look, x: number, y: number): void {
-    const { bitmap } = this.of(look);
+  draw(g: Context2D, appearance: Appearance, x: number, y: number): void {
+    const { bitmap } = this.of(appearance);
     g.drawImage(bitmap, x - this.half, y - this.half, this.half * 2, this.half * 2);
   }
 
   /** Draws a disc into the raster. */
-  raster(into: Raster, look: Look, x: number, y: number, alpha: number): void {
-    into.blit(this.of(look).sprite, x * this.ratio, y * this.ratio, alpha);
+  raster(into: Raster, appearance: Appearance, x: number, y: number, alpha: number): void {
+    into.blit(this.of(appearance).sprite, x * this.ratio, y * this.ratio, alpha);
   }
 
-  private of(look: Look): Made {
-    const step = look.progress < 0 ? -1 : Math.floor(look.progress * STEPS);
-    const key = (step + 1) * 16 + look.status * 2 + (look.done ? 1 : 0);
-    let made = this.made.get(key);
+  private of(appearance: Appearance): CachedDisc {
+    const step = appearance.progress < 0 ? -1 : Math.floor(appearance.progress * STEPS);
+    const key = (step + 1) * 16 + appearance.status * 2 + (appearance.done ? 1 : 0);
+    let made = this.cache.get(key);
     if (!made) {
-      made = this.make({ ...look, progress: step < 0 ? -1 : step / STEPS });
-      this.made.set(key, made);
+      made = this.make({ ...appearance, progress: step < 0 ? -1 : step / STEPS });
+      this.cache.set(key, made);
     }
     return made;
   }
 
-  private make(look: Look): Made {
+  private make(appearance: Appearance): CachedDisc {
     const side = Math.ceil(this.half * 2 * this.ratio);
     const canvas = new OffscreenCanvas(side, side);
     const g = canvas.getContext("2d", { willReadFrequently: true });
     if (!g) throw new Error("this browser does not support 2D canvas");
     g.scale(this.ratio, this.ratio);
     g.translate(this.half, this.half);
-    if (this.radius < GAUGE_RADIUS) this.dot(g, look);
-    else this.gauge(g, look);
+    if (this.radius < GAUGE_RADIUS) this.dot(g, appearance);
+    else this.gauge(g, appearance);
     const pixels = new Int32Array(g.getImageData(0, 0, side, side).data.buffer);
     return { bitmap: canvas.transferToImageBitmap(), sprite: { side, pixels } };
   }
 
   /** Draws a disc that is too small for a progress ring. It is hollow unless the peer is up or stopped. */
-  private dot(g: Pen, look: Look): void {
+  private dot(g: Context2D, appearance: Appearance): void {
     const { palette, radius } = this;
-    const color = look.progress < 0 ? palette.quiet : progressColor(look.progress, palette);
+    const color =
+      appearance.progress < 0 ? palette.quiet : progressColor(appearance.progress, palette);
     g.beginPath();
     g.arc(0, 0, radius, 0, 2 * Math.PI);
-    if (look.status === Status.Up || look.status === Status.Stopped) {
+    if (appearance.status === Status.Up || appearance.status === Status.Stopped) {
       g.fillStyle = color;
       g.fill();
       return;
     }
     g.fillStyle = palette.surface;
     g.fill();
-    g.strokeStyle = look.status === Status.Waiting ? palette.line : color;
+    g.strokeStyle = appearance.status === Status.Waiting ? palette.line : color;
     g.lineWidth = Math.max(0.8, radius / 3);
     g.stroke();
   }
 
-  private gauge(g: Pen, look: Look): void {
+  private gauge(g: Context2D, appearance: Appearance): void {
     const { palette, radius } = this;
     const thick = Math.min(6, Math.max(2, radius * 0.26));
     const rim = radius - thick / 2;
-    const crashed = look.status === Status.Crashed;
-    const waiting = look.status === Status.Waiting;
+    const crashed = appearance.status === Status.Crashed;
+    const waiting = appearance.status === Status.Waiting;
     disc(g, radius, palette.surface);
     g.lineWidth = thick;
     if (crashed) g.setLineDash([3, 3]);
     ring(g, rim, 0, 1, crashed ? palette.quiet : mix(palette.line, palette.quiet, TRACK));
     g.setLineDash([]);
-    if (look.progress > 0 && !crashed)
-      ring(g, rim, 0, look.progress, progressColor(look.progress, palette));
-    const color = progressColor(Math.max(0, look.progress), palette);
+    if (appearance.progress > 0 && !crashed)
+      ring(g, rim, 0, appearance.progress, progressColor(appearance.progress, palette));
+    const color = progressColor(Math.max(0, appearance.progress), palette);
     // A light fill in the same hue keeps progress readable when zoomed out.
-    const wash = look.done && radius < TICK_RADIUS ? 0.4 : 0.16;
-    if (look.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, wash);
-    if (look.status === Status.Paused) bars(g, radius);
-    if (look.done) tick(g, radius, palette);
+    const wash = appearance.done && radius < TICK_RADIUS ? 0.4 : 0.16;
+    if (appearance.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, wash);
+    if (appearance.status === Status.Paused) bars(g, radius);
+    if (appearance.done) tick(g, radius, palette);
   }
 }
 
-function disc(g: Pen, radius: number, color: string, alpha = 1): void {
+function disc(g: Context2D, radius: number, color: string, alpha = 1): void {
   g.globalAlpha = alpha;
   g.fillStyle = color;
   g.beginPath();
@@ -121,7 +122,7 @@ function disc(g: Pen, radius: number, color: string, alpha = 1): void {
   g.globalAlpha = 1;
 }
 
-function ring(g: Pen, radius: number, from: number, to: number, color: string) {
+function ring(g: Context2D, radius: number, from: number, to: number, color: string) {
   g.strokeStyle = color;
   g.beginPath();
   g.arc(0, 0, radius, (from - 0.25) * 2 * Math.PI, (to - 0.25) * 2 * Math.PI);
@@ -129,7 +130,7 @@ function ring(g: Pen, radius: number, from: number, to: number, color: string) {
 }
 
 /** Draws the pause symbol at the lower right. */
-function bars(g: Pen, radius: number): void {
+function bars(g: Context2D, radius: number): void {
   const at = radius * 0.6;
   g.fillStyle = "#d9a441";
   g.fillRect(at, at - 1, 2.5, 7);
@@ -137,7 +138,7 @@ function bars(g: Pen, radius: number): void {
 }
 
 /** Draws the tick of a finished peer at the lower right. */
-function tick(g: Pen, radius: number, palette: Palette): void {
+function tick(g: Context2D, radius: number, palette: Palette): void {
   if (radius < TICK_RADIUS) return;
   const at = radius * 0.7;
   const arm = Math.min(6, Math.max(3, radius * 0.26));
@@ -156,7 +157,7 @@ function tick(g: Pen, radius: number, palette: Palette): void {
 
 /** Sprite caches for all disc sizes in a graph. */
 export class DiscSizes {
-  private readonly made = new Map<number, Discs>();
+  private readonly cache = new Map<number, Discs>();
 
   constructor(
     readonly palette: Palette,
@@ -167,11 +168,11 @@ export class DiscSizes {
   of(radius: number): Discs {
     // Round small radii to quarter pixels and larger ones to whole pixels.
     const step = radius < 8 ? Math.round(radius * 4) / 4 : Math.round(radius);
-    let discs = this.made.get(step);
+    let discs = this.cache.get(step);
     if (!discs) {
-      if (this.made.size >= SIZES_MAX) this.made.clear();
+      if (this.cache.size >= SIZES_MAX) this.cache.clear();
       discs = new Discs(step, this.palette, this.ratio);
-      this.made.set(step, discs);
+      this.cache.set(step, discs);
     }
     return discs;
   }

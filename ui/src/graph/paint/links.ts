@@ -1,8 +1,8 @@
 // Collects the links of a graph, selects those to draw, and computes their opacity and width.
 
 import type { Edge } from "../../model/edges";
-import type { Bench } from "../../model/run";
-import type { Measure } from "../talk";
+import type { RunModel } from "../../model/run";
+import type { Measure } from "../worker-messages";
 import type { Scene } from "./scene";
 
 /** Faded links stay faintly visible, to show the shape of the network. */
@@ -37,18 +37,23 @@ export class Links {
   private merged = new Map<number, Link>();
 
   /** Collects all links between the discs of a scene, ignoring hidden message kinds. */
-  gather(bench: Bench, scene: Scene, community: number | null, hidden: ReadonlySet<number>): void {
+  gather(
+    model: RunModel,
+    scene: Scene,
+    community: number | null,
+    hidden: ReadonlySet<number>,
+  ): void {
     this.list = [];
     this.merged.clear();
-    const merge = scene.grouping !== null && !bench.aggregated;
-    for (const edge of bench.edges.list) {
+    const merge = scene.grouping !== null && !model.aggregated;
+    for (const edge of model.edges.list) {
       if (community !== null && edge.community !== community) continue;
       const from = scene.indexOf(edge.from);
       const to = scene.indexOf(edge.to);
       if (from < 0 || to < 0 || from === to) continue;
       const link = shown(edge, from, to, hidden);
       if (!link) continue;
-      if (bench.knowsDeliveries) link.last = edge.delivered.last;
+      if (model.countsDeliveries) link.last = edge.delivered.last;
       if (merge) this.merge(link, scene.count);
       else this.list.push(link);
     }

@@ -3,10 +3,10 @@
 
 import { type Camera, type Size, toScreen } from "../camera";
 import { relationColor } from "../colors";
-import type { RelationReport, Style } from "../talk";
-import { COPIES } from "./circle";
+import type { RelationReport, Style } from "../worker-messages";
+import { COPIES } from "./key-ring";
 import type { Scene } from "./scene";
-import type { Pen } from "./strokes";
+import type { Context2D } from "./strokes";
 
 /** With more lines than this, only those of the highlighted peer are drawn. */
 const LINES_MAX = 700;
@@ -19,7 +19,7 @@ const FURTHER = 0.4;
 /** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;
 
-export interface Web {
+export interface RelationContext {
   scene: Scene;
   camera: Camera;
   size: Size;
@@ -27,17 +27,17 @@ export interface Web {
   /** Returns a peer's screen position. On a key ring this is its true position, even if its disc was moved. */
   at: (peer: number) => [number, number] | null;
   /** The hovered peer, otherwise the selected one, otherwise null. */
-  meant: number | null;
+  highlighted: number | null;
   isCircle: boolean;
 }
 
 /** Draws all visible relations and returns the line counts. */
-export function drawRelations(g: Pen, web: Web): RelationReport {
-  const { scene, style, meant } = web;
-  const { relations } = scene.bench;
+export function drawRelations(g: Context2D, context: RelationContext): RelationReport {
+  const { scene, style, highlighted } = context;
+  const { relations } = scene.model;
   const hidden = new Set(style.hiddenRelations);
   // On a key ring, replicas are shown as arcs of the ring instead.
-  if (web.isCircle) hidden.add(relations.named(COPIES));
+  if (context.isCircle) hidden.add(relations.named(COPIES));
   const shown = relations.totals.reduce(
     (sum, [, links], name) => sum + (hidden.has(name) ? 0 : links),
     0,
@@ -48,12 +48,12 @@ export function drawRelations(g: Pen, web: Web): RelationReport {
     const alpha = Math.max(FAINT, STRONG * Math.min(1, SPARSE / shown) ** 0.5);
     g.lineWidth = 1;
     for (const peer of relations.peers())
-      if (peer !== meant)
-        drawn += linesOf(g, web, peer, hidden, alpha * (meant === null ? 1 : ASIDE));
+      if (peer !== highlighted)
+        drawn += linesOf(g, context, peer, hidden, alpha * (highlighted === null ? 1 : ASIDE));
   }
-  if (meant !== null) {
+  if (highlighted !== null) {
     g.lineWidth = 1.8;
-    drawn += linesOf(g, web, meant, hidden, 0.95);
+    drawn += linesOf(g, context, highlighted, hidden, 0.95);
   }
   g.globalAlpha = 1;
   g.lineWidth = 1;
@@ -61,42 +61,47 @@ export function drawRelations(g: Pen, web: Web): RelationReport {
 }
 
 function linesOf(
-  g: Pen,
-  web: Web,
+  g: Context2D,
+  context: RelationContext,
   peer: number,
   hidden: ReadonlySet<number>,
   alpha: number,
 ): number {
-  const from = web.at(peer);
+  const from = context.at(peer);
   if (!from) return 0;
-  const { palette } = web.style;
+  const { palette } = context.style;
   let drawn = 0;
   const draw = (others: readonly number[]) => {
     g.beginPath();
     for (const other of others) {
-      const to = other === peer ? null : web.at(other);
+      const to = other === peer ? null : context.at(other);
       if (!to) continue;
       drawn += 1;
       g.moveTo(...from);
-      if (web.isCircle) upright(g, from, to, web);
+      if (context.isCircle) orthogonalArc(g, from, to, context);
       else g.lineTo(...to);
     }
     g.stroke();
   };
-  web.scene.bench.relations.each(peer, (name, others) => {
+  context.scene.model.relations.each(peer, (name, others) => {
     if (hidden.has(name)) return;
     g.strokeStyle = relationColor(name, palette.dark);
     // Emphasise the first neighbor.
     g.globalAlpha = alpha;
     draw(others.slice(0, 1));
-    g.globalAlpha = alpha * (peer === web.meant ? 1 : FURTHER);
+    g.globalAlpha = alpha * (peer === context.highlighted ? 1 : FURTHER);
     draw(others.slice(1));
   });
   return drawn;
 }
 
 /** Draws an arc that meets the ring at right angles at both ends. */
-function upright(g: Pen, from: [number, number], to: [number, number], { camera, size }: Web) {
+function orthogonalArc(
+  g: Context2D,
+  from: [number, number],
+  to: [number, number],
+  { camera, size }: RelationContext,
+) {
   const middle = toScreen(camera, size, 0, 0);
   const [a, b] = [
     Math.atan2(from[1] - middle[1], from[0] - middle[0]),

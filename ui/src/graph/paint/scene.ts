@@ -4,18 +4,18 @@ import { captionOf, isDown, isName } from "../../model/caption";
 import type { Grouping } from "../../model/grouping";
 import { type Group, groupProgress } from "../../model/groups";
 import { type Peers, progressOf, Status } from "../../model/peers";
-import type { Bench } from "../../model/run";
-import { exact } from "../../words/format";
+import type { RunModel } from "../../model/run";
+import { exact } from "../../text/format";
 import {
-  type GroupCard,
+  type GroupSummary,
   groupOfUnit,
   type Layout,
   type Style,
   type Unit,
   unitOfGroup,
-} from "../talk";
+} from "../worker-messages";
 
-export interface Look {
+export interface Appearance {
   status: number;
   /** From 0 to 1, or -1 if there is no target. */
   progress: number;
@@ -41,7 +41,7 @@ export class Scene {
   private tallies: Group[] = [];
 
   constructor(
-    readonly bench: Bench,
+    readonly model: RunModel,
     units: Int32Array,
     /** Null unless peers are grouped. */
     readonly grouping: Grouping | null,
@@ -49,14 +49,14 @@ export class Scene {
     this.units = units;
     this.places = new Float32Array(2 * units.length);
     this.indexByPeer = this.index();
-    this.sizes = grouping && !bench.aggregated ? this.measure() : null;
+    this.sizes = grouping && !model.aggregated ? this.measure() : null;
     this.tally();
   }
 
   private index(): Int32Array {
-    const { bench, grouping } = this;
+    const { model, grouping } = this;
     const indexOfGroup = new Map<number, number>();
-    const size = bench.aggregated ? Math.max(0, ...this.units) : bench.peers.size;
+    const size = model.aggregated ? Math.max(0, ...this.units) : model.peers.size;
     const out = new Int32Array(size + 1).fill(-1);
     this.units.forEach((unit, i) => {
       if (unit > 0) out[unit] = i;
@@ -81,13 +81,13 @@ export class Scene {
 
   /** Returns the disc at which a peer's links end, or -1 if the peer is not in this graph. */
   indexOf(peer: number): number {
-    if (this.bench.aggregated) return this.bench.groups.of(peer);
+    if (this.model.aggregated) return this.model.groups.of(peer);
     return this.indexByPeer[peer] ?? -1;
   }
 
   /** Returns whether the discs are placed on the protocol's key ring. */
   isCircle(layout: Layout): boolean {
-    return layout === "own" && this.bench.isCircle && !this.grouping && !this.bench.aggregated;
+    return layout === "own" && this.model.isCircle && !this.grouping && !this.model.aggregated;
   }
 
   /** Returns the index of a unit's disc, or -1 if it is not shown. */
@@ -101,12 +101,12 @@ export class Scene {
 
   /** Sums the status and progress of each group's peers. */
   tally(): void {
-    const { bench, grouping } = this;
-    if (!grouping || bench.aggregated) return;
+    const { model, grouping } = this;
+    if (!grouping || model.aggregated) return;
     this.tallies = grouping.counts.map((peers, index) => {
       return { index, peers, up: 0, done: 0, met: 0, current: 0, goal: 0 };
     });
-    const { peers } = bench;
+    const { peers } = model;
     for (let peer = 1; peer <= peers.size; peer++) {
       const group = this.tallies[grouping.of[peer] ?? -1];
       if (!group) continue;
@@ -121,20 +121,20 @@ export class Scene {
 
   group(unit: Unit): Group | undefined {
     const group = groupOfUnit(unit);
-    return this.bench.aggregated ? this.bench.groups.list[group] : this.tallies[group];
+    return this.model.aggregated ? this.model.groups.list[group] : this.tallies[group];
   }
 
   /** Returns the current appearance of a disc. */
-  look(index: number): Look {
+  appearance(index: number): Appearance {
     const unit = this.units[index] ?? 0;
-    if (unit < 0) return lookOfGroup(this.group(unit));
-    const { peers, members, aggregated } = this.bench;
+    if (unit < 0) return groupAppearance(this.group(unit));
+    const { peers, members, aggregated } = this.model;
     if (aggregated) {
       const row = members.get(unit);
       if (!row) return { status: Status.Waiting, progress: -1, done: false };
       return { status: row[1], progress: progressOf(row[3]), done: row[2] === 1 };
     }
-    const of = (this.isUntold(unit) && this.before) || peers;
+    const of = (this.isLoading(unit) && this.before) || peers;
     return {
       status: of.status[unit] ?? 0,
       progress: of.progress[unit] ?? -1,
@@ -143,16 +143,16 @@ export class Scene {
   }
 
   /** Returns whether this peer's state is still loading after a seek. It is then drawn faintly in its old state. */
-  isUntold(unit: Unit): boolean {
+  isLoading(unit: Unit): boolean {
     if (!this.before || unit < 0) return false;
-    const { peers } = this.bench;
+    const { peers } = this.model;
     return peers.status[unit] === Status.Waiting && (peers.progress[unit] ?? -1) < 0;
   }
 
   /** Returns the text inside a disc. */
   short(index: number): string {
     const unit = this.units[index] ?? 0;
-    if (unit > 0) return isName(this.bench.peers.label(unit)) ? "" : this.bench.peers.label(unit);
+    if (unit > 0) return isName(this.model.peers.label(unit)) ? "" : this.model.peers.label(unit);
     return exact(this.group(unit)?.peers ?? 0);
   }
 
@@ -160,14 +160,14 @@ export class Scene {
   caption(index: number): string {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return this.name(unit);
-    return captionOf(this.bench, unit);
+    return captionOf(this.model, unit);
   }
 
   /** Returns the palette slot of a peer's role. */
   roleSlot(index: number): number | undefined {
     const unit = this.units[index] ?? 0;
-    if (unit < 0 || isDown(this.bench, unit)) return undefined;
-    const role = this.bench.published.roles.get(unit)?.name;
+    if (unit < 0 || isDown(this.model, unit)) return undefined;
+    const role = this.model.published.roles.get(unit)?.name;
     return this.slots?.roles.find(([name]) => name === role)?.[1];
   }
 
@@ -179,13 +179,13 @@ export class Scene {
   private name(unit: Unit): string {
     const name = this.grouping?.names[groupOfUnit(unit)];
     if (name !== undefined) return name;
-    const [first, last] = this.bench.groups.range(groupOfUnit(unit));
+    const [first, last] = this.model.groups.range(groupOfUnit(unit));
     return `${exact(first)} to ${exact(last)}`;
   }
 
   /** Returns a summary of each group in the scene. */
-  cards(): GroupCard[] {
-    const out: GroupCard[] = [];
+  groupSummaries(): GroupSummary[] {
+    const out: GroupSummary[] = [];
     for (const unit of this.units) {
       if (unit > 0) continue;
       const group = this.group(unit);
@@ -196,7 +196,7 @@ export class Scene {
   }
 }
 
-function lookOfGroup(group: Group | undefined): Look {
+function groupAppearance(group: Group | undefined): Appearance {
   if (!group) return { status: Status.Waiting, progress: -1, done: false };
   return {
     status: group.up > 0 ? Status.Up : group.done > 0 ? Status.Stopped : Status.Waiting,
@@ -207,21 +207,21 @@ function lookOfGroup(group: Group | undefined): Look {
 
 /** Returns the units to show. Expanded groups and groups of one appear as individual peers. */
 export function unitsOf(
-  bench: Bench,
+  model: RunModel,
   community: number | null,
   grouping: Grouping | null,
   opened: readonly number[],
 ): Int32Array {
-  if (bench.aggregated) {
-    const members = [...bench.members.keys()].sort((a, b) => a - b);
-    const groups = Array.from({ length: bench.groups.count }, (_, group) => unitOfGroup(group));
+  if (model.aggregated) {
+    const members = [...model.members.keys()].sort((a, b) => a - b);
+    const groups = Array.from({ length: model.groups.count }, (_, group) => unitOfGroup(group));
     return Int32Array.from([...groups, ...members]);
   }
   const open = new Set(opened);
   const closed = new Set<number>();
   const peers: number[] = [];
-  for (let id = 1; id <= bench.peers.size; id++) {
-    if (community !== null && !bench.peers.communities(id).includes(community)) continue;
+  for (let id = 1; id <= model.peers.size; id++) {
+    if (community !== null && !model.peers.communities(id).includes(community)) continue;
     const group = grouping?.of[id] ?? -1;
     const gathers = group >= 0 && (grouping?.counts[group] ?? 0) > 1 && !open.has(group);
     if (gathers) closed.add(group);

@@ -3,21 +3,21 @@
 
 import { Density } from "./density";
 import { type Link, opacity, touches } from "./links";
-import { type Stroke, type StrokeContext, Strokes } from "./look";
 import { pack, type Raster, type Rgb } from "./raster";
+import { type Stroke, type StrokeContext, Strokes } from "./stroke-style";
 
 /** How far a link curves to its right, as a fraction of its length. This separates the two directions. */
 const BOW = 0.09;
 
-export type Pen = OffscreenCanvasRenderingContext2D;
+export type Context2D = OffscreenCanvasRenderingContext2D;
 
 /** Returns the control point of a link's curve. */
-export function bend(a: [number, number], b: [number, number]): [number, number] {
+export function controlPoint(a: [number, number], b: [number, number]): [number, number] {
   return [(a[0] + b[0]) / 2 - (b[1] - a[1]) * BOW, (a[1] + b[1]) / 2 + (b[0] - a[0]) * BOW];
 }
 
 /** Draws links as curves, which is only fast enough for small graphs. */
-export function drawCurves(g: Pen, links: readonly Link[], context: StrokeContext): void {
+export function drawCurves(g: Context2D, links: readonly Link[], context: StrokeContext): void {
   const strokes = new Strokes(context, links.length);
   for (const link of links) {
     const stroke = strokes.of(link);
@@ -33,7 +33,7 @@ export function drawCurves(g: Pen, links: readonly Link[], context: StrokeContex
 function curve({ start, end, a, b, wide }: Stroke): Path2D {
   const length = Math.hypot(b[0] - a[0], b[1] - a[1]);
   const [nx, ny] = [(-(b[1] - a[1]) / length) * (wide / 2), ((b[0] - a[0]) / length) * (wide / 2)];
-  const [mx, my] = bend(a, b);
+  const [mx, my] = controlPoint(a, b);
   const path = new Path2D();
   path.moveTo(start[0] + nx, start[1] + ny);
   path.quadraticCurveTo(mx + nx * 0.6, my + ny * 0.6, end[0], end[1]);
@@ -43,7 +43,7 @@ function curve({ start, end, a, b, wide }: Stroke): Path2D {
 }
 
 /** With more links than this, they are drawn as a density map. */
-const SUMMED_FROM = 1500;
+const DENSITY_FROM = 1500;
 /** Opacity factor of the density map while a disc is hovered. */
 const DIMMED = 0.3;
 
@@ -62,9 +62,9 @@ export class LineRaster {
     private readonly ratio: number,
   ) {
     const { width, height } = context.size;
-    this.strokes = new Strokes(context, Math.min(count, SUMMED_FROM));
+    this.strokes = new Strokes(context, Math.min(count, DENSITY_FROM));
     const [wide, high] = [Math.round(width * ratio), Math.round(height * ratio)];
-    this.density = count > SUMMED_FROM ? new Density(wide, high) : null;
+    this.density = count > DENSITY_FROM ? new Density(wide, high) : null;
   }
 
   draw(link: Link): void {

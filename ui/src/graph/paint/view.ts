@@ -1,17 +1,17 @@
 // Applies a style to a scene: decides which links are drawn, which discs are highlighted, and which labels appear.
 
 import type { Sides } from "../../model/partition";
-import { siteOf, sitesOf } from "../../model/places";
+import { siteOf, sitesOf } from "../../model/sites";
 import { type Camera, type Size, toScreen } from "../camera";
-import { type Branch, wayTo } from "../layout/tree";
+import { type Branch, pathTo } from "../layout/tree";
 import { captioned, radiusFor } from "../radius";
-import type { Style, Unit } from "../talk";
-import type { Broken } from "./broken";
-import type { View, ViewBranch } from "./easel";
+import type { Style, Unit } from "../worker-messages";
+import type { LinkFaults } from "./fault-markers";
 import { type Link, type Links, touches } from "./links";
-import type { StrokeContext } from "./look";
 import type { Path } from "./paths";
+import type { View, ViewBranch } from "./renderer";
 import type { Scene } from "./scene";
+import type { StrokeContext } from "./stroke-style";
 
 /** With more sites than this, their labels would overlap. */
 const NAMES_MAX = 60;
@@ -27,21 +27,21 @@ const OVERLAY_DIM = 0.15;
 const CELLS_DIM = 0.5;
 
 /** The links to draw, and the emphasised ones among them. */
-export interface Chosen {
+export interface LinkSelection {
   links: Link[];
   chosen: Set<Link>;
   hover: number;
 }
 
 /** Selects up to `max` links to draw, plus those that must always be visible. */
-export function chosenOf(
+export function selectLinks(
   links: Links,
   scene: Scene,
   style: Style,
   path: Path | null,
   now: number,
   max: number,
-): Chosen {
+): LinkSelection {
   const hover = style.hover === null ? -1 : scene.indexOfUnit(style.hover);
   const selected = style.selected === null ? -1 : scene.indexOf(style.selected);
   const wanted = wantedPairs(scene, style, path);
@@ -80,8 +80,8 @@ interface Parts {
   inner: number | null;
   style: Style;
   sides: Sides | null;
-  broken: Broken;
-  chosen: Chosen;
+  broken: LinkFaults;
+  chosen: LinkSelection;
   path: Path | null;
   branches: readonly Branch[];
   /** The displayed run time, in seconds. */
@@ -91,18 +91,18 @@ interface Parts {
 /** Builds the renderer's input for the current frame. */
 export function viewOf(parts: Parts): View {
   const { scene, camera, size, ratio, style, sides, chosen, now, gap, inner } = parts;
-  const tree = style.layout === "tree" && !scene.bench.aggregated;
-  const knows = scene.bench.relations.links > 0;
+  const tree = style.layout === "tree" && !scene.model.aggregated;
+  const hasRelations = scene.model.relations.links > 0;
   const context: StrokeContext = {
     ...{ scene, camera, size, now, palette: style.palette, by: style.by },
     // If peers report neighbor relations, those are highlighted instead of a peer's links.
-    ...{ focus: knows ? -1 : chosen.hover, chosen: chosen.chosen, dim: dimOf(scene, tree) },
-    radius: scene.bench.aggregated ? 0 : radiusFor(gap * camera.scale),
-    selected: style.selected === null || knows ? -1 : scene.indexOf(style.selected),
+    ...{ focus: hasRelations ? -1 : chosen.hover, chosen: chosen.chosen, dim: dimOf(scene, tree) },
+    radius: scene.model.aggregated ? 0 : radiusFor(gap * camera.scale),
+    selected: style.selected === null || hasRelations ? -1 : scene.indexOf(style.selected),
   };
   return {
     ...{ scene, camera, size, ratio, gap, inner, context, sides, broken: parts.broken.marks },
-    ...{ style, meant: meant(style), isCircle: scene.isCircle(style.layout) },
+    ...{ style, highlighted: highlightedPeer(style), isCircle: scene.isCircle(style.layout) },
     lit: lit(parts),
     rings: rings(parts),
     branches: tree ? branchPairs(parts) : [],
@@ -115,21 +115,21 @@ export function viewOf(parts: Parts): View {
 }
 
 /** Returns the hovered peer, otherwise the selected one. */
-function meant({ hover, selected }: Style): number | null {
+function highlightedPeer({ hover, selected }: Style): number | null {
   return hover !== null && hover > 0 ? hover : selected;
 }
 
 function dimOf(scene: Scene, tree: boolean): number {
-  if (scene.bench.aggregated) return CELLS_DIM;
-  if (scene.bench.relations.links > 0) return OVERLAY_DIM;
+  if (scene.model.aggregated) return CELLS_DIM;
+  if (scene.model.relations.links > 0) return OVERLAY_DIM;
   return tree ? TREE_DIM : 1;
 }
 
 /** Returns the hovered disc, its neighbors and the peers on the path, or null if nothing is dimmed. */
 function lit({ scene, style, chosen, path }: Parts): Set<number> | null {
-  const onCell = scene.bench.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
+  const onCell = scene.model.aggregated && (scene.units[chosen.hover] ?? 0) < 0;
   if (chosen.hover < 0 || onCell) return null;
-  const out = circleOf(scene, style, chosen, scene.units[chosen.hover] ?? 0);
+  const out = neighborhoodOf(scene, style, chosen, scene.units[chosen.hover] ?? 0);
   for (const peer of path?.peers ?? []) out.add(scene.indexOf(peer));
   return out;
 }
@@ -142,8 +142,13 @@ function neighbors(links: readonly Link[], index: number): Set<number> {
 }
 
 /** Returns a peer and its reported neighbors or, if the run has no relations, the peers it has links with. */
-function circleOf(scene: Scene, style: Style, { links }: Chosen, unit: Unit): Set<number> {
-  const { relations } = scene.bench;
+function neighborhoodOf(
+  scene: Scene,
+  style: Style,
+  { links }: LinkSelection,
+  unit: Unit,
+): Set<number> {
+  const { relations } = scene.model;
   const index = scene.indexOfUnit(unit);
   if (relations.links === 0) return neighbors(links, index);
   const out = new Set([index]);
@@ -160,7 +165,7 @@ function rings({ scene, style, chosen, path }: Parts): [number, string][] {
   const out = new Map<number, string>();
   const selected = style.selected === null ? -1 : scene.indexOf(style.selected);
   const near =
-    selected < 0 ? new Set<number>() : circleOf(scene, style, chosen, style.selected ?? 0);
+    selected < 0 ? new Set<number>() : neighborhoodOf(scene, style, chosen, style.selected ?? 0);
   if (near.size <= RINGS_MAX) for (const index of near) out.set(index, quiet);
   for (const peer of style.lassoed) out.set(scene.indexOf(peer), accent);
   for (const peer of path?.peers ?? []) out.set(scene.indexOf(peer), accent);
@@ -172,19 +177,19 @@ function rings({ scene, style, chosen, path }: Parts): [number, string][] {
 /** Returns the tree edges that exist at `now`. The highlighted path to the selected peer comes last. */
 function branchPairs({ scene, branches, now, style }: Parts): ViewBranch[] {
   const grown = branches.filter((branch) => branch.t <= now);
-  const way = new Set(style.selected === null ? [] : wayTo(grown, style.selected));
+  const path = new Set(style.selected === null ? [] : pathTo(grown, style.selected));
   const out: ViewBranch[] = [];
   for (const { peer, parent } of grown) {
     const [from, to] = [scene.indexOf(parent), scene.indexOf(peer)];
-    if (from >= 0 && to >= 0 && from !== to) out.push({ from, to, onWay: way.has(peer) });
+    if (from >= 0 && to >= 0 && from !== to) out.push({ from, to, onPath: path.has(peer) });
   }
-  return out.sort((a, b) => Number(a.onWay) - Number(b.onWay));
+  return out.sort((a, b) => Number(a.onPath) - Number(b.onPath));
 }
 
 /** Returns the site labels, positioned above their peers. */
 function siteNames({ scene, camera, size, gap }: Parts): [string, [number, number]][] {
-  const sites = sitesOf(scene.bench.run.plan);
-  if (!sites || scene.bench.aggregated || sites.names.length > NAMES_MAX) return [];
+  const sites = sitesOf(scene.model.run.plan);
+  if (!sites || scene.model.aggregated || sites.names.length > NAMES_MAX) return [];
   const radius = radiusFor(gap * camera.scale);
   const tops = sites.names.map((): [number, number, number] => [0, Infinity, 0]);
   scene.units.forEach((unit, i) => {

@@ -2,9 +2,9 @@
 
 import { inFuture, inPast } from "../cones";
 import { type Frame, GUTTER_PX, top } from "../geometry";
-import { type Line, lineOf } from "../hit";
-import type { Arrow, Picture } from "../picture";
-import { arrowColor, faded, type Look } from "./look";
+import { type Line, lineOf } from "../hit-test";
+import type { Arrow, Scene } from "../scene";
+import { arrowColor, type DrawOptions, faded } from "./options";
 
 /** With more visible arrows than this, heads are omitted. */
 const HEADS_MAX = 900;
@@ -15,7 +15,7 @@ const CROSS_PX = 3;
 export type Side = "none" | "past" | "future" | "link" | "beside";
 
 /** Classifies a message as in the event's causal past or future, on the selected link, or unrelated. */
-export function sideOf({ cones, link }: Pick<Look, "cones" | "link">, arrow: Arrow): Side {
+export function sideOf({ cones, link }: Pick<DrawOptions, "cones" | "link">, arrow: Arrow): Side {
   // A selected link covers both directions.
   if (!cones && link)
     return link.includes(arrow.from) && link.includes(arrow.to) ? "link" : "beside";
@@ -38,42 +38,42 @@ interface Stroke {
 export function drawArrows(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
-  look: Look,
+  scene: Scene,
+  options: DrawOptions,
   max: number,
 ): { seen: number; drawn: number } {
   const seen: [Arrow, Line][] = [];
-  for (const arrow of picture.arrows) {
-    if (look.hidden.has(arrow.kind)) continue;
+  for (const arrow of scene.arrows) {
+    if (options.hidden.has(arrow.kind)) continue;
     const line = lineOf(frame, arrow);
-    if (line && inSight(frame, line)) seen.push([arrow, line]);
+    if (line && isVisible(frame, line)) seen.push([arrow, line]);
   }
   const every = Math.max(1, Math.ceil(seen.length / max));
   const strokes = gather(
     seen.filter((_, i) => i % every === 0),
-    look,
+    options,
     // Base the opacity on the true message count, not on the sample.
-    picture.density ? Math.max(seen.length, picture.of) : seen.length,
+    scene.density ? Math.max(seen.length, scene.of) : seen.length,
   );
   for (const stroke of strokes) drawStroke(g, stroke);
   return { seen: seen.length, drawn: Math.ceil(seen.length / every) };
 }
 
-function inSight(frame: Frame, [x0, y0, x1, y1]: Line): boolean {
+function isVisible(frame: Frame, [x0, y0, x1, y1]: Line): boolean {
   if (Math.max(x0, x1) < GUTTER_PX || Math.min(x0, x1) > frame.width) return false;
   return Math.max(y0, y1) >= top && Math.min(y0, y1) <= frame.height;
 }
 
 /** Batches lines by style, because one path per line is many times slower. */
-function gather(arrows: readonly [Arrow, Line][], look: Look, seen: number): Stroke[] {
+function gather(arrows: readonly [Arrow, Line][], options: DrawOptions, seen: number): Stroke[] {
   const strokes = new Map<string, Stroke>();
   const base = seen < 150 ? 0.85 : seen < 600 ? 0.6 : seen < 1500 ? 0.4 : seen < 5000 ? 0.25 : 0.16;
   for (const [arrow, line] of arrows) {
-    const side = sideOf(look, arrow);
+    const side = sideOf(options, arrow);
     const key = `${arrow.kind} ${arrow.fate} ${side}`;
     let stroke = strokes.get(key);
     if (!stroke) {
-      stroke = strokeOf(arrow, side, look, base, seen);
+      stroke = strokeOf(arrow, side, options, base, seen);
       strokes.set(key, stroke);
     }
     stroke.lines.push(line);
@@ -82,9 +82,15 @@ function gather(arrows: readonly [Arrow, Line][], look: Look, seen: number): Str
   return [...strokes.values()].sort((a, b) => a.width - b.width);
 }
 
-function strokeOf(arrow: Arrow, side: Side, look: Look, base: number, seen: number): Stroke {
+function strokeOf(
+  arrow: Arrow,
+  side: Side,
+  options: DrawOptions,
+  base: number,
+  seen: number,
+): Stroke {
   const lost = arrow.fate === "lost";
-  const color = lost ? look.theme.low : arrowColor(look, arrow.kind);
+  const color = lost ? options.theme.low : arrowColor(options, arrow.kind);
   const alpha = side === "none" ? base * (lost ? 0.7 : 1) : side === "beside" ? base * 0.22 : 0.95;
   return {
     color: faded(color, alpha),

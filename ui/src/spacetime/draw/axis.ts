@@ -1,10 +1,10 @@
 // Draws the time axis along the top, and a vertical grid line at each tick.
 
 import { AXIS_PX, type Frame, GUTTER_PX, ticks, tickText, top, xOf } from "../geometry";
-import { faded, type Look, SMALL_FONT } from "./look";
+import { type DrawOptions, faded, SMALL_FONT } from "./options";
 
-export function drawGrid(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
-  g.fillStyle = faded(look.theme.line, 0.6);
+export function drawGrid(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions) {
+  g.fillStyle = faded(options.theme.line, 0.6);
   for (const t of ticks(frame).at) {
     const x = Math.round(xOf(frame, t));
     if (x > GUTTER_PX) g.fillRect(x, top, 1, frame.height - top);
@@ -12,8 +12,8 @@ export function drawGrid(g: CanvasRenderingContext2D, frame: Frame, look: Look) 
 }
 
 /** Draws the axis, covering anything that has scrolled under it. */
-export function drawAxis(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
-  const { theme } = look;
+export function drawAxis(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions) {
+  const { theme } = options;
   g.fillStyle = theme.paper;
   g.fillRect(0, 0, frame.width, top);
   g.fillStyle = theme.line;

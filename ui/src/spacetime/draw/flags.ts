@@ -1,10 +1,10 @@
 // Draws network faults and property violations as labelled flags above the rows.
 
 import type { LogLine } from "../../api/types";
-import { nameAndText } from "../../words/format";
+import { nameAndText } from "../../text/format";
 import { AXIS_PX, type Frame, top, xOf } from "../geometry";
 import { flags } from "../landmarks";
-import { faded, fitted, type Look, SMALL_FONT } from "./look";
+import { type DrawOptions, faded, SMALL_FONT, truncate } from "./options";
 import { hexagon } from "./shapes";
 
 /** Half the width of a flag, and the gap before its label. */
@@ -24,12 +24,12 @@ interface Placed {
 }
 
 /** Draws each flag as a line through all rows, with its label truncated before the next flag. */
-export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, look: Look) {
-  const { theme } = look;
+export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions) {
+  const { theme } = options;
   g.font = SMALL_FONT;
   g.textBaseline = "middle";
   g.lineWidth = 1;
-  for (const { event, x, words, left } of placed(g, frame, look)) {
+  for (const { event, x, words, left } of placed(g, frame, options)) {
     const color = event.kind === "violated" ? theme.violation : theme.low;
     g.strokeStyle = faded(color, 0.75);
     g.setLineDash([5, 4]);
@@ -48,9 +48,9 @@ export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, look: Look)
 }
 
 /** Lays out the visible flags from left to right. A violation's label takes precedence over a fault's. */
-function placed(g: CanvasRenderingContext2D, frame: Frame, look: Look): Placed[] {
+function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions): Placed[] {
   const [from, to] = frame.span;
-  const seen = flags(look.landmarks).filter(({ t }) => t >= from && t <= to);
+  const seen = flags(options.landmarks).filter(({ t }) => t >= from && t <= to);
   const out = seen.map((event): Placed => {
     const x = xOf(frame, event.t);
     const left = event.kind === "violated" && frame.width - x < ROOM_PX_MIN;
@@ -60,12 +60,12 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, look: Look): Placed[]
     const words = wordsOf(flag.event);
     const before = out[i - 1]?.x ?? 0;
     const after = out.slice(i + 1).find((next) => next.x > flag.x);
-    if (flag.left) flag.words = fitted(g, words, flag.x - before - 2 * WORDS_PX);
+    if (flag.left) flag.words = truncate(g, words, flag.x - before - 2 * WORDS_PX);
     else {
       // Leave room for the next flag's label if that is on its left.
       const taken = after?.left ? g.measureText(wordsOf(after.event)).width + WORDS_PX : 0;
       const room = (after?.x ?? frame.width) - taken - flag.x - 14;
-      flag.words = fitted(g, words, room);
+      flag.words = truncate(g, words, room);
     }
   }
   return out;
@@ -87,8 +87,8 @@ function triangle(g: CanvasRenderingContext2D, x: number, y: number, color: stri
 }
 
 /** Returns the event of the topmost flag at a position. */
-export function flagAt(look: Look, frame: Frame, x: number, y: number): LogLine | null {
+export function flagAt(options: DrawOptions, frame: Frame, x: number, y: number): LogLine | null {
   if (y < AXIS_PX || y >= top) return null;
-  const near = flags(look.landmarks).filter(({ t }) => Math.abs(xOf(frame, t) - x) <= REACH_PX);
+  const near = flags(options.landmarks).filter(({ t }) => Math.abs(xOf(frame, t) - x) <= REACH_PX);
   return near.at(-1) ?? null;
 }

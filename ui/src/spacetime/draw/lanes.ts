@@ -3,22 +3,27 @@
 
 import { reaches } from "../cones";
 import { type Frame, GUTTER_PX, type Span, top, xOf, yOf } from "../geometry";
-import type { Picture } from "../picture";
-import { faded, fitted, LABEL_FONT, type Look, SMALL_FONT } from "./look";
+import type { Scene } from "../scene";
+import { type DrawOptions, faded, LABEL_FONT, SMALL_FONT, truncate } from "./options";
 
 /** Returns the visible rows as a half-open range. */
-export function rowsInSight(frame: Frame, rows: number): [number, number] {
+export function visibleRows(frame: Frame, rows: number): [number, number] {
   const first = Math.max(0, Math.floor(frame.scroll / frame.row));
   const last = Math.ceil((frame.scroll + frame.height - top) / frame.row);
   return [first, Math.min(rows, last)];
 }
 
 /** Shades the causal past and future on each row. */
-export function drawCones(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
-  const { cones, theme } = look;
+export function drawCones(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  scene: Scene,
+  options: DrawOptions,
+) {
+  const { cones, theme } = options;
   if (!cones) return;
-  const [first, last] = rowsInSight(frame, picture.peers.length);
-  const all = reaches(cones, picture);
+  const [first, last] = visibleRows(frame, scene.peers.length);
+  const all = reaches(cones, scene);
   for (let row = first; row < last; row++) {
     const reach = all[row];
     if (!reach) continue;
@@ -36,20 +41,25 @@ export function drawCones(g: CanvasRenderingContext2D, frame: Frame, picture: Pi
   }
 }
 
-export function drawLanes(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
-  const [first, last] = rowsInSight(frame, picture.peers.length);
+export function drawLanes(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  scene: Scene,
+  options: DrawOptions,
+) {
+  const [first, last] = visibleRows(frame, scene.peers.length);
   g.lineWidth = 1;
   for (let row = first; row < last; row++) {
-    const peer = picture.peers[row] ?? 0;
+    const peer = scene.peers[row] ?? 0;
     const y = Math.round(yOf(frame, row)) + 0.5;
-    const down = look.landmarks.down.get(peer) ?? [];
-    g.strokeStyle = peer === look.peer ? look.theme.accent : faded(look.theme.quiet, 0.32);
+    const down = options.landmarks.down.get(peer) ?? [];
+    g.strokeStyle = peer === options.peer ? options.theme.accent : faded(options.theme.quiet, 0.32);
     for (const [from, to] of between(frame.span, down)) line(g, frame, y, from, to);
-    g.strokeStyle = faded(look.theme.low, 0.7);
+    g.strokeStyle = faded(options.theme.low, 0.7);
     g.setLineDash([2, 5]);
     for (const [from, to] of down) line(g, frame, y, from, to);
     g.setLineDash([]);
-    for (const span of look.landmarks.paused.get(peer) ?? []) hatch(g, frame, y, span, look);
+    for (const span of options.landmarks.paused.get(peer) ?? []) hatch(g, frame, y, span, options);
   }
 }
 
@@ -76,14 +86,20 @@ function between(whole: Span, gaps: readonly Span[]): Span[] {
 }
 
 /** Draws a pause as a hatched bar. */
-function hatch(g: CanvasRenderingContext2D, frame: Frame, y: number, span: Span, look: Look) {
+function hatch(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  y: number,
+  span: Span,
+  options: DrawOptions,
+) {
   const x0 = Math.max(GUTTER_PX, xOf(frame, span[0]));
   const x1 = Math.min(frame.width, xOf(frame, Math.min(span[1], frame.span[1] * 2)));
   if (x1 <= x0) return;
   const high = Math.min(8, frame.row - 4);
-  g.fillStyle = faded(look.theme.middle, 0.25);
+  g.fillStyle = faded(options.theme.middle, 0.25);
   g.fillRect(x0, y - high / 2, x1 - x0, high);
-  g.strokeStyle = look.theme.middle;
+  g.strokeStyle = options.theme.middle;
   g.beginPath();
   for (let x = x0 + 3; x < x1; x += 6) {
     g.moveTo(x, y + high / 2);
@@ -93,24 +109,29 @@ function hatch(g: CanvasRenderingContext2D, frame: Frame, y: number, span: Span,
 }
 
 /** Draws the peers' labels, covering anything that has scrolled under them. */
-export function drawNames(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
-  const { theme } = look;
+export function drawNames(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  scene: Scene,
+  options: DrawOptions,
+) {
+  const { theme } = options;
   g.fillStyle = theme.paper;
   g.fillRect(0, top, GUTTER_PX - 1, frame.height - top);
   g.fillStyle = theme.line;
   g.fillRect(GUTTER_PX - 1, 0, 1, frame.height);
-  const [first, last] = rowsInSight(frame, picture.peers.length);
+  const [first, last] = visibleRows(frame, scene.peers.length);
   g.font = frame.row < 14 ? SMALL_FONT : LABEL_FONT;
   g.textAlign = "right";
   g.textBaseline = "middle";
   for (let row = first; row < last; row++) {
-    const peer = picture.peers[row] ?? 0;
+    const peer = scene.peers[row] ?? 0;
     const y = yOf(frame, row);
     if (y < top + 5) continue;
-    const chosen = peer === look.peer;
+    const chosen = peer === options.peer;
     g.fillStyle = chosen ? theme.accent : theme.ink;
-    const pin = look.pinned.has(peer) ? "• " : "";
-    g.fillText(pin + fitted(g, look.label(peer), GUTTER_PX - 22), GUTTER_PX - 10, y);
+    const pin = options.pinned.has(peer) ? "• " : "";
+    g.fillText(pin + truncate(g, options.label(peer), GUTTER_PX - 22), GUTTER_PX - 10, y);
     if (!chosen) continue;
     g.fillRect(0, y - frame.row / 2, 3, frame.row);
   }

@@ -1,10 +1,10 @@
 // Draws events on their peers' lines. Kinds differ in shape, so they can be distinguished without colour.
 
 import { type Frame, GUTTER_PX, secondsPerPixel, top, xOf, yOf } from "../geometry";
-import { firstFrom } from "../hit";
-import type { Mark, Picture } from "../picture";
-import { rowsInSight } from "./lanes";
-import { arrowColor, fitted, type Look, SMALL_FONT } from "./look";
+import { firstFrom } from "../hit-test";
+import type { Mark, Scene } from "../scene";
+import { visibleRows } from "./lanes";
+import { arrowColor, type DrawOptions, SMALL_FONT, truncate } from "./options";
 import { check, diamond, dot, hexagon, ring, strokes, triangle } from "./shapes";
 
 /** Markers of the same shape that are closer than this are drawn as one. */
@@ -74,40 +74,45 @@ const ORDER: readonly Shape[] = [
   ...(["done", "met", "stop", "ring", "cross", "violated"] as const),
 ];
 
-export function drawMarks(g: CanvasRenderingContext2D, frame: Frame, picture: Picture, look: Look) {
-  const [first, last] = rowsInSight(frame, picture.peers.length);
+export function drawMarks(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  scene: Scene,
+  options: DrawOptions,
+) {
+  const [first, last] = visibleRows(frame, scene.peers.length);
   const layers = new Map<Shape, [Mark, number, number][]>();
   for (let row = first; row < last; row++)
-    for (const [shape, mark, x] of visible(frame, picture, row, look)) {
+    for (const [shape, mark, x] of visible(frame, scene, row, options)) {
       const layer = layers.get(shape) ?? [];
       layers.set(shape, layer);
       layer.push([mark, x, yOf(frame, row)]);
     }
-  for (const shape of ORDER) drawLayer(g, shape, layers.get(shape) ?? [], look, frame);
+  for (const shape of ORDER) drawLayer(g, shape, layers.get(shape) ?? [], options, frame);
 }
 
 function drawLayer(
   g: CanvasRenderingContext2D,
   shape: Shape,
   layer: readonly [Mark, number, number][],
-  look: Look,
+  options: DrawOptions,
   frame: Frame,
 ) {
   for (const [i, [mark, x, y]] of layer.entries()) {
     const next = layer[i + 1];
     const end = next && next[0].row === mark.row ? next[1] : frame.width;
-    drawShape(g, shape, mark, [x, y, end - x], look, frame);
+    drawShape(g, shape, mark, [x, y, end - x], options, frame);
   }
 }
 
 /** Yields a row's visible markers, skipping any that would overlap the previous one of the same shape. */
 function* visible(
   frame: Frame,
-  picture: Picture,
+  scene: Scene,
   row: number,
-  look: Look,
+  options: DrawOptions,
 ): Generator<[Shape, Mark, number]> {
-  const marks = picture.byRow[row] ?? [];
+  const marks = scene.byRow[row] ?? [];
   const margin = secondsPerPixel(frame) * 8;
   const lastAt = new Map<Shape, number>();
   // Omit arrow endpoints in very low rows.
@@ -116,7 +121,7 @@ function* visible(
     const mark = marks[i];
     if (!mark || mark.event.t > frame.span[1] + margin) break;
     const shape = shapeOf(mark);
-    if (!shape || (shape === "end" && (!ends || hides(mark, look)))) continue;
+    if (!shape || (shape === "end" && (!ends || hides(mark, options)))) continue;
     const x = xOf(frame, mark.event.t);
     if (x - (lastAt.get(shape) ?? Number.NEGATIVE_INFINITY) < APART_PX) continue;
     lastAt.set(shape, x);
@@ -124,8 +129,8 @@ function* visible(
   }
 }
 
-function hides(mark: Mark, look: Look): boolean {
-  return look.hidden.size > 0 && look.hidden.has(look.kindOf(mark.event.name));
+function hides(mark: Mark, options: DrawOptions): boolean {
+  return options.hidden.size > 0 && options.hidden.has(options.kindOf(mark.event.name));
 }
 
 function drawShape(
@@ -133,15 +138,15 @@ function drawShape(
   shape: Shape,
   mark: Mark,
   [x, y, room]: [x: number, y: number, room: number],
-  look: Look,
+  options: DrawOptions,
   frame: Frame,
 ) {
-  const { theme } = look;
+  const { theme } = options;
   const size = Math.max(3, Math.min(6, frame.row / 3.2));
   if (x < GUTTER_PX - size || y < top) return;
   switch (shape) {
     case "end":
-      g.fillStyle = arrowColor(look, look.kindOf(mark.event.name));
+      g.fillStyle = arrowColor(options, options.kindOf(mark.event.name));
       g.fillRect(x - 1.5, y - 1.5, 3, 3);
       return;
     case "tick":
@@ -163,7 +168,7 @@ function drawShape(
       g.fillRect(x - size / 2, y - size - 3, size, size);
       return g.strokeRect(x - size / 2, y - size - 3, size, size);
     case "enter":
-      return state(g, mark, [x, y, room], look, frame);
+      return state(g, mark, [x, y, room], options, frame);
     case "cross":
       strokes(g, theme.low, 2.2, [x - size, y - size, x + size, y + size]);
       return strokes(g, theme.low, 2.2, [x - size, y + size, x + size, y - size]);
@@ -185,13 +190,13 @@ function state(
   g: CanvasRenderingContext2D,
   mark: Mark,
   [x, y, room]: [x: number, y: number, room: number],
-  look: Look,
+  options: DrawOptions,
   frame: Frame,
 ) {
-  const { theme } = look;
+  const { theme } = options;
   const high = Math.min(13, frame.row - 2);
   g.font = SMALL_FONT;
-  const text = frame.row >= 15 ? fitted(g, mark.event.name, room - 10) : "";
+  const text = frame.row >= 15 ? truncate(g, mark.event.name, room - 10) : "";
   const wide = text ? g.measureText(text).width + 8 : 4;
   if (text && wide < NAME_PX_MIN - 12) return;
   // Draw above the line if there is room, so that simultaneous events are not covered.

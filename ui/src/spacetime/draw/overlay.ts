@@ -3,10 +3,10 @@
 
 import type { LogLine } from "../../api/types";
 import { AXIS_PX, type Frame, GUTTER_PX, ticks, tickText, top, xOf, yOf } from "../geometry";
-import { type Hit, lineOf } from "../hit";
-import type { Picture } from "../picture";
+import { type Hit, lineOf } from "../hit-test";
+import type { Scene } from "../scene";
 import { head } from "./arrows";
-import { faded, type Look, SMALL_FONT } from "./look";
+import { type DrawOptions, faded, SMALL_FONT } from "./options";
 
 export interface Overlay {
   /** The cursor time in seconds. */
@@ -24,41 +24,41 @@ export interface Overlay {
 export function drawOverlay(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
-  look: Look,
+  scene: Scene,
+  options: DrawOptions,
   over: Overlay,
 ) {
   g.save();
   g.beginPath();
   g.rect(GUTTER_PX, 0, frame.width - GUTTER_PX, frame.height);
   g.clip();
-  drawPath(g, frame, picture, look, over.path);
-  drawFound(g, frame, picture, look, over);
-  if (over.selected) circle(g, frame, picture, over.selected, look.theme.ink, 8);
-  drawHover(g, frame, picture, look, over.hover);
-  drawCursor(g, frame, look, over.cursor);
+  drawPath(g, frame, scene, options, over.path);
+  drawFound(g, frame, scene, options, over);
+  if (over.selected) circle(g, frame, scene, over.selected, options.theme.ink, 8);
+  drawHover(g, frame, scene, options, over.hover);
+  drawCursor(g, frame, options, over.cursor);
   g.restore();
 }
 
-function rowOf(picture: Picture, peer: number): number {
-  return picture.rowOf.get(peer) ?? -1;
+function rowOf(scene: Scene, peer: number): number {
+  return scene.rowOf.get(peer) ?? -1;
 }
 
 /** Draws the causal chain along the peers' lines and across each message. */
 function drawPath(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
-  look: Look,
+  scene: Scene,
+  options: DrawOptions,
   path: readonly LogLine[],
 ) {
   if (path.length < 2) return;
-  g.strokeStyle = look.theme.ink;
-  g.fillStyle = look.theme.ink;
+  g.strokeStyle = options.theme.ink;
+  g.fillStyle = options.theme.ink;
   g.lineWidth = 2.5;
   for (const [i, event] of path.entries()) {
     const before = path[i - 1];
-    const [from, to] = [rowOf(picture, before?.peer ?? 0), rowOf(picture, event.peer)];
+    const [from, to] = [rowOf(scene, before?.peer ?? 0), rowOf(scene, event.peer)];
     if (!before || from < 0 || to < 0) continue;
     const line = [
       xOf(frame, before.t),
@@ -80,16 +80,16 @@ function drawPath(
 function drawFound(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
-  look: Look,
+  scene: Scene,
+  options: DrawOptions,
   { found, foundAt }: Overlay,
 ) {
-  g.fillStyle = look.theme.accent;
+  g.fillStyle = options.theme.accent;
   for (const event of found) {
     const x = xOf(frame, event.t);
     if (x < GUTTER_PX - 4 || x > frame.width + 4) continue;
     g.fillRect(x - 1, top - 6, 2, 5);
-    circle(g, frame, picture, event, look.theme.accent, event.id === foundAt ? 8 : 4);
+    circle(g, frame, scene, event, options.theme.accent, event.id === foundAt ? 8 : 4);
   }
   const at = found.find((event) => event.id === foundAt);
   if (!at) return;
@@ -104,12 +104,12 @@ function drawFound(
 function circle(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
+  scene: Scene,
   event: Pick<LogLine, "t" | "peer">,
   color: string,
   radius: number,
 ) {
-  const row = rowOf(picture, event.peer);
+  const row = rowOf(scene, event.peer);
   if (row < 0) return;
   g.strokeStyle = color;
   g.lineWidth = 2;
@@ -121,15 +121,15 @@ function circle(
 function drawHover(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  picture: Picture,
-  look: Look,
+  scene: Scene,
+  options: DrawOptions,
   hover: Hit | null,
 ) {
   if (!hover) return;
-  g.strokeStyle = look.theme.accent;
-  g.fillStyle = look.theme.accent;
+  g.strokeStyle = options.theme.accent;
+  g.fillStyle = options.theme.accent;
   if (hover.at === "event") {
-    circle(g, frame, picture, hover.mark.event, look.theme.accent, 6.5);
+    circle(g, frame, scene, hover.mark.event, options.theme.accent, 6.5);
     return;
   }
   if (hover.at === "arrow") {
@@ -149,24 +149,29 @@ function drawHover(
   // Mark the time that a click would seek to, or the time of a flag.
   const t = hover.at === "flag" ? hover.event.t : hover.t;
   const x = Math.round(xOf(frame, t));
-  g.fillStyle = faded(look.theme.accent, 0.4);
+  g.fillStyle = faded(options.theme.accent, 0.4);
   g.fillRect(x, AXIS_PX, 1, frame.height - AXIS_PX);
-  label(g, frame, look, t, x, look.theme.quiet);
+  label(g, frame, options, t, x, options.theme.quiet);
 }
 
-function drawCursor(g: CanvasRenderingContext2D, frame: Frame, look: Look, cursor: number | null) {
+function drawCursor(
+  g: CanvasRenderingContext2D,
+  frame: Frame,
+  options: DrawOptions,
+  cursor: number | null,
+) {
   if (cursor === null || cursor < frame.span[0] || cursor > frame.span[1]) return;
   const x = Math.round(xOf(frame, cursor));
-  g.fillStyle = look.theme.accent;
+  g.fillStyle = options.theme.accent;
   g.fillRect(x - 1, AXIS_PX, 2, frame.height - AXIS_PX);
-  label(g, frame, look, cursor, x, look.theme.accent);
+  label(g, frame, options, cursor, x, options.theme.accent);
 }
 
 /** Draws a time label on the axis. */
 function label(
   g: CanvasRenderingContext2D,
   frame: Frame,
-  look: Look,
+  options: DrawOptions,
   t: number,
   x: number,
   color: string,
@@ -179,7 +184,7 @@ function label(
   g.beginPath();
   g.roundRect(left, 1, wide, AXIS_PX - 4, 4);
   g.fill();
-  g.fillStyle = look.theme.paper;
+  g.fillStyle = options.theme.paper;
   g.textAlign = "left";
   g.textBaseline = "middle";
   g.fillText(text, left + 5, AXIS_PX / 2 - 1);

@@ -1,0 +1,42 @@
+// Shows a peer's reason for a link: its last note up to the cursor that begins with "link to N:".
+
+import { useEffect, useState } from "preact/hooks";
+import { recording } from "../api/recording";
+import type { RunModel } from "../model/run";
+import { cursor, inPast } from "../state/cursor";
+
+const DEBOUNCE_MS = 200;
+/** Maximum number of notes searched per link. */
+const NOTES_MAX = 500;
+
+export function LinkReason({ model, from, to }: { model: RunModel; from: number; to: number }) {
+  const [words, setWords] = useState<string | null>(null);
+  const run = model.run.id;
+  const moves = (cursor.value?.speed ?? 0) > 0;
+  const t = inPast.value && !moves ? cursor.value?.t : undefined;
+  const isKnown = model.run.folder !== null && model.present.state === "ended";
+  useEffect(() => {
+    if (!isKnown || moves) return;
+    const stop = new AbortController();
+    const text = `link to ${to}: `;
+    const until = t === undefined ? {} : { to: t };
+    const wanted = { kind: "note", peer: from, text, limit: NOTES_MAX, ...until };
+    const timer = setTimeout(() => {
+      recording
+        .search(run, wanted, stop.signal)
+        .then(({ events }) => setWords(events.at(-1)?.text.slice(text.length) ?? null))
+        // The header reports connection errors. Keep the previous data.
+        .catch(() => undefined);
+    }, DEBOUNCE_MS);
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
+  }, [run, from, to, isKnown, moves, t]);
+  if (words === null) return null;
+  return (
+    <p data-testid="link-why" data-from={from} data-to={to}>
+      <span class="quiet">reason</span> {words}
+    </p>
+  );
+}

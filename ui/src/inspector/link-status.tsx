@@ -1,0 +1,65 @@
+// Text for a link's conditions and latency at the cursor.
+
+import type { LinkStats } from "../api/recording";
+import { linkStateOf, type NetworkState } from "../model/network-state";
+import { describeConditions } from "../text/faults";
+import { plural, span } from "../text/format";
+
+interface Ends {
+  from: number;
+  to: number;
+}
+
+/** The active faults on one direction of a link. */
+export function LinkConditions({ networkState, from, to }: Ends & { networkState: NetworkState }) {
+  const { apart, cut, own } = linkStateOf(networkState, from, to);
+  const { everywhere } = networkState;
+  const lost = [cut ? "cut" : "", apart ? "partitioned" : ""].filter(Boolean);
+  const holds = own ?? everywhere;
+  const also = holds ? describeConditions(holds) : "good";
+  const words = [...lost, ...(also === "good" ? [] : [own ? also : `${also} (network default)`])];
+  return (
+    <p
+      class="number"
+      data-testid="link-now"
+      data-from={from}
+      data-to={to}
+      data-cut={cut}
+      data-apart={apart}
+      data-own={own !== null}
+    >
+      <span class="quiet">now</span>{" "}
+      <span class={lost.length > 0 ? "lost" : ""}>{words.join(", ") || "healthy"}</span>
+    </p>
+  );
+}
+
+/** The latency in one direction, up to the cursor. */
+export function LinkLatency({ times, from, to }: Ends & { times: LinkStats | null }) {
+  const took = times?.took;
+  if (!took) return null;
+  const { least_s, median_s, most_s, measured } = took;
+  return (
+    <p
+      class="number"
+      data-testid="link-took"
+      data-from={from}
+      data-to={to}
+      data-measured={measured}
+      data-least={least_s}
+      data-median={median_s}
+      data-most={most_s}
+      title={`Latency of ${plural(measured, "delivered message")}: min ${least_s} s, median ${median_s} s, max ${most_s} s`}
+    >
+      <span class="quiet">median</span> {span(median_s)}{" "}
+      <span class="quiet">({range(least_s, most_s)})</span>
+    </p>
+  );
+}
+
+/** Formats a range of durations, omitting the first unit if both are the same. */
+function range(least_s: number, most_s: number): string {
+  const [least, most] = [span(least_s), span(most_s)];
+  const [number, unit] = least.split(" ");
+  return `${most.endsWith(` ${unit}`) ? number : least} to ${most}`;
+}

@@ -1,0 +1,65 @@
+// Fetches a simulated peer's state at the cursor, and keeps the previous state while loading.
+
+import { useEffect, useState } from "preact/hooks";
+import { LabError } from "../api/client";
+import { type PeerState, recording } from "../api/recording";
+import type { CursorRow } from "../api/types";
+
+/** Debounce delay after the cursor moves. */
+const DEBOUNCE_MS = 90;
+/** Polling interval while the run is live or playing. */
+const POLL_INTERVAL_MS = 500;
+
+export interface PeerStateResult {
+  state: PeerState | null;
+  error: string | null;
+  /** Whether a request is in flight. */
+  isLoading: boolean;
+}
+
+/** Returns the query position: the cursor's event if the cursor is exactly at it, otherwise its time. */
+export function queryPosition(at: CursorRow): { event?: string; t?: number } {
+  return at.event && !at.live && at.event.t === at.t ? { event: at.event.id } : { t: at.t };
+}
+
+export function usePeerState(run: string, peer: number, at: CursorRow | null): PeerStateResult {
+  const [known, setKnown] = useState<PeerStateResult>({
+    state: null,
+    error: null,
+    isLoading: true,
+  });
+  const moves = at !== null && (at.live || at.speed > 0);
+  const place = at ? queryPosition(at) : null;
+  // A moving cursor is polled on a timer, not once per frame.
+  const key = place === null ? "" : moves ? "moves" : `${place.event ?? ""} ${place.t ?? ""}`;
+  const [tick, setTick] = useState(0);
+  useEffect(() => {
+    setKnown({ state: null, error: null, isLoading: true });
+  }, [run, peer]);
+  useEffect(() => {
+    if (!moves) return;
+    const timer = setInterval(() => setTick((n) => n + 1), POLL_INTERVAL_MS);
+    return () => clearInterval(timer);
+  }, [moves]);
+  useEffect(() => {
+    if (!place) return;
+    const stop = new AbortController();
+    const load = async () => {
+      setKnown((before) => ({ ...before, isLoading: true }));
+      try {
+        const state = await recording.state(run, { peer, ...place }, stop.signal);
+        if (!stop.signal.aborted) setKnown({ state, error: null, isLoading: false });
+      } catch (error) {
+        if (stop.signal.aborted) return;
+        const why = error instanceof LabError ? error.sentence : String(error);
+        setKnown({ state: null, error: why, isLoading: false });
+      }
+    };
+    const timer = setTimeout(() => void load(), moves ? 0 : DEBOUNCE_MS);
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
+  }, [run, peer, key, moves ? tick : 0]);
+  return known;
+}

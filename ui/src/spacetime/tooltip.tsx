@@ -1,0 +1,67 @@
+// Tooltip text for the space-time diagram.
+
+import { describe } from "../log/format";
+import type { RunModel } from "../model/run";
+import { bytes, plural, span } from "../text/format";
+import { describeViolation } from "../text/sentences";
+import { countAt } from "./draw/density";
+import type { Hit } from "./hit-test";
+import type { Arrow, Scene } from "./scene";
+
+export interface TooltipText {
+  title: string;
+  lines: string[];
+}
+
+/** Returns the tooltip for a hit, or null if it has none. */
+export function tooltipOf(model: RunModel, scene: Scene, hit: Hit): TooltipText | null {
+  const label = (peer: number) => model.peers.label(peer);
+  if (hit.at === "event") {
+    const { event } = hit.mark;
+    const line = { ...NO_LINE, ...event };
+    return {
+      title: `Peer ${label(event.peer)}: ${event.kind}`,
+      lines: [describe(line), span(event.t)].filter(Boolean),
+    };
+  }
+  if (hit.at === "flag") {
+    const { kind, peer, name, text, t } = hit.event;
+    const what = kind === "violated" ? describeViolation(name) : text || name;
+    const who = peer > 0 ? ` at peer ${label(peer)}` : "";
+    return {
+      title: `${what}${who}`,
+      lines: [kind === "violated" ? text : "", span(t)].filter(Boolean),
+    };
+  }
+  if (hit.at === "arrow") return arrowTooltip(hit.arrow, label);
+  if (hit.at === "nothing") return null;
+  const column = countAt(scene, hit.row, hit.t);
+  if (!column) return null;
+  return {
+    title: `Peer ${label(hit.peer)}: ${plural(column.count, "event")}`,
+    lines: [`from ${span(column.from)} to ${span(column.to)}`],
+  };
+}
+
+const NO_LINE = {
+  ...{ id: "", t: 0, peer: 0, community: "", kind: "", other: null, name: "" },
+  ...{ value: 0, goal: 0, bytes: 0, text: "", cause: null },
+};
+
+function arrowTooltip(arrow: Arrow, label: (peer: number) => string): TooltipText {
+  const lines: string[] = [];
+  const isStub = arrow.fromRow < 0 || arrow.toRow < 0;
+  if (arrow.fromRow >= 0) lines.push(`sent at ${span(arrow.t0)}`);
+  if (arrow.fate === "lost") lines.push("lost in transit");
+  if (arrow.fate === "under way") lines.push("still in flight");
+  if (arrow.fate === "delivered") {
+    const after = isStub ? "" : `, after ${span(arrow.t1 - arrow.t0)}`;
+    lines.push(`delivered at ${span(arrow.t1)}${after}`);
+  }
+  if (arrow.bytes > 0) lines.push(bytes(arrow.bytes));
+  if (isStub) lines.push(`peer ${label(arrow.fromRow < 0 ? arrow.from : arrow.to)} is not shown`);
+  return {
+    title: `${arrow.name || "message"}: ${label(arrow.from)} → ${label(arrow.to)}`,
+    lines,
+  };
+}

@@ -1,0 +1,101 @@
+// Sentences shown on the page, such as run outcomes and validation errors.
+
+import type { FieldError, Run, TargetCount } from "../api/types";
+import { isNetwork } from "../network/status";
+import { outOf, plural, quoted, span } from "./format";
+
+/** `10 of 10 peers met target "messages"`, for the least advanced target of the run. */
+export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
+  const entries = Object.entries(run.targets).filter(([, { peers }]) => peers > 0);
+  const least = entries.reduce<[string, { met: number; peers: number }] | undefined>(
+    (worst, entry) =>
+      !worst || entry[1].met / entry[1].peers < worst[1].met / worst[1].peers ? entry : worst,
+    undefined,
+  );
+  if (!least) return `${plural(run.peers, "peer")}, no target`;
+  const [name, { met, peers }] = least;
+  return `${outOf(met, peers, "peer")} met target ${quoted(name)}`;
+}
+
+/** "3 of 10 peers met it", next to the name of a target. */
+export function metText({ met, peers }: TargetCount): string {
+  return `${outOf(met, peers, "peer")} met it`;
+}
+
+/** The error for a peer number or name that the run does not have. */
+export function noPeerSentence(wanted: string | number, peers: number): string {
+  return `There is no peer ${wanted}: this run has ${peers === 0 ? "no peers yet" : plural(peers, "peer")}.`;
+}
+
+/** The size of a causal past or future, which excludes the event itself but includes its peer. */
+export function describeCone(events: number, peers: number): string {
+  return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
+}
+
+/** `property "agreement" violated` */
+export function describeViolation(property: string): string {
+  return `property ${quoted(property)} violated`;
+}
+
+/** Describes how a run ended, with advice if it hit the time limit. */
+export function outcomeSentence(run: Run): string {
+  const after = `after ${span(run.virtual_seconds)}`;
+  const targets = targetsSentence(run);
+  // The error may be a sentence with its own full stop.
+  const error = run.error?.trim().replace(/(?<!\.)\.$/, "");
+  switch (run.outcome) {
+    case "completed":
+      return `Completed: ${targets} ${after}.`;
+    case "time-limit":
+      return `Time limit: ${targets} ${after}. Raise the time limit, or filter the log for "dropped".`;
+    case "stopped":
+      return `Stopped ${after}: ${targets}.`;
+    case "violated":
+      return `Violated ${after}: ${run.violations?.[0]?.property || error || "a property did not hold"}.`;
+    case "failed":
+      return `Failed ${after}: ${error || "no reason was reported"}.`;
+    default:
+      return run.error || `Ended ${after}: ${targets}.`;
+  }
+}
+
+/** Returns a run's state, or its outcome once it has ended. */
+export function stateLabel(run: Run): string {
+  if (run.state !== "ended") return run.state;
+  return run.outcome ?? "ended";
+}
+
+/** "line 1, column 14: expected ...". The position is omitted if the lab gives none. */
+export function errorSentence(error: FieldError): string {
+  const place = [
+    error.line != null ? `line ${error.line}` : "",
+    error.column != null ? `column ${error.column}` : "",
+  ].filter(Boolean);
+  const message = error.next ? `${error.message}; ${error.next}` : error.message;
+  // The message may already contain the position.
+  if (place.length === 0 || message.includes(place.join(", "))) return message;
+  return `${place.join(", ")}: ${message}`;
+}
+
+/** "flood · seed 42 · 10 processes" */
+export function runTitle(run: Run): string {
+  // Remote programs have no seed.
+  if (isNetwork(run)) return plural(run.peers, "chart");
+  const seed = run.seed == null ? [] : [`seed ${run.seed}`];
+  return [...seed, describeSize(run), modeLabel(run.mode)].filter(Boolean).join(" · ");
+}
+
+/** "1 peer", "10 processes" */
+export function describeSize({ mode, peers }: Pick<Run, "mode" | "peers">): string {
+  return mode === "processes" ? plural(peers, "process", "processes") : plural(peers, "peer");
+}
+
+/** Appends ", seed 42" to a description of a run, if the run has a seed. */
+export function withSeed(text: string, { seed }: Pick<Run, "seed">): string {
+  return seed == null ? text : `${text}, seed ${seed}`;
+}
+
+function modeLabel(mode: string): string {
+  if (mode === "sim") return "simulated";
+  return mode === "processes" ? "" : mode;
+}
