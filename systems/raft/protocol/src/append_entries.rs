@@ -17,7 +17,7 @@ pub(super) struct AppendEntries<C> {
 }
 
 impl<C: Command> AppendEntries<C> {
-    /// What no correct leader of this term sends.
+    /// Returns the reason, if any, why no correct leader of this term could have sent this request.
     fn fault(&self, term: u64) -> Option<&'static str> {
         let mut before = self.prev_term;
         for entry in &self.entries {
@@ -35,14 +35,13 @@ impl<C: Command> AppendEntries<C> {
         (!fits).then_some("entries beyond the maximum log index")
     }
 
-    /// The place of the last entry.
+    /// Returns the index of the request's last entry.
     fn end(&self) -> u64 {
         self.prev_index + self.entries.len() as u64
     }
 }
 
 impl<C: Command> Raft<C> {
-    /// Handles AppendEntries.
     pub(super) fn on_append_entries(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -52,7 +51,7 @@ impl<C: Command> Raft<C> {
     ) {
         let AppendEntries { round, prev_index, .. } = append;
         if term < self.vote.term {
-            // The sender has missed a term: any answer tells it.
+            // The sender is a stale leader. Any response carries the current term, which makes it step down.
             return self.tell(cx, leader.peer, Body::Missing { round, prev_index, hint_index: 0, hint_term: 0 });
         }
         let is_second = self.role() == Role::Leader || self.leader.is_some_and(|known| known != leader);
@@ -61,17 +60,18 @@ impl<C: Command> Raft<C> {
         }
         self.follow(cx, Some(leader));
         self.heard_at = cx.now;
-        // A learner knocks all the same: what it hears may be meant for its old incarnation.
+        // A learner lets its timeout expire and requests to join anyway: the leader may be addressing its old incarnation.
         if self.role() != Role::Learner {
             self.deadline = cx.now + self.patience;
         }
         let compacted = self.log.snapshot_metadata().index;
+        // The consistency check that maintains Log Matching. Compacted entries are committed, so they match.
         if append.prev_index >= compacted && self.log.term_at(prev_index) != Some(append.prev_term) {
             return self.reject_entries(cx, leader.peer, round, prev_index, append.prev_term);
         }
         let (commit, end) = (append.commit, append.end().max(compacted));
         if self.store_entries(cx, append) {
-            // What the leader has committed beyond `end` may differ from what is here.
+            // Entries beyond `end` may differ from the leader's, so they must not be committed.
             self.commit_to(
                 cx,
                 if cx.config.has(InjectedBug::CommitsUncheckedEntries) { commit } else { commit.min(end) },
@@ -90,7 +90,7 @@ impl<C: Command> Raft<C> {
     /// the match takes one round trip per conflicting term.
     fn reject_entries(&self, cx: &mut Context<'_, Self>, leader: PeerId, round: u64, prev_index: u64, prev_term: u64) {
         let before = self.log.last_up_to(prev_index.saturating_sub(1), prev_term);
-        // What is committed is the same in any case.
+        // Committed entries always match, so the hint need not go below the commit index.
         let hint_index = before.max(self.commit);
         let hint_term = self.log.term_at(hint_index).unwrap_or(0);
         self.tell(cx, leader, Body::Missing { round, prev_index, hint_index, hint_term });
@@ -119,7 +119,7 @@ impl<C: Command> Raft<C> {
         true
     }
 
-    /// Entries up to `index` are committed.
+    /// Advances the commit index to `index` and reports each newly committed entry.
     pub(super) fn commit_to(&mut self, cx: &mut Context<'_, Self>, index: u64) {
         while self.commit < index {
             let at = self.commit + 1;

@@ -5,21 +5,21 @@ use std::time::Duration;
 /// Heartbeats per minimum election timeout, so that one or two may be lost.
 const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
-/// What all members share.
+/// The configuration that all members share.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// How long a follower waits for its leader, at least; at most twice as long. Also for how long after a word
-    /// from its leader it votes for nobody else.
+    /// Minimum election timeout; each timeout is drawn from up to twice this value. A follower also refuses to vote for
+    /// this long after it has heard from its leader.
     pub timeout: Duration,
     /// Heartbeat interval. Each interval is drawn at random, up to a quarter shorter.
     #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
-    /// Messages with entries under way to one member, at most. What is proposed meanwhile goes together.
+    /// Maximum number of AppendEntries with entries in flight to one follower. Later proposals are batched.
     pub window: usize,
-    /// Bytes of entries in one message; a single entry may have as many. A message, with what the layer above
-    /// puts around it, must stay below its [`rumormill_core::Wire::MAX_BYTES`].
+    /// Maximum size in bytes of the entries in one message, and of a single command. A message, including the framing
+    /// of the layer above, must stay below that layer's [`rumormill_core::Wire::MAX_BYTES`].
     pub batch_bytes: usize,
-    /// Entries that may wait to be committed; at this bound the leader refuses further commands.
+    /// Maximum number of uncommitted entries. At this limit the leader refuses further commands.
     pub uncommitted_max: u64,
     /// Injected bug, so that tests and lessons can show the checkers finding it.
     #[doc(alias = "injected_bug")]
@@ -30,11 +30,11 @@ pub struct Config {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {
-    /// The vote is not on disk: a member that reboots votes a second time in a term.
+    /// The vote is not persisted, so a member that restarts can vote twice in one term.
     ForgetsVotes,
-    /// Entries of earlier terms are committed by counting who has them (figure 8 of the paper).
+    /// Entries of earlier terms are committed by counting replicas (figure 8 of the paper).
     CountsOldTerms,
-    /// A peer that lost its disk comes back as the member that it was, and has forgotten what it promised.
+    /// A peer that lost its disk returns as the same member, without its votes and acknowledged entries.
     ReusesIncarnations,
     /// A voter compares the lengths of logs and ignores their last terms (section 3.6.1).
     ComparesLogLengths,
@@ -70,7 +70,7 @@ impl Config {
         self.flaw == Some(bug)
     }
 
-    /// For a network on which a message and its answer take at most about a third of `timeout`.
+    /// Returns the defaults for this minimum election timeout, which should be at least three round trips.
     #[must_use]
     pub fn new(timeout: Duration) -> Self {
         Self {
@@ -85,7 +85,7 @@ impl Config {
 }
 
 impl Default for Config {
-    /// A timeout of 300 ms.
+    /// Uses a minimum election timeout of 300 ms.
     fn default() -> Self {
         Self::new(Duration::from_millis(300))
     }

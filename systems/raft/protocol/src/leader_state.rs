@@ -8,31 +8,31 @@ use serde::Serialize;
 use super::message::Member;
 use super::progress::Progress;
 
-/// Rounds that are remembered with their time; older ones, which nobody may still answer, are given up.
+/// Maximum number of heartbeat rounds whose start time is kept. Older ones are dropped.
 const ROUNDS_MAX: usize = 256;
 
 /// The leader's volatile state.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct LeaderState {
-    /// When it was elected.
+    /// When this leader was elected.
     pub since: Instant,
-    /// When the last round began that a majority has answered.
+    /// The start time of the last round that a quorum has acknowledged.
     pub heard_at: Option<Instant>,
-    /// The entry with which it began: once that is committed, so is everything of earlier terms.
+    /// The index of this leader's no-op entry. Committing it commits all entries of earlier terms.
     pub first: u64,
-    /// All who get its entries: the other members, who is being removed, and who is to be added.
+    /// The replication targets: the other members, members being removed, and the joining member.
     pub followers: BTreeMap<Member, Progress>,
-    /// Who is to be added and must catch up first.
+    /// The peer that is catching up before it is added.
     pub candidate: Option<JoiningMember>,
-    /// Was another one asked to take over? Then it may be voted for at any time.
+    /// Whether TimeoutNow was sent. Its receiver may be elected at any time, which voids the lease.
     pub handed_over: bool,
-    /// To whom leadership is handed when it has the whole log.
+    /// The target of a leadership transfer that is waiting for it to catch up.
     pub hand_to: Option<Member>,
-    /// Waits for a majority's word that this peer still leads: the number of a request, and the round.
+    /// Pending ReadIndex requests, as (request ID, round that a quorum must acknowledge).
     pub confirms: VecDeque<(u64, u64)>,
-    /// The last round that was begun.
+    /// The current heartbeat round.
     round: u64,
-    /// Rounds that no majority has answered yet, and the last one that it has: number and time.
+    /// The last round that a quorum has acknowledged and all later ones, as (round, start time).
     rounds: VecDeque<(u64, Instant)>,
 }
 
@@ -40,7 +40,7 @@ pub(super) struct LeaderState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct JoiningMember {
     pub member: Member,
-    /// When that was asked for.
+    /// When the addition was requested.
     pub since: Instant,
 }
 
@@ -60,12 +60,11 @@ impl LeaderState {
         }
     }
 
-    /// The present round.
     pub fn round(&self) -> u64 {
         self.round
     }
 
-    /// Begins a round: what is sent from now on belongs to it.
+    /// Starts a heartbeat round. All later messages carry its number.
     pub fn begin_round(&mut self, now: Instant) {
         self.round += 1;
         if self.rounds.len() == ROUNDS_MAX {
@@ -74,7 +73,7 @@ impl LeaderState {
         self.rounds.push_back((self.round, now));
     }
 
-    /// The last round that a majority of these members has answered. The leader, `me`, answers at once.
+    /// Returns the last round that a quorum of `members` has acknowledged. The leader, `me`, counts for every round.
     pub fn majority_round(&self, me: Member, members: &[Member]) -> u64 {
         let answered = members.iter().map(|member| match self.followers.get(member) {
             _ if *member == me => self.round,
@@ -84,7 +83,7 @@ impl LeaderState {
         majority(answered.collect())
     }
 
-    /// A majority has answered this round. Those before it need no longer be remembered.
+    /// Records that a quorum has acknowledged this round, and drops earlier rounds.
     pub fn answered(&mut self, round: u64) {
         while self.rounds.get(1).is_some_and(|&(next, _)| next <= round) {
             self.rounds.pop_front();
@@ -95,7 +94,7 @@ impl LeaderState {
     }
 }
 
-/// The highest number that more than half of these reach; 0 for none.
+/// Returns the highest value that more than half of the numbers reach, or 0 if there are none.
 pub(super) fn majority(mut numbers: Vec<u64>) -> u64 {
     numbers.sort_unstable_by(|left, right| right.cmp(left));
     numbers.get(numbers.len() / 2).copied().unwrap_or(0)

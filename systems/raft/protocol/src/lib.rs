@@ -64,63 +64,63 @@ pub use read_index::READ_INDEX_MAX;
 pub use replicated_log::ReplicatedLog;
 pub use request::{Change, Indication, Refusal, Request};
 
-/// One member, or a peer that would like to be one.
+/// The Raft state of one peer: a member, or a learner that is not yet one.
 #[derive(Clone, Debug, Serialize)]
 pub struct Raft<C> {
     id: Id,
     vote: Vote,
     log: Log<C>,
-    /// Up to here entries are committed, and were reported.
+    /// The commit index. All entries up to it have been reported.
     commit: u64,
     state: State,
     leader: Option<Member>,
-    /// When the leader was last heard from, or this peer booted: before it votes for another, it waits.
+    /// When this peer last heard from the leader, or started. It refuses to vote for one minimum timeout afterwards.
     heard_at: Instant,
-    /// How long it waits for a leader.
+    /// The current randomized election timeout.
     patience: Duration,
-    /// Until when it waits.
+    /// When the election timeout expires.
     deadline: Instant,
-    /// What it has learned about a possible rollback of its disk, until it has caught up.
+    /// The state of the rollback guard, from a start until this member has caught up.
     guard: Option<rollback::Guard>,
     /// Whether members can come back from a rollback.
     readmits: bool,
 }
 
-/// What a peer is, with what it must know as that.
+/// A peer's role, with the state specific to it.
 #[derive(Clone, Debug, Serialize)]
 enum State {
-    /// It is no member; it keeps what a leader sends it, and counts for nothing.
+    /// A non-member, which stores the leader's entries but counts in no quorum.
     Learner,
     Follower,
     Candidate(Ballot),
     Leader(Box<LeaderState>),
 }
 
-/// An election as its candidate sees it.
+/// A candidate's state.
 #[derive(Clone, Debug, Serialize)]
 struct Ballot {
-    /// Does it only ask whether it would be voted for?
+    /// Whether this is a PreVote.
     beforehand: bool,
     /// Whether a leadership transfer started it, so that voters do not ignore it.
     is_transfer: bool,
-    /// Who votes for it, itself among them.
+    /// The members that granted their vote, including the candidate.
     votes: BTreeSet<Member>,
 }
 
-/// What a peer is.
+/// A peer's role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Role {
-    /// No member: it learns what is committed, if a leader tells it, and counts for nothing.
+    /// A non-member. It learns committed entries if a leader replicates to it, but counts in no quorum.
     Learner,
-    /// It follows the leader, and waits.
+    /// Responds to the leader and to candidates until its election timeout expires.
     Follower,
-    /// It has heard of no leader for long, and asks for votes.
+    /// Requests pre-votes or votes.
     Candidate,
-    /// A majority voted for it.
+    /// Was elected by a quorum.
     Leader,
 }
 
-/// What a timer hands back.
+/// Raft's timers.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Election timeout check. Exactly one such timer is always set.
@@ -142,7 +142,7 @@ impl std::fmt::Debug for Timer {
 }
 
 impl Role {
-    /// The name of its state in the chart.
+    /// Returns the name of the role's state in the statechart.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -197,7 +197,7 @@ impl<C: Command> Protocol for Raft<C> {
             Err(persistent_state::Unreadable) if cx.neighbors.is_empty() => {
                 return cx.halt("the Raft log cannot be decoded, and no other peer has a copy; restore a backup");
             }
-            // What it promised is not known, as after a lost disk.
+            // Its votes and acknowledged entries are unknown, as after a lost disk.
             Err(persistent_state::Unreadable) => {
                 cx.warn("the Raft log cannot be decoded; it is set aside, and this peer rejoins as a new member");
                 Stored::<C>::set_aside(cx);
@@ -246,7 +246,7 @@ impl<C: Command> Protocol for Raft<C> {
                 if cx.now >= self.deadline {
                     self.on_election_timeout(cx);
                 }
-                // At most as long as anybody waits, also when the clock was set back.
+                // Capped at the maximum election timeout, in case the clock was set back.
                 let rest = self.deadline.since(cx.now).min(cx.config.timeout * 2);
                 cx.set_timer(rest.max(Duration::from_millis(1)), Timer::Patience);
             }
@@ -280,55 +280,55 @@ impl<C: Command> Raft<C> {
         Stored::load(cx).map_or(Some(false), |stored| stored.map(|_| true))
     }
 
-    /// What this peer is.
+    /// Returns this peer's role.
     #[must_use]
     pub fn role(&self) -> Role {
         self.state.role()
     }
 
-    /// The highest term that it has heard of.
+    /// Returns the highest term that this peer has seen.
     #[must_use]
     pub fn term(&self) -> u64 {
         self.vote.term
     }
 
-    /// For whom it voted in that term.
+    /// Returns the candidate that this peer voted for in the current term.
     #[must_use]
     pub fn voted_for(&self) -> Option<Member> {
         self.vote.candidate
     }
 
-    /// Who leads that term, as far as it knows.
+    /// Returns the leader of the current term, if known.
     #[must_use]
     pub fn leader(&self) -> Option<Member> {
         self.leader
     }
 
-    /// Its incarnation: 0 for a founder that never lost its disk.
+    /// Returns this peer's incarnation, which is 0 for an initial member that has never lost its disk.
     #[must_use]
     pub fn incarnation(&self) -> u32 {
         self.id.incarnation
     }
 
-    /// Up to here entries are committed, as far as it knows, and were reported.
+    /// Returns the commit index. All entries up to it have been reported.
     #[must_use]
     pub fn commit(&self) -> u64 {
         self.commit
     }
 
-    /// The place of the last entry of its log; 0 for none.
+    /// Returns the index of the last log entry, or 0 if there is none.
     #[must_use]
     pub fn last_index(&self) -> u64 {
         self.log.last_index()
     }
 
-    /// The members that count at present, ascending: from the last change in its log on, committed or not.
+    /// Returns the members of the latest configuration in the log, committed or not, in ascending order.
     #[must_use]
     pub fn members(&self) -> &[Member] {
         self.log.members()
     }
 
-    /// Up to here its log is compacted.
+    /// Returns the snapshot metadata of the log's compacted prefix.
     #[must_use]
     pub fn compacted(&self) -> &SnapshotMetadata {
         self.log.snapshot_metadata()
@@ -341,30 +341,30 @@ impl<C: Command> Raft<C> {
         self.log.snapshot_metadata_at(index)
     }
 
-    /// The term of an entry of its log; none when it has none there, or no longer.
+    /// Returns the term of the entry at `index`, or `None` if that is beyond the log or before the snapshot's last entry.
     #[must_use]
     pub fn term_at(&self, index: u64) -> Option<u64> {
         self.log.term_at(index)
     }
 
-    /// An entry of its log; none when it has none there, or no longer.
+    /// Returns the entry at `index`, or `None` if it is beyond the log or compacted.
     #[must_use]
     pub fn entry(&self, index: u64) -> Option<&Entry<C>> {
         self.log.entry(index)
     }
 
-    /// When it last heard from the leader of its term, on its own clock. None while it knows no leader, and at the
-    /// leader itself. Until [`Config::timeout`] has gone by since, it votes for nobody else unless that leader asks
-    /// it to ([`Request::HandOver`]).
+    /// Returns the local time at which this peer last heard from the current leader, or `None` if it knows no leader or
+    /// is the leader. For [`Config::timeout`] afterwards it grants no vote, except in a leadership transfer
+    /// ([`Request::HandOver`]).
     #[must_use]
     pub fn leader_heard_at(&self) -> Option<Instant> {
         let follows = self.leader.is_some() && self.role() != Role::Leader;
         follows.then_some(self.heard_at)
     }
 
-    /// At the leader: a majority has heard from it at this moment of its clock or later. Nobody else is elected
-    /// until [`Config::timeout`] after it, on clocks that run as fast (a lease, section 6.4.1). None at others, and
-    /// after a [`Request::HandOver`].
+    /// Returns the start of the leader's lease (section 6.4.1): a quorum heard from it at this local time or later. No
+    /// other leader is elected for [`Config::timeout`] afterwards, provided that clocks run at the same rate. Returns
+    /// `None` at other peers and after a [`Request::HandOver`].
     #[must_use]
     pub fn majority_heard_at(&self) -> Option<Instant> {
         match &self.state {
@@ -377,7 +377,7 @@ impl<C: Command> Raft<C> {
         Member { peer, incarnation: self.id.incarnation }
     }
 
-    /// Does this peer, in its incarnation, count?
+    /// Whether this peer's current incarnation is in the latest configuration.
     fn is_member(&self, peer: PeerId) -> bool {
         self.log.members().binary_search(&self.me(peer)).is_ok()
     }
@@ -390,7 +390,7 @@ impl<C: Command> Raft<C> {
         self.begin(cx);
     }
 
-    /// Takes its first role and sets the election timer.
+    /// Enters the initial role and sets the election timer.
     fn begin(&mut self, cx: &mut Context<'_, Self>) {
         self.commit = self.log.snapshot_metadata().index;
         if self.is_member(cx.me) {
@@ -410,7 +410,7 @@ impl<C: Command> Raft<C> {
         self.id.save(cx);
     }
 
-    /// As though the disk had been lost: the next incarnation begins.
+    /// Discards all state and starts a new incarnation, as after a lost disk.
     fn start_over(&mut self, cx: &mut Context<'_, Self>) {
         Stored::<C>::wipe(cx);
         (self.vote, self.log, self.commit, self.guard) = (Vote::default(), Log::default(), 0, None);
@@ -447,7 +447,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Follows this leader, or nobody yet. Whoever led answers what waited for it.
+    /// Becomes a follower or learner of `leader`, if there is one. A deposed leader fails its pending requests.
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
         let state = if self.is_member(cx.me) { State::Follower } else { State::Learner };
         if self.role() != state.role() {

@@ -13,26 +13,25 @@ use super::message::{Command, Entry, Member, Payload, SnapshotMetadata};
 use super::persistent_state::{Unreadable, decode, encode};
 use super::{InjectedBug, Raft};
 
-/// Before the index of an entry (8 bytes, big-endian) in its key.
+/// The prefix of an entry's disk key. The index follows as 8 big-endian bytes.
 const ENTRY: &[u8] = b"entry/";
 
 /// The disk key of the snapshot metadata.
 const SNAPSHOT_METADATA: &[u8] = b"mark";
 
-/// The log.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Log<C> {
     mark: SnapshotMetadata,
-    /// The entries after the mark.
+    /// The entries after the snapshot.
     slots: VecDeque<Slot<C>>,
-    /// Where among them membership changes, ascending.
+    /// The configuration entries among them, as (index, members) in log order.
     changes: Vec<(u64, Vec<Member>)>,
 }
 
 #[derive(Clone, Debug, Serialize)]
 struct Slot<C> {
     entry: Entry<C>,
-    /// Its length when it is encoded.
+    /// The entry's encoded length.
     bytes: usize,
 }
 
@@ -43,7 +42,7 @@ impl<C> Default for Log<C> {
 }
 
 impl<C: Command> Log<C> {
-    /// The log on the disk.
+    /// Loads the log from disk, and deletes entries that an interrupted compaction left behind.
     pub fn load(cx: &mut Context<'_, Raft<C>>) -> Result<Self, Unreadable> {
         let mut log = Self::default();
         if let Some(bytes) = cx.stored(SNAPSHOT_METADATA) {
@@ -75,17 +74,17 @@ impl<C: Command> Log<C> {
         &self.mark
     }
 
-    /// The place of the last entry; 0 for none.
+    /// Returns the index of the last entry, or 0 if there is none.
     pub fn last_index(&self) -> u64 {
         self.mark.index + self.slots.len() as u64
     }
 
-    /// The term of the last entry; 0 for none.
+    /// Returns the term of the last entry, or 0 if there is none.
     pub fn last_term(&self) -> u64 {
         self.slots.back().map_or(self.mark.term, |slot| slot.entry.term)
     }
 
-    /// The term of an entry; none before the mark and after the last.
+    /// Returns the term at `index`, which is known from the snapshot's last entry to the end of the log.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.mark.index {
             return Some(self.mark.term);
@@ -93,18 +92,18 @@ impl<C: Command> Log<C> {
         self.entry(index).map(|entry| entry.term)
     }
 
-    /// An entry; none up to the mark and after the last.
+    /// Returns the entry at `index`, unless it is compacted or beyond the log.
     pub fn entry(&self, index: u64) -> Option<&Entry<C>> {
         let place = index.checked_sub(self.mark.index + 1)?;
         self.slots.get(usize::try_from(place).ok()?).map(|slot| &slot.entry)
     }
 
-    /// The members from the last change of membership on, committed or not.
+    /// Returns the members of the latest configuration, committed or not.
     pub fn members(&self) -> &[Member] {
         self.changes.last().map_or(&self.mark.members, |(_, members)| members)
     }
 
-    /// The place of that change.
+    /// Returns the index of the latest configuration entry, or the snapshot's index if that entry is compacted.
     pub fn last_change(&self) -> u64 {
         self.changes.last().map_or(self.mark.index, |(index, _)| *index)
     }
@@ -117,7 +116,7 @@ impl<C: Command> Log<C> {
         Some(SnapshotMetadata { index, term, members })
     }
 
-    /// Entries from `index` on, of at most so many bytes together, but at least one when there is one.
+    /// Returns entries from `index` on, up to `bytes_max` in total. The first is included whatever its size.
     pub fn batch(&self, index: u64, bytes_max: usize) -> Vec<Entry<C>> {
         let from = index.saturating_sub(self.mark.index + 1) as usize;
         let mut bytes = 0;
@@ -129,8 +128,8 @@ impl<C: Command> Log<C> {
         fitting.map(|slot| slot.entry.clone()).collect()
     }
 
-    /// The last place up to `index` whose entry is of this term or an earlier one: beyond it, a log that has
-    /// an entry of this term at `index` cannot be the same.
+    /// Returns the last index up to `index` whose term is at most `term`. A log with an entry of `term` at `index`
+    /// cannot match this one beyond it.
     pub fn last_up_to(&self, index: u64, term: u64) -> u64 {
         let mut index = index.min(self.last_index());
         while index > self.mark.index && self.term_at(index).is_some_and(|here| here > term) {
@@ -139,7 +138,6 @@ impl<C: Command> Log<C> {
         index
     }
 
-    /// Puts an entry after the last one.
     pub fn append(&mut self, cx: &mut Context<'_, Raft<C>>, entry: Entry<C>) {
         let bytes = encode(&entry);
         self.push(entry, bytes.len());
@@ -167,24 +165,24 @@ impl<C: Command> Log<C> {
         self.changes.retain(|(at, _)| *at < index);
     }
 
-    /// Forgets the entries up to `index`, of which the layer above has a snapshot.
+    /// Discards the entries up to `index`, which the snapshot of the layer above covers.
     pub fn compact(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
         if let Some(mark) = self.snapshot_metadata_at(index).filter(|mark| mark.index > self.mark.index) {
             self.replace(cx, mark);
         }
     }
 
-    /// Takes another member's mark, with whose snapshot the layer above goes on. What follows it stays when the
-    /// logs agree there.
+    /// Installs another member's snapshot metadata. Later entries are kept if the log has the snapshot's last entry.
     pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
         if self.term_at(mark.index) != Some(mark.term) {
-            // From there on nothing here is committed. What is before may be: it goes after the mark is written.
+            // Entries from here on are uncommitted. Earlier ones may be committed, so they are deleted only after the
+            // metadata is written.
             self.truncate(cx, mark.index);
         }
         self.replace(cx, mark);
     }
 
-    /// Writes the mark and forgets what is up to it.
+    /// Persists the snapshot metadata, then deletes the entries that it covers.
     fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
         cx.persist(SNAPSHOT_METADATA, &encode(&mark));
         let covered = (mark.index - self.mark.index).min(self.slots.len() as u64);

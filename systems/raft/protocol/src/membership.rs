@@ -29,7 +29,7 @@ impl<C: Command> Raft<C> {
         }
         self.id = Id { incarnation: 0, removed: false };
         self.id.save(cx);
-        // The same entry at every founder, and therefore committed.
+        // Every initial member writes the same entry, so it is committed from the start.
         self.log.append(cx, Entry { term: 0, payload: Payload::Members(members) });
         self.commit_to(cx, 1);
         self.follow(cx, self.leader);
@@ -112,7 +112,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// A change is committed: all hear of it, and the next step of adding a member can be taken.
+    /// Announces a committed change to the followers, and takes the next step of adding a member.
     pub(super) fn finish_change(&mut self, cx: &mut Context<'_, Self>) {
         self.announce(cx);
         self.continue_change(cx);
@@ -149,7 +149,7 @@ impl<C: Command> Raft<C> {
             Some(leader) => self.tell(cx, leader.peer, Body::Hello),
             None => cx.neighbors.iter().for_each(|peer| self.tell(cx, *peer, Body::Hello)),
         }
-        // It may lead no more, or be gone.
+        // Forget the leader, which may be deposed or down, so that the next request goes to all neighbors.
         self.follow(cx, None);
     }
 
@@ -163,7 +163,6 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Handles a join request.
     pub(super) fn on_join_request(&mut self, cx: &mut Context<'_, Self>, member: Member) {
         let State::Leader(lead) = &self.state else { return };
         let is_known = self.log.members().contains(&member) || lead.candidate.is_some_and(|it| it.member == member);

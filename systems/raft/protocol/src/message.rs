@@ -6,18 +6,18 @@ use rumormill_core::{PeerId, Wire};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// What a log may carry: anything that can be encoded, copied and shown.
+/// A command that the log can replicate: any type that is serializable, `Clone` and `Debug`.
 pub trait Command: Serialize + DeserializeOwned + Clone + fmt::Debug {}
 
 impl<C: Serialize + DeserializeOwned + Clone + fmt::Debug> Command for C {}
 
-/// A member: a peer in one of its incarnations. A peer that lost its disk comes back in another one, because
-/// it no longer knows what it promised.
+/// A member: one incarnation of a peer. A peer that lost its disk returns as a new incarnation, because it no longer
+/// knows its votes and acknowledged entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Member {
     /// The peer.
     pub peer: PeerId,
-    /// 0 for the founders; drawn at random, and never 0, for every other.
+    /// 0 for the initial members, and a random nonzero number for all others.
     pub incarnation: u32,
 }
 
@@ -39,40 +39,40 @@ impl fmt::Debug for Member {
 /// Snapshot metadata: the last included index and term, and the membership at that entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotMetadata {
-    /// The last entry that the snapshot contains; 0 for none.
+    /// The index of the last entry that the snapshot covers, or 0 if it covers none.
     pub index: u64,
     /// The term of that entry.
     pub term: u64,
-    /// The members after that entry, ascending.
+    /// The members as of that entry, in ascending order.
     pub members: Vec<Member>,
 }
 
 impl SnapshotMetadata {
-    /// Can a correct member have made it?
+    /// Returns whether the metadata is well formed, that is, its configuration is valid.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         are_members(&self.members)
     }
 }
 
-/// Members of a group, at most.
+/// Maximum number of members in a group.
 pub const MEMBERS_MAX: usize = 64;
 
-/// Is this a list that a change of membership can lead to?
+/// Whether this is a valid configuration: not empty, not too large, and strictly ascending.
 pub(super) fn are_members(members: &[Member]) -> bool {
     (1..=MEMBERS_MAX).contains(&members.len()) && members.is_sorted_by(|left, right| left < right)
 }
 
-/// An entry of the log.
+/// A log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
-    /// The term of the leader that made it; 0 for the founding.
+    /// The term of the leader that created it, or 0 for the bootstrap entry.
     pub term: u64,
-    /// What it says.
+    /// The entry's content.
     pub payload: Payload<C>,
 }
 
-/// What an entry says.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload<C> {
     /// No-op: a leader's first entry, through which it commits the entries of earlier terms.
@@ -80,22 +80,22 @@ pub enum Payload<C> {
     Nothing,
     /// A command of the layer above.
     Command(C),
-    /// From here on these are the members, ascending.
+    /// A configuration: the members from this entry on, in ascending order.
     Members(Vec<Member>),
 }
 
-/// What members send each other.
+/// A message between Raft peers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message<C> {
     /// The sender's incarnation.
     pub incarnation: u32,
     /// The sender's term.
     pub term: u64,
-    /// What it says.
+    /// The RPC or response.
     pub body: Body<C>,
 }
 
-/// What a message says.
+/// An RPC or its response.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body<C> {
     /// Join request: the sender is not a member and asks to become one.
@@ -110,7 +110,7 @@ pub enum Body<C> {
         /// Leadership transfer: the leader asked the sender to campaign, so voters do not reject it as disruptive.
         #[doc(alias = "leadership_transfer")]
         handed_over: bool,
-        /// The last entry of its log.
+        /// The index of the candidate's last log entry.
         last_index: u64,
         /// The term of that entry.
         last_term: u64,
@@ -121,19 +121,19 @@ pub enum Body<C> {
         /// PreVote: whether this responds to a PreVote.
         #[doc(alias = "PreVote")]
         beforehand: bool,
-        /// Does it vote for the receiver?
+        /// Whether the vote is granted.
         granted: bool,
     },
     /// AppendEntries from the leader of the message's term. A heartbeat carries no entries.
     #[doc(alias = "AppendEntries")]
     Append {
-        /// Which of the leader's rounds this belongs to; the answer says it again.
+        /// The leader's heartbeat round, which the response echoes.
         round: u64,
-        /// The entry before these.
+        /// The index of the entry that precedes `entries`.
         prev_index: u64,
         /// The term of that entry.
         prev_term: u64,
-        /// Entries up to here are committed.
+        /// The leader's commit index.
         commit: u64,
         /// The entries.
         entries: Vec<Entry<C>>,
@@ -141,21 +141,21 @@ pub enum Body<C> {
     /// AppendEntries response, success: the sender's log matches the leader's up to `index`.
     #[doc(alias = "AppendEntriesResponse")]
     Appended {
-        /// The round of the leader's message.
+        /// The heartbeat round of the request.
         round: u64,
-        /// How far the logs are the same.
+        /// The match index.
         index: u64,
     },
     /// AppendEntries response, rejection: the sender has a different entry, or none, at `prev_index`.
     #[doc(alias = "AppendEntriesResponse")]
     Missing {
-        /// The round of the leader's message.
+        /// The heartbeat round of the request.
         round: u64,
-        /// Its `prev_index`.
+        /// The `prev_index` of the request.
         prev_index: u64,
-        /// At most up to here the logs can be the same.
+        /// The highest index at which the logs can match.
         hint_index: u64,
-        /// The term of the sender's entry there.
+        /// The term of the sender's entry at `hint_index`.
         hint_term: u64,
     },
     /// TimeoutNow: the leader transfers leadership to the receiver.

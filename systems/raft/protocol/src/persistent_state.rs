@@ -8,54 +8,53 @@ use super::Raft;
 use super::log::Log;
 use super::message::{Command, Member};
 
-/// Where the identity is.
+/// The disk key of the identity.
 const ID: &[u8] = b"id";
 
-/// Where term and vote are.
+/// The disk key of the term and the vote.
 const VOTE: &[u8] = b"vote";
 
-/// Who this member is.
+/// This member's identity.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Id {
     pub incarnation: u32,
-    /// Was it a member, and then removed? Then it no longer asks to be one.
+    /// Whether this member was removed from the group. It then sends no join requests.
     pub removed: bool,
 }
 
-/// The vote of a term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Vote {
-    /// The highest term heard of.
+    /// The highest term seen.
     pub term: u64,
-    /// For whom this member voted in it.
+    /// The candidate that this member voted for in that term.
     pub candidate: Option<Member>,
 }
 
-/// Everything on a disk.
+/// A member's complete persistent state.
 pub(super) struct Stored<C> {
     pub id: Id,
     pub vote: Vote,
     pub log: Log<C>,
 }
 
-/// What is on the disk is not what was written.
+/// The state on disk is corrupt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Unreadable;
 
 impl<C: Command> Stored<C> {
-    /// What the disk holds; none when it is empty.
+    /// Loads the state, or returns `None` if the disk has none.
     pub fn load(cx: &mut Context<'_, Raft<C>>) -> Result<Option<Self>, Unreadable> {
         let Some(id) = cx.stored(ID) else { return Ok(None) };
         let vote = cx.stored(VOTE).map_or(Ok(Vote::default()), |bytes| decode(&bytes))?;
         Ok(Some(Self { id: decode(&id)?, vote, log: Log::load(cx)? }))
     }
 
-    /// Moves everything out of the way, without deleting it.
+    /// Moves all state out of the way without deleting it.
     pub fn set_aside(cx: &mut Context<'_, Raft<C>>) {
         Log::keys(cx).iter().map(Vec::as_slice).chain([VOTE, ID]).for_each(|key| cx.set_aside(key));
     }
 
-    /// Empties the disk.
+    /// Deletes all state.
     pub fn wipe(cx: &mut Context<'_, Raft<C>>) {
         Log::keys(cx).iter().for_each(|key| cx.forget(key));
         cx.forget(VOTE);
@@ -78,7 +77,7 @@ impl Vote {
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
-        // As in `Wire::encode`: only a type of unknown length fails, which the first test with it finds.
+        // As in `Wire::encode`, only a sequence of unknown length fails, and any test of such a type reveals that.
         Err(error) => unreachable!("a value of unknown length: {error}"),
     }
 }

@@ -9,42 +9,41 @@ use serde::Serialize;
 /// The leader's view of one follower's replication progress.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Progress {
-    /// Up to here its log is the leader's for certain.
+    /// The match index: the follower's log is known to match the leader's up to here.
     pub matched: u64,
     /// The leader's round when `matched` last rose.
     matched_in: u64,
-    /// The next entry to send.
+    /// The index of the next entry to send.
     pub next: u64,
-    /// How entries are sent.
     mode: Mode,
-    /// The last entries of the messages under way.
+    /// The last index of each AppendEntries in flight.
     under_way: VecDeque<u64>,
-    /// The highest of the leader's rounds that it has answered.
+    /// The highest heartbeat round that the follower has acknowledged.
     pub round: u64,
-    /// When it last answered, on the leader's clock.
+    /// When the follower last responded, on the leader's clock.
     pub heard_at: Instant,
-    /// Up to here it was told that entries are committed.
+    /// The highest commit index sent to the follower.
     pub told_commit: u64,
-    /// In which round it was told that.
+    /// The round in which `told_commit` was first sent.
     pub told_round: u64,
-    /// When the layer above was last told that it needs a snapshot.
+    /// When the need for a snapshot was last reported to the layer above.
     snapshot_at: Option<Instant>,
 }
 
 /// How entries are sent to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 enum Mode {
-    /// One message at a time, to find out where the logs part.
+    /// One message at a time, to find where the logs diverge.
     Probe {
-        /// Was it sent, and not answered?
+        /// Whether a probe is in flight.
         waits: bool,
     },
-    /// A window of messages, each sent before the earlier ones are answered.
+    /// Pipelined, up to the in-flight window.
     Stream,
 }
 
 impl Progress {
-    /// A follower of whom nothing is known, when the leader's last entry is `last`.
+    /// Starts probing a follower after `last`, the leader's last index.
     pub fn new(last: u64, now: Instant) -> Self {
         Self {
             matched: 0,
@@ -60,7 +59,7 @@ impl Progress {
         }
     }
 
-    /// May entries be sent now?
+    /// Whether flow control allows sending more entries.
     pub fn is_open(&self, window: usize) -> bool {
         match self.mode {
             Mode::Probe { waits } => !waits,
@@ -68,12 +67,12 @@ impl Progress {
         }
     }
 
-    /// Has it answered everything that was sent?
+    /// Whether the follower has acknowledged all entries sent to it.
     pub fn is_idle(&self) -> bool {
         self.under_way.is_empty() && self.mode == Mode::Stream
     }
 
-    /// Entries up to `last` were sent.
+    /// Records that the entries up to `last` were sent.
     pub fn sent(&mut self, last: u64) {
         match &mut self.mode {
             Mode::Probe { waits } => *waits = true,
@@ -84,13 +83,13 @@ impl Progress {
         }
     }
 
-    /// It answered a message of this round.
+    /// Records a response to a message of this round.
     pub fn heard(&mut self, round: u64, now: Instant) {
         self.round = self.round.max(round);
         self.heard_at = now;
     }
 
-    /// Its log is the leader's up to `index`.
+    /// Records that the follower's log matches up to `index`.
     pub fn appended(&mut self, index: u64, current_round: u64) {
         if index > self.matched {
             (self.matched, self.matched_in) = (index, current_round);
@@ -98,23 +97,23 @@ impl Progress {
         while self.under_way.front().is_some_and(|&last| last <= index) {
             self.under_way.pop_front();
         }
-        // An answer to something older leaves open what it is asked now.
+        // A response to an earlier message does not answer the current probe.
         if index + 1 >= self.next {
             self.next = index + 1;
             self.mode = Mode::Stream;
         }
     }
 
-    /// It rejected a message of this round at `prev_index`. If it had acknowledged that entry before the message was
-    /// sent, its disk was rolled back.
+    /// Resets the match index if the follower rejects, at `prev_index`, an entry that it had acknowledged before this
+    /// round began: its disk was rolled back.
     pub fn check_rollback(&mut self, round: u64, prev_index: u64) {
         if prev_index <= self.matched && round > self.matched_in {
             self.matched = 0;
         }
     }
 
-    /// Its log has another entry or none at `prev_index`, and can be the same at most up to `common`. Is that
-    /// news?
+    /// Handles a rejection at `prev_index`, where the logs can match at most up to `common`. Returns false if the
+    /// rejection is stale.
     pub fn missing(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
             Mode::Probe { .. } => prev_index + 1 != self.next,
@@ -129,7 +128,7 @@ impl Progress {
         true
     }
 
-    /// What comes next is compacted. Shall the layer above be told, now or once more?
+    /// Returns whether to report that the follower needs a snapshot, which is true at most once per `again_after`.
     pub fn needs_snapshot(&mut self, now: Instant, again_after: Duration) -> bool {
         let is_told = self.snapshot_at.is_some_and(|told| now.since(told) < again_after);
         if !is_told {

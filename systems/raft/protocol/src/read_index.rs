@@ -20,7 +20,7 @@ impl<C: Command> Raft<C> {
         if lead.confirms.len() == READ_INDEX_MAX {
             return cx.indicate(Indication::Unconfirmed { id, leader });
         }
-        // One round at a time: whoever asks while one is under way waits for the next.
+        // Requests that arrive while a round is in flight share the next round.
         let is_quiet = lead.confirms.is_empty();
         lead.confirms.push_back((id, lead.round() + 1));
         if is_quiet {
@@ -32,7 +32,7 @@ impl<C: Command> Raft<C> {
     /// Completes the ReadIndex requests that waited for a quorum to acknowledge this heartbeat round.
     pub(super) fn complete_reads(&mut self, cx: &mut Context<'_, Self>, round: u64) {
         let State::Leader(lead) = &mut self.state else { return };
-        // Before its own first entry is committed, a leader does not know all that is.
+        // Until its no-op is committed, a leader's commit index may be behind that of its predecessor (section 6.4).
         if self.commit < lead.first {
             return;
         }

@@ -9,11 +9,11 @@ use super::progress::Progress;
 use super::request::{Indication, Refusal};
 use super::{InjectedBug, Raft, State, Timer, persistent_state};
 
-/// Times `timeout` after which the layer above is told once more that a follower needs a snapshot.
+/// Election timeouts after which the need for a snapshot is reported again.
 const SNAPSHOT_AGAIN: u32 = 4;
 
 impl<C: Command> Raft<C> {
-    /// Appends a command, when this peer leads.
+    /// Appends and replicates a command, if this peer is the leader.
     pub(super) fn propose(&mut self, cx: &mut Context<'_, Self>, command: C) {
         if !matches!(self.state, State::Leader(_)) {
             let leader = self.leader.map(|leader| leader.peer);
@@ -30,7 +30,7 @@ impl<C: Command> Raft<C> {
         self.advance(cx);
     }
 
-    /// Puts an entry of this term after the last one.
+    /// Appends an entry of the current term.
     pub(super) fn append(&mut self, cx: &mut Context<'_, Self>, payload: Payload<C>) {
         self.log.append(cx, Entry { term: self.vote.term, payload });
     }
@@ -51,7 +51,7 @@ impl<C: Command> Raft<C> {
         self.advance(cx);
     }
 
-    /// Begins a round: every follower hears from this peer at once, with entries or without.
+    /// Starts a heartbeat round: sends every follower an AppendEntries immediately, with or without entries.
     pub(super) fn begin_round(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &mut self.state else { return };
         lead.begin_round(cx.now);
@@ -99,7 +99,7 @@ impl<C: Command> Raft<C> {
         fed
     }
 
-    /// Sends a follower what comes next for it, or a mere heartbeat.
+    /// Sends a follower its next batch of entries, or a heartbeat.
     fn send_entries(&mut self, cx: &mut Context<'_, Self>, member: Member, with_entries: bool) {
         let State::Leader(lead) = &mut self.state else { return };
         let round = lead.round();
@@ -135,7 +135,7 @@ impl<C: Command> Raft<C> {
         follower.appended(index, current_round);
         self.advance(cx);
         self.replicate_to(cx, member);
-        // It may be the first moment in which this one has nothing under way.
+        // This follower may have just become idle without knowing the latest commit index.
         self.announce(cx);
         self.continue_change(cx);
         self.transfer_when_caught_up(cx);
@@ -161,7 +161,7 @@ impl<C: Command> Raft<C> {
         self.advance(cx);
     }
 
-    /// The follower who answered a message of this term; none when it is none of this leader's.
+    /// Records a response and returns its sender's progress, or `None` if it is not a response to this leader.
     fn answered(&mut self, cx: &Context<'_, Self>, member: Member, term: u64, round: u64) -> Option<&mut Progress> {
         let State::Leader(lead) = &mut self.state else { return None };
         let is_ours = term == self.vote.term && round <= lead.round();
@@ -170,7 +170,7 @@ impl<C: Command> Raft<C> {
         Some(follower)
     }
 
-    /// Looks what a majority has and has answered.
+    /// Advances the lease, the commit index and pending reads to what a quorum has acknowledged.
     pub(super) fn advance(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &mut self.state else { return };
         let me = Member { peer: cx.me, incarnation: self.id.incarnation };
@@ -184,7 +184,7 @@ impl<C: Command> Raft<C> {
             None => 0,
         });
         let held = majority(matched.collect());
-        // An entry of an earlier term may be replaced although a majority has it (figure 3.7).
+        // An entry of an earlier term can be overwritten even if a quorum has stored it (figure 3.7).
         let is_own = self.log.term_at(held) == Some(self.vote.term);
         if held > self.commit && (is_own || cx.config.flaw == Some(InjectedBug::CountsOldTerms)) {
             self.commit_to(cx, held);
@@ -193,7 +193,7 @@ impl<C: Command> Raft<C> {
         self.complete_reads(cx, round);
     }
 
-    /// Tells followers who have nothing under way what is committed: the others hear it with what comes next.
+    /// Sends the commit index to idle followers. The others receive it with their next AppendEntries.
     pub(super) fn announce(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &self.state else { return };
         let last = self.log.last_index();

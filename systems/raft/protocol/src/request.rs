@@ -4,7 +4,7 @@ use rumormill_core::PeerId;
 
 use super::message::{Member, SnapshotMetadata};
 
-/// What the layer above asks of a member.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request<C> {
     /// Bootstrap: these peers, including this one, are the initial members, all in incarnation 0. Send it to each
@@ -13,18 +13,18 @@ pub enum Request<C> {
     /// peer would vote and count twice.
     #[doc(alias = "Bootstrap")]
     Found {
-        /// The founders, in any order.
+        /// The initial members, in any order.
         members: Vec<PeerId>,
     },
-    /// Append this command. Only the leader can: others answer [`Indication::NotLeader`].
+    /// Proposes a command. A peer that is not the leader responds with [`Indication::NotLeader`].
     Propose(C),
-    /// Change who is a member. Only the leader can, and only one change at a time; otherwise
-    /// [`Indication::Unchanged`]. Done when [`Indication::Members`] says so.
+    /// Changes the membership, at the leader and one change at a time. [`Indication::Members`] reports success, and
+    /// [`Indication::Unchanged`] failure.
     Change(Change),
-    /// The layer above has on its disk all that it needs of the entries up to here: forget them. What is not
-    /// committed stays in any case.
+    /// Compacts the log. The layer above must have persisted the effects of these entries. Uncommitted entries are
+    /// always kept.
     Compact {
-        /// The last entry that it no longer needs.
+        /// The index of the last entry to discard.
         upto: u64,
     },
     /// InstallSnapshot: the layer above has stored another member's snapshot, which has this metadata
@@ -36,36 +36,34 @@ pub enum Request<C> {
     /// still the leader. The response is [`Indication::Confirmed`] or [`Indication::Unconfirmed`] with this id.
     #[doc(alias = "ReadIndex")]
     Confirm {
-        /// Comes back in the answer.
+        /// An ID that the response echoes.
         id: u64,
     },
-    /// Wait no longer for a leader. Those who have one still refuse their vote.
+    /// Starts an election without waiting for the election timeout. Members with a current leader still refuse to vote.
     Campaign,
     /// Leadership transfer to this member, as soon as it has the whole log (the dissertation's section 3.10). Ignored
     /// if this member is not the leader or the target is far behind.
     #[doc(alias = "TransferLeadership")]
     HandOver {
-        /// To whom.
+        /// The target of the transfer.
         to: PeerId,
     },
-    /// This member was removed, or is about to be: forget everything, and come back as somebody else, who would
-    /// like to be a member.
+    /// Discards all state and requests to join as a new incarnation. For a member that is or is about to be removed.
     StartOver,
 }
 
-/// A change of membership.
+/// A single-server membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Add this member once it has caught up with the log. When another incarnation of the same peer is a
-    /// member, that one is removed first, by a change of its own: two majorities around a single change always
-    /// have a member in common, around an exchange they would not.
+    /// Adds this member once it has caught up with the log. Another incarnation of the same peer is removed first, in a
+    /// separate change: the quorums before and after a single change intersect, but not those around a replacement.
     Add(Member),
-    /// Remove this member. A leader that removes itself leads until that is committed.
+    /// Removes this member. A leader that removes itself leads until the change is committed.
     Remove(Member),
 }
 
 impl Change {
-    /// Who is added or removed.
+    /// Returns the member that is added or removed.
     #[must_use]
     pub const fn member(self) -> Member {
         match self {
@@ -74,48 +72,48 @@ impl Change {
     }
 }
 
-/// What a member reports.
+/// An event that a member reports to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication<C> {
-    /// This command is committed: every member will see it at this place. Each is reported in order, once in a
-    /// life: after a reboot those after the last mark come again, so remember `index` with what they change.
+    /// A command was committed; every member sees it at the same index. Commands are reported in order, once per start:
+    /// a restart repeats those after the last compaction, so persist `index` with the applied state.
     Committed {
-        /// Its place in the log; places of entries that carry no command are left out.
+        /// Its log index. Entries without a command leave gaps.
         index: u64,
         /// The command.
         command: C,
     },
-    /// From this committed entry on, these are the members. Comes in order with [`Indication::Committed`].
+    /// A configuration was committed. It is reported in log order with [`Indication::Committed`].
     Members {
-        /// The place of the change in the log.
+        /// Its log index.
         index: u64,
-        /// The members, ascending.
+        /// The members, in ascending order.
         members: Vec<Member>,
     },
-    /// Somebody else leads, or a new term began and nobody leads it yet.
+    /// The leader changed, or is no longer known.
     LeaderIs {
-        /// The leader, as far as it is known; this member itself when it was elected.
+        /// The leader, if known. It may be this member.
         member: Option<Member>,
         /// The term.
         term: u64,
     },
-    /// This member does not lead, and the command was not appended.
+    /// The command was not appended, because this member is not the leader.
     NotLeader {
-        /// Who leads, as far as this member knows.
+        /// The leader, if known.
         leader: Option<PeerId>,
         /// The command.
         command: C,
     },
-    /// This member leads, and did not append the command.
+    /// This member is the leader, but refused the command.
     Refused {
-        /// Why.
+        /// The reason.
         why: Refusal,
         /// The command.
         command: C,
     },
-    /// The change of membership will not happen.
+    /// The membership change was refused or aborted.
     Unchanged {
-        /// Why.
+        /// The reason.
         why: Refusal,
         /// The change.
         change: Change,
@@ -124,64 +122,64 @@ pub enum Indication<C> {
     /// everything committed before that moment, so a read now is no older than the request.
     #[doc(alias = "ReadIndex")]
     Confirmed {
-        /// The number of the request.
+        /// The request's ID.
         id: u64,
-        /// Up to here entries are committed and reported.
+        /// The read index. All entries up to it are committed and have been reported.
         index: u64,
     },
     /// ReadIndex failed: this member is not the leader, or is no longer.
     #[doc(alias = "ReadIndex")]
     Unconfirmed {
-        /// The number of the request.
+        /// The request's ID.
         id: u64,
-        /// Who leads, as far as it knows.
+        /// The leader, if known.
         leader: Option<PeerId>,
     },
     /// Join request, which the leader reports repeatedly: this peer asks to become a member. A [`Change::Add`] admits
     /// it.
     #[doc(alias = "JoinRequest")]
     Knocks {
-        /// As what it would come in.
+        /// The peer and the incarnation in which it would join.
         member: Member,
     },
-    /// Reported by the leader, from time to time until it is so no longer: what this member lacks is compacted.
-    /// Send it a snapshot together with its mark ([`super::Raft::snapshot_metadata_at`]).
+    /// A follower lacks entries that the leader has compacted. Send it a snapshot with its metadata
+    /// ([`super::Raft::snapshot_metadata_at`]). The leader repeats this periodically until the follower has caught up.
     NeedsSnapshot {
-        /// The member, or one who is to become one.
+        /// The follower, which may be a joining member.
         member: Member,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer sent a message that violates the protocol.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// A description of the violation.
         why: &'static str,
     },
 }
 
-/// Why a leader does not do what it was asked for.
+/// The reason why a proposal or a membership change was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// This member does not lead.
+    /// This member is not the leader.
     #[error("this member is not the leader; send the request to the leader")]
     NotLeader,
-    /// So many entries wait to be committed that it takes no more.
+    /// Too many entries are uncommitted.
     #[error("too many entries are uncommitted; try again later")]
     Busy,
-    /// The command is longer than a message may carry.
+    /// The command does not fit in a message.
     #[error("the command is too long for a message")]
     TooLong,
-    /// Another change of membership is under way, or the leader has not yet committed anything in its term.
+    /// Another membership change is in progress, or the leader has not yet committed an entry of its term.
     #[error("another membership change is in progress; try again later")]
     ChangeUnderWay,
-    /// It is so already.
+    /// The change would have no effect.
     #[error("the change has no effect")]
     NothingToDo,
-    /// There would be no member left, or more than there may be.
+    /// The configuration would be empty or too large.
     #[error("the configuration would be empty or too large")]
     Members,
-    /// Who is to be added did not catch up with the log: it has not answered for long.
+    /// The joining member stopped responding before it had caught up.
     #[error("the new member does not respond")]
     NoAnswer,
 }

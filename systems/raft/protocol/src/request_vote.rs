@@ -17,7 +17,6 @@ impl<C: Command> Raft<C> {
         self.role() == Role::Leader || cx.now.since(self.heard_at) < cx.config.timeout
     }
 
-    /// Handles an election timeout.
     pub(super) fn on_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         match self.role() {
             Role::Leader => self.reset_election_timeout(cx),
@@ -32,7 +31,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Asks whether it would be voted for, if it may lead at all and does not.
+    /// Starts a PreVote, if this peer is a member and not the leader.
     pub(super) fn campaign(&mut self, cx: &mut Context<'_, Self>) {
         if matches!(self.role(), Role::Follower | Role::Candidate) && self.is_member(cx.me) {
             self.request_votes(cx, true, false);
@@ -78,6 +77,7 @@ impl<C: Command> Raft<C> {
         ends: (u64, u64),
     ) {
         let last_term = if cx.config.has(InjectedBug::ComparesLogLengths) { ends.0 } else { self.log.last_term() };
+        // The election restriction (section 3.6.1): a leader must have every committed entry.
         let is_behind = ends < (last_term, self.log.last_index()) || !self.may_elect(ends);
         let is_free = beforehand || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         let granted = term == self.vote.term && !is_behind && is_free && self.role() != Role::Leader;
@@ -88,7 +88,7 @@ impl<C: Command> Raft<C> {
         self.tell(cx, candidate.peer, Body::Vote { beforehand, granted });
     }
 
-    /// Counts a vote, when it comes from a member.
+    /// Records a vote. Only votes of members count towards the quorum.
     pub(super) fn count_vote(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -127,18 +127,17 @@ impl<C: Command> Raft<C> {
         self.set_state(cx, State::Leader(Box::new(lead)));
         self.set_leader(cx, Some(self.me(cx.me)));
         self.track_members(cx);
-        // What earlier terms left behind is committed together with this.
+        // Committing this entry also commits the entries of earlier terms.
         self.append(cx, Payload::Nothing);
         self.heartbeat(cx);
     }
 
-    /// Leads no more, and waits for another.
     pub(super) fn step_down(&mut self, cx: &mut Context<'_, Self>, why: &str) {
         cx.note(format_args!("steps down in term {}: {why}", self.vote.term));
         self.follow(cx, None);
     }
 
-    /// Goes to a term, and votes in it or not yet; on disk before anybody hears of it.
+    /// Sets the term and the vote. They are persisted before any message reveals them.
     pub(super) fn begin_term(&mut self, cx: &mut Context<'_, Self>, term: u64, candidate: Option<Member>) {
         let vote = Vote { term, candidate };
         if self.vote == vote {

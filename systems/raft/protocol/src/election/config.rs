@@ -7,22 +7,22 @@ use rumormill_core::{ParameterError, Parameters};
 /// Heartbeats per minimum election timeout, so that one or two may be lost.
 const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
-/// What all voters share.
+/// The configuration that all voters share.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Voters; more than half of them make a leader.
+    /// Number of voters. A leader needs the votes of more than half of them.
     pub peers: u32,
-    /// How long a follower waits for its leader, at least; at most twice as long.
+    /// Minimum election timeout; each timeout is drawn from up to twice this value.
     pub timeout: Duration,
     /// Heartbeat interval.
     #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
-    /// A peer is done when its leader has not changed for so long.
+    /// How long a peer's leader must stay the same before the peer is done.
     pub settle: Duration,
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared `timeout` and `settle`.
+    /// Reads `peers` and the optional parameters `timeout` and `settle`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let span = |name: &str, usual: Duration| match parameters.0.contains_key(name) {
             true => parameters.span(name),

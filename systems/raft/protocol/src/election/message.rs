@@ -3,33 +3,33 @@
 use rumormill_core::Wire;
 use serde::{Deserialize, Serialize};
 
-/// What voters send each other.
+/// A message between voters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// RequestVote for this term.
     #[doc(alias = "RequestVote")]
     Ask {
-        /// The term.
+        /// The candidate's term.
         term: u64,
     },
     /// RequestVote response, with the voter's term.
     #[doc(alias = "RequestVoteResponse")]
     Vote {
-        /// The term of the voter.
+        /// The voter's term.
         term: u64,
-        /// Does it vote for the receiver?
+        /// Whether the vote is granted.
         granted: bool,
     },
     /// Heartbeat: the sender is the leader of this term.
     #[doc(alias = "Heartbeat")]
     Beat {
-        /// The term.
+        /// The leader's term.
         term: u64,
     },
 }
 
 impl Message {
-    /// The sender's term.
+    /// Returns the sender's term.
     #[must_use]
     pub const fn term(&self) -> u64 {
         match self {

@@ -20,49 +20,49 @@ use serde::{Deserialize, Serialize};
 pub use config::Config;
 pub use message::Message;
 
-/// The name of the target: 1 while a peer knows the leader of its term.
+/// The name of the progress target, which is 1 while a peer knows the leader of its term.
 pub const TARGET: &str = "leader";
 
-/// Where term and vote stand on disk.
+/// The disk key of the term and the vote.
 const KEY: &[u8] = b"election";
 
-/// One voter.
+/// A voter in the leader election.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Election {
     role: Role,
     vote: Vote,
-    /// Who voted for this peer in its term.
+    /// The peers that voted for this one in its current term.
     votes: BTreeSet<PeerId>,
-    /// Who leads the term, as far as this peer knows.
+    /// The leader of the current term, if known.
     leader: Option<PeerId>,
-    /// Which election timer counts.
+    /// The generation of the current election timeout. Timers of earlier generations are ignored.
     patience: u32,
-    /// Which calm timer counts.
+    /// The number of leader changes, which identifies the current leader-stability timer.
     calm: u32,
 }
 
-/// What a peer is.
+/// A voter's role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Role {
-    /// It follows the leader, and waits.
+    /// Responds to the leader and to candidates until its election timeout expires.
     #[default]
     Follower,
-    /// It has heard of no leader for long, and asks for votes.
+    /// Requests votes after an election timeout.
     Candidate,
-    /// A majority voted for it.
+    /// Was elected by a quorum.
     Leader,
 }
 
-/// What must survive a crash.
+/// A voter's persistent state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Vote {
-    /// The highest term that this peer has heard of.
+    /// The highest term that this peer has seen.
     pub term: u64,
-    /// For whom it voted in it.
+    /// The candidate that it voted for in that term.
     pub candidate: Option<PeerId>,
 }
 
-/// What a timer hands back.
+/// A voter's timers.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Election timeout. The number identifies the timeout, so that a superseded one is ignored.
@@ -71,7 +71,7 @@ pub enum Timer {
     /// Heartbeat of the leader of this term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
-    /// The leader has not changed, since this many changes.
+    /// Leader stability: the peer is done if the number of leader changes still has this value.
     Calm(u32),
 }
 
@@ -86,34 +86,34 @@ impl std::fmt::Debug for Timer {
     }
 }
 
-/// What a person may ask of a voter.
+/// A user's request to a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Ask for votes now.
+    /// Starts an election immediately.
     Campaign,
-    /// Lead no more.
+    /// Makes a leader step down.
     StepDown,
 }
 
-/// What a voter reports.
+/// An event that a voter reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// This peer leads a term.
+    /// This peer was elected leader.
     Elected {
         /// The term.
         term: u64,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer sent a message that violates the protocol.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// A description of the violation.
         why: &'static str,
     },
 }
 
 impl Role {
-    /// The name of its state in the chart.
+    /// Returns the name of the role's state in the statechart.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -189,7 +189,7 @@ impl Protocol for Election {
         match message {
             Message::Ask { term } => self.on_request_vote(cx, from, term),
             Message::Vote { term, granted } => self.count(cx, from, term, granted),
-            // The sender has missed a term: the answer tells it.
+            // The sender is a stale leader. The response carries the current term, which makes it step down.
             Message::Beat { term } if term < self.vote.term => self.reply(cx, from, false),
             Message::Beat { .. } if self.role == Role::Leader => {
                 cx.indicate(Indication::Misbehaved { peer: from, why: "a second leader in one term" });
@@ -223,19 +223,19 @@ impl Protocol for Election {
 }
 
 impl Election {
-    /// What this peer is.
+    /// Returns this peer's role.
     #[must_use]
     pub fn role(&self) -> Role {
         self.role
     }
 
-    /// The highest term that this peer has heard of.
+    /// Returns the highest term that this peer has seen.
     #[must_use]
     pub fn term(&self) -> u64 {
         self.vote.term
     }
 
-    /// Who leads that term, as far as this peer knows.
+    /// Returns the leader of the current term, if known.
     #[must_use]
     pub fn leader(&self) -> Option<PeerId> {
         self.leader
@@ -248,7 +248,7 @@ impl Election {
         cx.set_timer(patience, Timer::Patience(self.patience));
     }
 
-    /// Asks for votes in a new term.
+    /// Starts an election in a new term.
     fn campaign(&mut self, cx: &mut Context<'_, Self>) {
         let Some(term) = self.vote.term.checked_add(1) else { return };
         self.begin_term(cx, term, Some(cx.me));
@@ -274,7 +274,6 @@ impl Election {
         cx.send(to, Message::Vote { term: self.vote.term, granted });
     }
 
-    /// Counts a vote.
     fn count(&mut self, cx: &mut Context<'_, Self>, voter: PeerId, term: u64, granted: bool) {
         if granted && term == self.vote.term && self.role == Role::Candidate {
             self.votes.insert(voter);
@@ -298,7 +297,7 @@ impl Election {
         cx.set_timer(cx.config.beat_every, Timer::Beat(term));
     }
 
-    /// Follows this leader, or nobody yet. Whoever led waits for others from now on.
+    /// Becomes a follower of `leader`, if there is one. A deposed leader restarts its election timeout.
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         let led = self.role == Role::Leader;
         if self.role != Role::Follower {
@@ -329,7 +328,7 @@ impl Election {
         }
     }
 
-    /// Hears who leads, or that nobody does. When that stays so, this peer is done.
+    /// Records the leader, or that there is none. This peer is done once the same leader has lasted for `settle`.
     fn learn(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         if self.leader == leader {
             return;
@@ -343,12 +342,12 @@ impl Election {
         }
     }
 
-    /// Goes to a term, and votes in it or not yet; on disk before anybody hears of it.
+    /// Sets the term and the vote. They are persisted before any message reveals them.
     fn begin_term(&mut self, cx: &mut Context<'_, Self>, term: u64, candidate: Option<PeerId>) {
         let vote = Vote { term, candidate };
         if self.vote != vote {
             self.vote = vote;
-            // Ids and numbers are always written.
+            // Encoding IDs and integers cannot fail.
             let bytes = postcard::to_stdvec(&vote).unwrap_or_default();
             cx.persist(KEY, &bytes);
             self.show(cx);

@@ -6,7 +6,7 @@ use rumormill_core::property::{Property, World};
 
 use super::{Election, Role};
 
-/// The safety and the liveness of Raft's election (section 5.2 of the paper, its figure 3).
+/// Returns Election Safety (section 5.2 and figure 3 of the paper) and eventual agreement on a leader.
 pub(super) fn properties() -> Vec<Property<Election>> {
     vec![
         Property::never(

@@ -8,30 +8,30 @@ use rumormill_core::{ParameterError, Parameters};
 
 use crate::{self as raft, InjectedBug, MEMBERS_MAX};
 
-/// Bytes of entries in one message: at least one line, at most what leaves room for what is around them.
+/// Limits of `batch_bytes`: a batch must hold one entry, and must leave room for the rest of the message.
 const BATCH_MIN: usize = 6;
 const BATCH_MAX: usize = 60_000;
 
-/// What all peers that keep a journal share.
+/// The configuration that all peers of the replicated log share.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Raft's.
+    /// Raft's configuration.
     pub raft: raft::Config,
-    /// The first so many peers found the group; further ones are let in.
+    /// Number of initial members, which are the first peers. The others join later.
     pub founders: u32,
-    /// Lines that each peer creates, peer 1 first.
+    /// Number of entries that each peer creates, starting with peer 1.
     pub shares: Arc<[u64]>,
-    /// All lines that there will be.
+    /// Total number of entries.
     pub total: u64,
-    /// Time between two lines of one peer.
+    /// Interval between two entries of one peer.
     pub create_every: Duration,
-    /// Commands after which the log is compacted; so many more stay for those who are behind.
+    /// Number of entries between compactions. The same number is retained for lagging followers.
     pub compact_every: u64,
 }
 
 impl Config {
-    /// The configuration from `peers`, `entries`, and where declared `bootstrap_peers` (0: all), `timeout`,
-    /// `create_every`, `compact_every`, `batch_bytes` and `bug`.
+    /// Reads `peers`, `entries` and the optional parameters `bootstrap_peers` (0 for all), `timeout`, `create_every`,
+    /// `compact_every`, `batch_bytes` and `bug`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let range = |name: &str, why: String| ParameterError::Range { name: name.into(), why };
         let peers = parameters.peers()?;
@@ -74,7 +74,7 @@ impl Config {
         })
     }
 
-    /// Lines that peer number `peerid` creates.
+    /// Returns the number of entries that peer `peerid` creates.
     pub(super) fn share(&self, peerid: u32) -> u32 {
         let share = (peerid as usize).checked_sub(1).and_then(|place| self.shares.get(place));
         share.map_or(0, |&share| u32::try_from(share).unwrap_or(u32::MAX))

@@ -11,9 +11,9 @@ use crate::{self as raft, SnapshotMetadata};
 /// An entry that a peer submits to the replicated log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ClientEntry {
-    /// The number of the peer that wrote it.
+    /// The number of the peer that created it.
     pub author: u32,
-    /// That peer's count of lines, from 1.
+    /// Its 1-based sequence number at that peer.
     pub number: u32,
 }
 
@@ -23,10 +23,10 @@ impl fmt::Debug for ClientEntry {
     }
 }
 
-/// What peers that keep a journal send each other.
+/// A message between peers of the replicated log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// Raft's.
+    /// A Raft message.
     Raft(raft::Message<ClientEntry>),
     /// Entries that the sender submits to the leader.
     #[doc(alias = "Entries")]

@@ -4,7 +4,7 @@
 //! them to the leader until it has applied them itself; an entry that is committed twice is applied once. Each member's
 //! state machine consists of counts and a hash of everything applied, and its snapshots contain the same.
 //!
-//! The group must be bootstrapped once, with the request `found`. After that, a peer that is new or has lost its disk
+//! The group must be bootstrapped once, with the request `bootstrap`. After that, a peer that is new or has lost its disk
 //! sends a join request and is admitted.
 
 mod config;
@@ -28,10 +28,10 @@ pub use config::Config;
 pub use message::{ClientEntry, Message};
 pub use state_machine::{AppliedEntries, StateMachine};
 
-/// The name of the target: the lines that a peer has found committed.
+/// The name of the progress target: the number of entries that a peer has applied.
 pub const TARGET: &str = "committed";
 
-/// Where the journal is on disk.
+/// The disk key of the state machine's snapshot.
 const KEY: &[u8] = b"journal";
 
 /// The maximum number of entries in one message to the leader, and in one retransmission.
@@ -40,7 +40,7 @@ const ENTRIES_MAX: usize = 64;
 /// How often a peer resends entries that it has not seen committed.
 const RESEND_EVERY: Duration = Duration::from_millis(500);
 
-/// Moments of the journal that are remembered, to compare them with others'.
+/// Number of recent state hashes kept for comparison with other peers.
 const RECENT_MAX: usize = 512;
 
 /// A peer that submits entries to the replicated log and applies the committed ones.
@@ -49,84 +49,84 @@ pub struct ReplicatedLog {
     peerid: u32,
     raft: Raft<ClientEntry>,
     kept: StateMachine,
-    /// Lines that this peer has created since it booted; their numbers have no gaps.
+    /// Number of entries that this peer has created since it started. They are numbered consecutively.
     created: u32,
-    /// At a leader: what it has appended in its term and not yet found committed.
+    /// At the leader: the entries that it has proposed in its term and not yet applied.
     pending: BTreeSet<ClientEntry>,
-    /// The hash of the journal after each of the last commands: (place in the log, hash).
+    /// The state machine's hash after each recent command, as (log index, hash).
     recent: VecDeque<(u64, u64)>,
 }
 
-/// What a timer hands back.
+/// The timers of the replicated log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Raft's.
+    /// A Raft timer.
     Raft(super::Timer),
-    /// Create a line.
+    /// Creates the next entry.
     Create,
-    /// Send again what is not committed.
+    /// Retransmission: resends this peer's uncommitted entries.
     Again,
 }
 
-/// What a person or an experiment may ask of a peer.
+/// A request from a user or an experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Bootstrap (`found`): the experiment's first peers are the initial members. Send it once to every peer.
     #[doc(alias = "Bootstrap")]
     Found,
-    /// `campaign`: wait no longer for a leader.
+    /// `campaign`: starts an election without waiting for the election timeout.
     Campaign,
     /// Leadership transfer (`hand over to 3`) to the peer with this number. Only the leader acts on it.
     #[doc(alias = "TransferLeadership")]
     HandOver(u32),
-    /// `remove 3`: peer 3 shall be no member. Only the leader obeys.
+    /// `remove 3`: removes peer 3 from the group. Only the leader acts on it.
     Remove(u32),
     /// ReadIndex read (`read 7`) of the entry count: the leader confirms its leadership and responds with id 7.
     #[doc(alias = "ReadIndex")]
     Read(u64),
 }
 
-/// What a peer reports.
+/// An event that a peer reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// A line is committed.
+    /// An entry was committed.
     Committed {
-        /// Its place in the log.
+        /// Its log index.
         index: u64,
-        /// The line.
+        /// The entry.
         line: ClientEntry,
     },
-    /// This peer leads a term.
+    /// This peer was elected leader.
     Elected {
         /// The term.
         term: u64,
     },
-    /// From this committed entry on, these are the members.
+    /// A configuration was committed.
     Members {
-        /// Its place in the log.
+        /// Its log index.
         index: u64,
         /// The members.
         members: Vec<Member>,
     },
-    /// The answer to [`Request::Read`]: so many lines are committed, or more.
+    /// The result of a [`Request::Read`].
     Read {
-        /// The number of the request.
+        /// The request's ID.
         id: u64,
-        /// The place of the last entry that this contains.
+        /// The read index: the last log index that the result reflects.
         index: u64,
-        /// How many lines there are.
+        /// Entry count: at least this many entries are committed.
         lines: u64,
     },
-    /// The answer of a peer that does not lead.
+    /// Failed read: this peer is not the leader.
     Unread {
-        /// The number of the request.
+        /// The request's ID.
         id: u64,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer sent a message that violates the protocol.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// A description of the violation.
         why: &'static str,
     },
 }
@@ -281,7 +281,7 @@ impl Protocol for ReplicatedLog {
 }
 
 impl ReplicatedLog {
-    /// What it knows of the log.
+    /// Returns this peer's Raft state.
     #[must_use]
     pub fn raft(&self) -> &Raft<ClientEntry> {
         &self.raft
@@ -293,14 +293,14 @@ impl ReplicatedLog {
         &self.kept
     }
 
-    /// The journal's hash after the command at this place of the log, when that was lately.
+    /// Returns the state machine's hash after the command at `index`, if that command was applied recently.
     #[must_use]
     pub fn hash_at(&self, index: u64) -> Option<u64> {
         let place = self.recent.binary_search_by_key(&index, |(at, _)| *at).ok()?;
         self.recent.get(place).map(|(_, hash)| *hash)
     }
 
-    /// The peer of this number: neighbors are in the order of their numbers, and everybody is one.
+    /// Returns the peer with this number. All other peers are neighbors, ordered by number.
     fn peer_of(&self, cx: &Context<'_, Self>, peerid: u32) -> Option<PeerId> {
         let place = peerid.checked_sub(1)? as usize;
         match peerid.cmp(&self.peerid) {
@@ -315,7 +315,7 @@ impl ReplicatedLog {
         self.raft.members().iter().copied().find(|member| member.peer == peer)
     }
 
-    /// Activates Raft, and does what follows from what it reports.
+    /// Activates Raft and handles its indications, including those of follow-up requests.
     fn drive(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -331,7 +331,7 @@ impl ReplicatedLog {
         shown.update(&self.raft, cx);
     }
 
-    /// Hears what Raft reports; what to ask of it next.
+    /// Handles one of Raft's indications, and returns the follow-up request, if any.
     fn hear(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -357,17 +357,17 @@ impl ReplicatedLog {
             }
             super::Indication::Unconfirmed { id, .. } => cx.indicate(Indication::Unread { id }),
             super::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
-            // The author sends it again.
+            // The author will resend the entry.
             super::Indication::NotLeader { command, .. } | super::Indication::Refused { command, .. } => {
                 self.pending.remove(&command);
             }
-            // Who wants to be a member knocks again.
+            // The joining peer will repeat its request.
             super::Indication::Unchanged { .. } => {}
         }
         None
     }
 
-    /// Writes a committed line, unless it was written before; asks to forget the log when there is much of it.
+    /// Applies a committed entry. Returns a compaction request once the log is long enough.
     fn apply(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -385,7 +385,7 @@ impl ReplicatedLog {
         }
         cx.indicate(Indication::Committed { index, line });
         self.report(cx);
-        // Followers that are a little behind still find what they lack.
+        // Retain recent entries, so that a slightly lagging follower needs no snapshot.
         let slack = cx.config.compact_every;
         let upto = index.saturating_sub(slack);
         (upto >= self.raft.compacted().index + slack).then(|| {
@@ -394,7 +394,7 @@ impl ReplicatedLog {
         })
     }
 
-    /// Takes the leader's journal in place of its own, which is older.
+    /// Installs the leader's snapshot if it is ahead of this peer's commit index.
     fn install(&mut self, cx: &mut Context<'_, Self>, from: PeerId, mark: SnapshotMetadata, kept: StateMachine) {
         let is_leader = self.raft.leader().is_some_and(|leader| leader.peer == from);
         let is_newer = mark.index > self.raft.commit() && self.raft.role() != Role::Leader;
@@ -412,7 +412,7 @@ impl ReplicatedLog {
         self.drive(cx, |raft, cx| raft.on_request(cx, super::Request::Installed(mark)));
     }
 
-    /// Sends lines to the leader, if there is one.
+    /// Submits entries to the leader, if one is known.
     fn submit(&mut self, cx: &mut Context<'_, Self>, lines: Vec<ClientEntry>) {
         match self.raft.leader() {
             Some(leader) if leader.peer == cx.me => self.propose(cx, lines),
@@ -421,7 +421,7 @@ impl ReplicatedLog {
         }
     }
 
-    /// Appends lines to the log when this peer leads, unless they are there.
+    /// At the leader: proposes the entries that are neither applied nor pending.
     fn propose(&mut self, cx: &mut Context<'_, Self>, lines: Vec<ClientEntry>) {
         if self.raft.role() != Role::Leader {
             return;

@@ -9,10 +9,9 @@ use rumormill_core::trace::{Event, Kind};
 use super::ReplicatedLog;
 use crate::Role;
 
-/// Terms and places of the log that a reader of the trace remembers; beyond, it forgets the oldest.
+/// Maximum number of terms or log indices that a trace monitor remembers. The oldest are dropped first.
 const REMEMBERED_MAX: usize = 100_000;
 
-/// What must hold of Raft.
 pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
     vec![
         Property::incremental("two_leaders_in_a_term", "two peers are leader in the same term", election_safety),
@@ -152,8 +151,8 @@ fn state_machine_safety(seen: &mut Seen<u64>, peer: &Of<'_>, world: &All<'_>) ->
     Ok(())
 }
 
-/// Of the reports of this name, no two with the same number after `key` differ: in who reports them, or in what
-/// they say.
+/// Checks that all indications called `name` with the same number after `key` agree: on the reporting peer if `by_peer`
+/// is set, and otherwise on their text.
 #[derive(Clone)]
 struct OncePer {
     name: &'static str,

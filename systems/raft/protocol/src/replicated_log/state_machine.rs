@@ -10,28 +10,28 @@ use super::ClientEntry;
 /// The replicated state machine: the set of applied entries and a hash of their order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateMachine {
-    /// The place in the log of the last command that it contains.
+    /// The log index of the last applied command.
     pub index: u64,
     /// Entry count: how many entries have been applied.
     #[doc(alias = "entries")]
     pub lines: u64,
-    /// Depends on every line and on their order.
+    /// A hash of all applied entries and their order.
     pub hash: u64,
-    /// The lines of each author.
+    /// The applied entries of each author.
     authors: BTreeMap<u32, AppliedEntries>,
 }
 
 /// The applied entries of one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppliedEntries {
-    /// All up to this number.
+    /// All entries up to this sequence number are applied.
     upto: u32,
-    /// And these, which came before others of smaller number.
+    /// Later sequence numbers that were applied out of order.
     beyond: BTreeSet<u32>,
 }
 
 impl StateMachine {
-    /// The command at this place of the log is `line`: it is written unless it was before.
+    /// Applies the entry at log index `index`. A duplicate only advances the index.
     pub fn write(&mut self, index: u64, line: ClientEntry) {
         self.index = index;
         if self.has(line) {
@@ -46,21 +46,21 @@ impl StateMachine {
         }
     }
 
-    /// Was it written?
+    /// Returns whether the entry has been applied.
     #[must_use]
     pub fn has(&self, line: ClientEntry) -> bool {
         let written = self.authors.get(&line.author);
         written.is_some_and(|written| line.number <= written.upto || written.beyond.contains(&line.number))
     }
 
-    /// The numbers up to `last` that this author has not written.
+    /// Returns the author's sequence numbers up to `last` that have not been applied.
     pub fn missing(&self, author: u32, last: u32) -> impl Iterator<Item = u32> + '_ {
         let written = self.authors.get(&author);
         let first = written.map_or(0, |written| written.upto).saturating_add(1);
         (first..=last).filter(move |number| written.is_none_or(|written| !written.beyond.contains(number)))
     }
 
-    /// Can lines make it, when each author writes as many as `share` says?
+    /// Returns whether the state is consistent, given that each author creates `share(author)` entries.
     #[must_use]
     pub fn is_sound(&self, share: impl Fn(u32) -> u32) -> bool {
         let fits = |(&author, written): (&u32, &AppliedEntries)| {

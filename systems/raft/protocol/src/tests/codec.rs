@@ -55,7 +55,7 @@ proptest! {
     fn whatever_a_member_is_told_it_goes_on(told in prop::collection::vec((any::<u32>(), any::<u64>(), body()), 1..8)) {
         let mut group = Group::led(3);
         for (incarnation, term, body) in told {
-            // Terms and incarnations that match make it look at the rest.
+            // Small terms and incarnations often match, so that the body is handled too.
             group.say(2, 1, Message { incarnation: incarnation % 2, term: term % 3, body: body.clone() });
             group.say(2, 3, Message { incarnation: 0, term: term % 3, body });
         }

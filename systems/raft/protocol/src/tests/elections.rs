@@ -7,7 +7,7 @@ fn ask(term: u64, beforehand: bool, handed_over: bool) -> Message<u64> {
     Message { incarnation: 0, term, body }
 }
 
-/// Whom a peer answers, and whether it grants what was asked.
+/// Drains the sent messages and returns the RequestVote responses, as (receiver, granted).
 fn answers(group: &mut Group) -> Vec<(u64, bool)> {
     let mail = std::mem::take(&mut group.mail);
     let votes = mail.into_iter().filter_map(|(_, to, message)| match message.body {

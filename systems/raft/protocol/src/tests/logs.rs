@@ -18,7 +18,7 @@ fn commands_are_committed_in_order_at_all() {
     group.propose(1, [7, 8, 9]);
     group.beat(1);
     for peer in 1..=3 {
-        // The founding is entry 1, the leader's first is entry 2.
+        // Entry 1 is the bootstrap configuration, and entry 2 the leader's no-op.
         assert_eq!(group.committed(peer), [(3, 7), (4, 8), (5, 9)], "peer {peer}");
     }
     group.ask(2, Request::Propose(10));
@@ -51,7 +51,7 @@ fn a_follower_takes_the_leaders_entries_in_place_of_its_own() {
     group.beat(2);
     assert_eq!(group.committed(1), [(4, 50), (5, 51)]);
     assert_eq!((group.raft(1).last_index(), group.raft(1).term_at(3)), (5, Some(2)));
-    // And on disk: nothing of the old entries comes back.
+    // The truncated entries do not return after a restart.
     group.boot(1);
     assert_eq!((group.raft(1).last_index(), group.raft(1).entry(4)), (5, group.raft(2).entry(4)));
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// A peer loses its disk and boots; its new incarnation.
+/// Restarts a peer with an empty disk, and returns its new incarnation.
 fn lose_disk(group: &mut Group, peer: u64) -> Member {
     group.peer(peer).host = Default::default();
     group.boot(peer);
@@ -134,7 +134,7 @@ fn a_group_is_founded_once_and_only_by_its_founders() {
     assert_eq!((group.raft(3).role(), group.raft(3).last_index()), (Role::Learner, 0));
 }
 
-/// Three founders and a fourth peer, which has received the entry that adds it from a leader that no other member heard.
+/// Three initial members and a fourth peer, which alone received the entry that adds it before the leader changed.
 fn with_uncommitted_member() -> (Group, Member) {
     let mut group = Group::new(4);
     (1..=3).for_each(|peer| group.ask(peer, Request::Found { members: (1..=3).map(PeerId).collect() }));

@@ -15,13 +15,13 @@ use super::*;
 
 const TIMEOUT: Duration = Duration::from_millis(100);
 
-/// Members that talk to each other. Nothing moves but by [`Group::deliver`].
+/// A Raft group whose messages stay queued until [`Group::deliver`].
 struct Group {
     peers: Vec<TestPeer<Raft<u64>>>,
     mail: VecDeque<(u64, u64, Message<u64>)>,
-    /// What was reported, and by whom.
+    /// The indications so far, with the peer that reported each.
     heard: Vec<(u64, Indication<u64>)>,
-    /// Who neither sends nor receives.
+    /// Isolated peers, which neither send nor receive.
     cut: BTreeSet<u64>,
 }
 
@@ -30,7 +30,7 @@ fn member(peer: u64, incarnation: u32) -> Member {
 }
 
 impl Group {
-    /// So many peers that have booted.
+    /// Starts `count` peers.
     fn new(count: u64) -> Self {
         let peers = (1..=count).map(|peer| {
             let others: Vec<PeerId> = (1..=count).filter(|&other| other != peer).map(PeerId).collect();
@@ -41,7 +41,7 @@ impl Group {
         group
     }
 
-    /// So many founders.
+    /// Starts and bootstraps `count` peers.
     fn founded(count: u64) -> Self {
         let mut group = Self::new(count);
         for peer in 1..=count {
@@ -50,7 +50,7 @@ impl Group {
         group
     }
 
-    /// So many founders, led by the first.
+    /// Bootstraps `count` peers and elects peer 1.
     fn led(count: u64) -> Self {
         let mut group = Self::founded(count);
         group.elect(1);
@@ -97,7 +97,7 @@ impl Group {
         }
     }
 
-    /// Everything that was sent arrives, and what follows from it.
+    /// Delivers messages until none are in flight.
     fn deliver(&mut self) {
         while let Some((from, to, message)) = self.mail.pop_front() {
             let exists = to as usize <= self.peers.len();
@@ -111,7 +111,7 @@ impl Group {
         self.peers.iter_mut().for_each(|peer| peer.now = peer.now + span);
     }
 
-    /// Waits until nobody has patience any more, and lets this one ask for votes.
+    /// Advances time past every election timeout, and lets this peer campaign.
     fn elect(&mut self, peer: u64) {
         self.wait(TIMEOUT * 2);
         self.timer(peer, Timer::Patience);
@@ -129,7 +129,7 @@ impl Group {
         self.deliver();
     }
 
-    /// The commands that a peer has reported as committed, with their places.
+    /// Returns the commands that a peer has reported as committed, as (index, command).
     fn committed(&self, peer: u64) -> Vec<(u64, u64)> {
         let committed = self.heard.iter().filter_map(|(by, indication)| match indication {
             Indication::Committed { index, command } if *by == peer => Some((*index, *command)),
@@ -138,7 +138,7 @@ impl Group {
         committed.collect()
     }
 
-    /// What a peer has reported since this was last called; everybody's reports are forgotten.
+    /// Returns a peer's indications since the last call, and clears those of all peers.
     fn reports(&mut self, peer: u64) -> Vec<Indication<u64>> {
         let heard = std::mem::take(&mut self.heard);
         heard.into_iter().filter(|(by, _)| *by == peer).map(|(_, indication)| indication).collect()

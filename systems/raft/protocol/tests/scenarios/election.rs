@@ -12,7 +12,7 @@ use rumormill_sim::{Settings, Simulation};
 
 const SEEDS: u64 = 150;
 
-/// Crashes with their restarts, pauses, slow clocks and partitions, all over after 20 s.
+/// Generates crashes with restarts, pauses, clock drift and partitions within the first 20 s.
 fn plan(rng: &mut Rng, peers: u32) -> Plan {
     let mut plan = Plan::default();
     plan.network.conditions.loss = rng.unit() * 0.05;
@@ -69,7 +69,7 @@ fn elect(seed: u64, restarts: DiskFate) -> (Outcome, Vec<Event>) {
     (report.outcome, simulation.into_sink())
 }
 
-/// Who was ever elected, by term; an error when two were in the same.
+/// Returns the leader of each term, or an error if a term had two.
 fn elected(events: &[Event]) -> Result<BTreeMap<String, u64>, String> {
     let mut leaders = BTreeMap::new();
     for event in events.iter().filter(|event| event.kind == Kind::Indicated && event.name == "Elected") {
@@ -95,14 +95,14 @@ fn whatever_fails_a_term_has_one_leader_and_all_agree_in_the_end() {
     assert!(elections as u64 > 3 * SEEDS, "the faults make work for voters: {elections} elections");
 }
 
-/// The test above can fail: without its disk a peer votes twice in a term.
+/// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
 #[test]
 fn a_peer_that_forgets_its_vote_makes_a_second_leader() {
     let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, DiskFate::Lost).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }
 
-/// Entered and exited states alternate, and one leads to the other in the same activation.
+/// Every state is exited before the next one is entered.
 #[test]
 fn the_trace_tells_every_change_of_state() {
     let (_, events) = elect(7, DiskFate::Kept);

@@ -13,27 +13,26 @@ use rumormill_test_kit::seeds;
 
 const SEEDS: u64 = 120;
 
-/// When the last fault is over, in seconds.
+/// When all faults end, in seconds.
 const FAULTS_END: f64 = 20.0;
 
-/// How long followers wait in a storm, at least.
+/// The minimum election timeout in scenarios with frequent elections.
 const PATIENCE: Duration = Duration::from_millis(40);
 
-/// What a run showed.
 struct Shown {
     outcome: Outcome,
     violations: Vec<Violation>,
     events: Vec<Event>,
 }
 
-/// What goes wrong, and how often: the plan and the parameters of a seed.
+/// The fault plan and parameters generated from a seed.
 struct Weather {
     peers: u32,
     plan: Plan,
     parameters: Parameters,
 }
 
-/// Adds faults to a plan.
+/// A builder of fault plans.
 struct Faults<'a> {
     rng: &'a mut Rng,
     peers: u32,
@@ -53,8 +52,7 @@ impl Faults<'_> {
         1 + self.rng.below(self.peers.into()) as u32
     }
 
-    /// Disks are lost by a minority only, again and again: more than half of the disks must stay, or nothing
-    /// can be promised.
+    /// Crashes and restarts a random peer. Only a fixed minority ever loses its disk: Raft needs a quorum of intact ones.
     fn crash(&mut self, start: f64, length: f64, loses_disk: f64) {
         let peerid = self.somebody();
         let is_lost = peerid <= (self.peers - 1) / 2 && self.rng.chance(loses_disk);
@@ -63,7 +61,7 @@ impl Faults<'_> {
         self.at(start + length, Fault::Restart { peers, disk: if is_lost { DiskFate::Lost } else { DiskFate::Kept } });
     }
 
-    /// Some peers are cut off from the others.
+    /// Partitions a random subset of the peers from the rest.
     fn partition(&mut self, start: f64, length: f64) {
         let some: Vec<u32> = (1..=self.peers).filter(|_| self.rng.chance(0.5)).collect();
         self.at(start, Fault::Partition { groups: vec![Peers::Numbers(some)] });
@@ -93,7 +91,7 @@ impl Faults<'_> {
         }
     }
 
-    /// Everything heals.
+    /// Heals all faults at `FAULTS_END` and returns the plan.
     fn end(mut self) -> Plan {
         self.at(FAULTS_END, Fault::Heal);
         self.at(FAULTS_END, Fault::Conditions(Conditions::default()));
@@ -102,7 +100,7 @@ impl Faults<'_> {
     }
 }
 
-/// Everything that can go wrong, a few times.
+/// Generates ten faults of random kinds on a lossy network.
 fn mixed(rng: &mut Rng) -> Weather {
     let peers = 3 + rng.below(5) as u32;
     let mut faults = Faults { rng, peers, plan: Plan::default() };
@@ -133,8 +131,8 @@ fn mixed(rng: &mut Rng) -> Weather {
     weather(rng, peers, plan, parameters.into())
 }
 
-/// Few peers that crash all the time and are split anew twice a second, on a network slower than their patience:
-/// elections over elections, and leaders who have told only some of what they appended.
+/// Generates a crash and a partition four times a second, with message delays above the election timeout. This causes
+/// frequent elections and partially replicated entries.
 fn stormy(rng: &mut Rng) -> Weather {
     let peers = 3 + 2 * rng.below(2) as u32;
     let mut faults = Faults { rng, peers, plan: Plan::default() };
@@ -153,7 +151,7 @@ fn stormy(rng: &mut Rng) -> Weather {
     weather(rng, peers, plan, impatient().into())
 }
 
-/// A network that holds back every third message, for longer than anybody's patience.
+/// A network that delays 30 % of the messages for longer than the election timeout.
 fn delaying() -> Network {
     let reordering_by = Duration::from_millis(200);
     Network {
@@ -162,7 +160,7 @@ fn delaying() -> Network {
     }
 }
 
-/// Elections soon, and every entry in a message of its own.
+/// Parameters for a short election timeout and one entry per message.
 fn impatient() -> [(&'static str, Value); 3] {
     [
         ("timeout", Value::Span(PATIENCE)),
@@ -205,18 +203,17 @@ fn run(seed: u64, flaw: &str) -> Shown {
     finish(simulation(seed, flaw, weather))
 }
 
-/// Somebody who watches the peers and does the worst: cuts off a leader just after its election or a little later
-/// and lets the one before it back in, makes voters reboot before others ask them, and urges all to ask, or two to take
-/// over.
+/// An adversary that watches the peers. It isolates each leader at or soon after its election and reconnects the
+/// previous one, restarts voters right after they vote, and forces elections and concurrent leadership transfers.
 struct Nemesis {
     simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,
     now: Duration,
-    /// When it last did something to a leader.
+    /// When it last attacked a leader.
     acted: Duration,
-    /// The votes, by voter and term, and as voter 0 the leaders that it has seen.
+    /// The votes seen so far, as (voter, term). Voter 0 stands for the term's leader.
     seen: BTreeSet<(u32, u64)>,
-    /// What it means to do, and when.
+    /// Scheduled faults.
     plans: Vec<(Duration, Fault)>,
 }
 
@@ -229,7 +226,7 @@ impl Nemesis {
         let mut plan = faults.end();
         (plan.network, plan.disk.latency) = (delaying(), Duration::ZERO);
         let mut weather = weather(&mut rng, peers, plan, impatient().into());
-        // Enough that the run is not complete before the hunt is over.
+        // Enough entries for the run to outlast the nemesis.
         weather.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
         Self {
             simulation: simulation(seed, flaw, weather),
@@ -261,11 +258,11 @@ impl Nemesis {
     }
 
     fn inject(&mut self, fault: Fault) {
-        // A run that has ended takes no more.
+        // Injection fails once the run has ended.
         let _ = self.simulation.inject(fault);
     }
 
-    /// Looks for votes and leaders that it has not seen.
+    /// Reacts to new votes and new leaders.
     fn look(&mut self) {
         let peers: Vec<u32> = (1..).take_while(|&peerid| self.simulation.state(peerid).is_some()).collect();
         for &voter in &peers {
@@ -288,7 +285,7 @@ impl Nemesis {
         }
     }
 
-    /// A voter forgets what is not on its disk, and answers those who asked meanwhile.
+    /// Restarts a voter, and sometimes pauses it so that requests queue up.
     fn reboot(&mut self, voter: u32, peers: u32) {
         let is_lost = voter <= (peers - 1) / 2 && self.rng.chance(0.1);
         let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
@@ -301,8 +298,8 @@ impl Nemesis {
         }
     }
 
-    /// A leader hands over to two at once, or is cut off, at once or a little later, and the one before it comes
-    /// back. A link becomes slow.
+    /// Isolates the leader and heals the previous partition, often after two concurrent leadership transfers. Also slows
+    /// one link and forces an election.
     fn depose(&mut self, leader: u32, peers: &[u32]) {
         let mut end = self.now + Duration::from_millis(if self.rng.chance(0.5) { 0 } else { self.rng.below(40) });
         if self.rng.chance(0.7) {
@@ -330,7 +327,7 @@ fn number(event: &Event, key: &str) -> Option<u64> {
     digits.split(|char: char| !char.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// Whoever reads at the leader sees all that was committed anywhere before it asked. How many did?
+/// Asserts that each read reflects everything committed before it was requested, and returns the number of reads.
 fn reads_are_fresh(events: &[Event]) -> usize {
     let (mut committed, mut reads) = (0, 0);
     let mut before = BTreeMap::new();
@@ -365,13 +362,13 @@ fn whatever_fails_the_log_is_one_and_everything_arrives() {
         snapshots += shown.events.iter().filter(|event| event.text.starts_with("installs a snapshot")).count();
         incarnations += shown.events.iter().filter(|event| event.text.starts_with("catches up ")).count();
     }
-    // The faults make work for every part of it.
+    // The faults must exercise every part of the protocol.
     let work = [elections, reads, snapshots, incarnations];
     let runs = seeds(0..SEEDS).count();
     assert!(work.iter().zip([5 * runs, 5 * runs, runs / 2, runs / 2]).all(|(done, least)| *done > least), "{work:?}");
 }
 
-/// The first of a hundred seeds that shows it, and what it shows.
+/// Returns the first of 100 seeds that exposes the bug, and its safety violation.
 fn found(flaw: &str) -> (u64, Violation) {
     let unsafe_one = |violation: &Violation| violation.property != "everyone_has_all";
     let shown = |seed| Nemesis::new(seed, flaw).hunt().violations.into_iter().find(unsafe_one);
