@@ -6,84 +6,84 @@ use super::message::PIGGYBACK_MAX;
 use super::phi::PhiConfig;
 use super::suspicion::SuspicionTime;
 
-/// What all members share. [`Config::check`] says what is out of range.
+/// The configuration that all members share. [`Config::check`] validates it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
-    /// The protocol period: how often a member probes another one. 10 ms to 10 minutes, usually 1 s.
+    /// Protocol period: the interval between a member's probes. 10 ms to 10 minutes, by default 1 s.
     pub period: Duration,
-    /// How long a ping may go unanswered before others are asked to ping: above a usual round trip, and at most half
-    /// the period, so that the other half is left for them.
+    /// Timeout of a direct ping, after which indirect pings start. It should exceed a typical round trip, and is at most
+    /// half the period so that the indirect pings have the other half.
     pub ping_timeout: Duration,
-    /// How many others are asked, the paper's k: 0 to 16, usually 3.
+    /// Number of indirect pings, the paper's k. 0 to 16, by default 3.
     pub indirect: usize,
-    /// May a member refute that it failed? Without that, an unanswered probe is a failure at once.
+    /// Whether the suspicion mechanism is on. Without it, an unanswered probe declares its target failed immediately.
     pub suspicion: bool,
-    /// A suspected member has this many periods for each doubling of members to refute it: 1 to 100, usually 3. News of
-    /// it must come to it, and its answer to all others.
+    /// Suspicion timeout in periods per doubling of the group size. 1 to 100, by default 3. It must allow the suspicion
+    /// to reach the member, and its refutation to reach all others.
     pub suspicion_factor: u32,
     /// Retransmit multiplier, the paper's λ: an update is sent this many times per doubling of the group size. 1 to 20,
-    /// usually 3.
+    /// by default 3.
     #[doc(alias = "retransmit_multiplier")]
     pub spread: u32,
-    /// News on one message, at most: 1 to [`PIGGYBACK_MAX`], usually 8.
+    /// Maximum number of updates piggybacked on one message. 1 to [`PIGGYBACK_MAX`], by default 8.
     pub piggyback: usize,
-    /// What slow members are spared.
+    /// Lifeguard's extensions, which reduce the false positives that slow members cause.
     pub lifeguard: Lifeguard,
-    /// How a member finds out that another one no longer answers.
+    /// The failure detector.
     pub detector: Detector,
-    /// How often a member exchanges all that it knows with another one, on average; 0 for never. Usually 30 periods.
+    /// Mean interval between full state synchronizations. 0 disables them. By default 30 periods.
     pub sync_every: Duration,
     /// Partition recovery interval: how often, on average, a member tries to reach one that it declared failed. 0
-    /// disables it. Usually 10 periods.
+    /// disables it. By default 10 periods.
     #[doc(alias = "partition_recovery")]
     pub reconnect_every: Duration,
-    /// For how long it remembers who failed or left, so that old news does not revive them. Longer than news takes,
-    /// and than a partition is to last that shall heal by itself. Usually 10 minutes.
+    /// How long failed and departed members are remembered, so that stale updates cannot revive them. It must exceed the
+    /// dissemination time and the longest partition that should heal automatically. By default 10 minutes.
     pub remember: Duration,
-    /// Peers that it knows of at all, at most: 2 to a million, usually 100,000. Others are not let in.
+    /// Maximum size of the membership table; further peers are not admitted. 2 to 1,000,000, by default 100,000.
     pub members_max: usize,
 }
 
-/// Lifeguard's extensions, each by itself (Dadgar, Phillips and Currey, DSN Workshops 2018).
+/// Lifeguard's extensions (Dadgar, Phillips and Currey, DSN Workshops 2018), which can be enabled separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lifeguard {
-    /// LHA-Probe: a member that seems to be slow itself probes less often and waits longer, up to one more time than
-    /// this. 0 is none of it, and no nacks; usually 8.
+    /// LHA-Probe: the maximum local health score. A member multiplies its probe interval and timeout by its score plus
+    /// one. 0 disables this and nacks. By default 8.
     pub health_max: u32,
-    /// LHA-Suspicion: the time to refute a suspicion begins at this many times the least, and falls with each
-    /// independent suspicion. 1 is none of it; at most 100, usually 6.
+    /// LHA-Suspicion: the initial suspicion timeout as a multiple of the minimum. The timeout shrinks with each
+    /// independent confirmation. 1 disables this. At most 100, by default 6.
     pub suspicion_max: u32,
-    /// So many more members must suspect it too for the least time: 1 to 16, usually 3.
+    /// Number of confirmations that reduce the suspicion timeout to its minimum. 1 to 16, by default 3.
     pub confirmations: u32,
-    /// Buddy system: whoever pings a suspected member says so, before all other news.
+    /// Buddy system: a ping to a suspected member carries that suspicion before all other updates.
     pub buddy: bool,
 }
 
-/// How a member finds out that another one no longer answers.
+/// A failure detector.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Detector {
-    /// SWIM: it pings, and has others ping.
+    /// SWIM's direct and indirect pings.
     Probes,
-    /// Phi accrual: it expects heartbeats.
+    /// Heartbeats, with timeouts set by phi accrual.
     Heartbeats {
-        /// How many members each one sends heartbeats to: 1 to 16, usually 4.
+        /// Number of members to which each member sends heartbeats. 1 to 16, typically 4.
         watchers: usize,
-        /// How surprising silence is.
+        /// The parameters of phi accrual.
         phi: PhiConfig,
     },
 }
 
 impl Lifeguard {
-    /// All of it.
+    /// All extensions.
     pub const ALL: Self = Self { health_max: 8, suspicion_max: 6, confirmations: 3, buddy: true };
 
-    /// None of it: SWIM as it was published.
+    /// No extensions: SWIM as published.
     pub const NONE: Self = Self { health_max: 0, suspicion_max: 1, confirmations: 3, buddy: false };
 }
 
 impl Config {
-    /// What is usual for this protocol period, with all of Lifeguard.
+    /// Returns the defaults for this protocol period, with all of Lifeguard enabled.
     #[must_use]
     pub fn new(period: Duration) -> Self {
         Self {
@@ -103,10 +103,10 @@ impl Config {
         }
     }
 
-    /// Are all values in their ranges?
+    /// Checks that all values are in range.
     ///
     /// # Errors
-    /// Names the field and says what is allowed.
+    /// Names the first invalid field and its allowed range.
     pub fn check(&self) -> Result<(), ConfigError> {
         let ensure = |holds: bool, field, why| if holds { Ok(()) } else { Err(ConfigError { field, why }) };
         let millis = Duration::from_millis;
@@ -130,18 +130,18 @@ impl Config {
         Ok(())
     }
 
-    /// How many times news is passed on among so many members: λ·log2(N + 1), rounded up.
+    /// Returns how many times an update is sent in a group of N = `members`: λ times the ceiling of log2(N + 1).
     #[must_use]
     pub fn times(&self, members: usize) -> u32 {
         self.spread * (members as u64 + 1).next_power_of_two().trailing_zeros().max(1)
     }
 
-    /// The time that a suspected one of so many members has.
+    /// Returns the suspicion timeout for a group of this size.
     #[must_use]
     pub fn suspicion_time(&self, members: usize) -> SuspicionTime {
         let scale = libm::log2(members as f64 + 1.0).max(1.0);
         let min = self.period.mul_f64(f64::from(self.suspicion_factor) * scale);
-        // Whoever suspects it and the suspected one itself cannot confirm it.
+        // Neither the first suspecting member nor the suspect can confirm the suspicion.
         let others = u32::try_from(members.saturating_sub(2)).unwrap_or(u32::MAX);
         match self.lifeguard.suspicion_max {
             1 => SuspicionTime { min, max: min, wanted: 0 },
@@ -149,26 +149,26 @@ impl Config {
         }
     }
 
-    /// Do those who were asked to ping say so when they have no answer?
+    /// Whether a member sends a nack when an indirect ping goes unanswered.
     pub(super) const fn has_nacks(&self) -> bool {
         self.lifeguard.health_max > 0
     }
 }
 
 impl Default for Config {
-    /// A period of 1 s.
+    /// Uses a protocol period of 1 s.
     fn default() -> Self {
         Self::new(Duration::from_secs(1))
     }
 }
 
-/// A value of a configuration is out of range.
+/// A configuration value is out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {why}")]
 pub struct ConfigError {
-    /// Which.
+    /// The name of the field.
     pub field: &'static str,
-    /// What is allowed.
+    /// The allowed range.
     pub why: &'static str,
 }
 

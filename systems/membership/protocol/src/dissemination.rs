@@ -13,16 +13,16 @@ use super::message::MembershipUpdate;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct DisseminationQueue {
     news: BTreeMap<PeerId, QueuedUpdate>,
-    /// What to pass on first: (times passed on, newest first, about whom).
+    /// The sending order, as (transmissions so far, newest first, subject).
     turns: BTreeSet<(u32, Reverse<u64>, PeerId)>,
-    /// Grows with every piece of news.
+    /// The sequence number of the latest update.
     latest: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 struct QueuedUpdate {
     rumor: MembershipUpdate,
-    /// How many times it was passed on.
+    /// Number of transmissions so far.
     times: u32,
     number: u64,
 }
@@ -34,7 +34,7 @@ impl QueuedUpdate {
 }
 
 impl DisseminationQueue {
-    /// Something new: from now on passed on in place of what was known about the same peer.
+    /// Queues an update, replacing any earlier one about the same peer.
     pub(super) fn put(&mut self, rumor: MembershipUpdate) {
         self.latest += 1;
         let news = QueuedUpdate { rumor, times: 0, number: self.latest };
@@ -44,14 +44,14 @@ impl DisseminationQueue {
         self.turns.insert(news.turn());
     }
 
-    /// Up to `count` pieces of news for a message: those passed on the fewest times, of these the newest. What was
-    /// passed on `times_max` times is dropped.
+    /// Returns up to `count` updates to piggyback: the least often sent first, and among those the newest. An update is
+    /// dropped after `times_max` transmissions.
     pub(super) fn take(&mut self, count: usize, times_max: u32) -> Vec<MembershipUpdate> {
         let taken: Vec<_> = self.turns.iter().copied().take(count).collect();
         taken.into_iter().filter_map(|turn| self.pass_on(turn, times_max)).collect()
     }
 
-    /// This piece of news is none to others.
+    /// Removes an update that other members already know.
     pub(super) fn drop(&mut self, rumor: MembershipUpdate) {
         if let Some(news) = self.news.get(&rumor.peer).copied().filter(|news| news.rumor == rumor) {
             self.news.remove(&rumor.peer);
@@ -72,7 +72,6 @@ impl DisseminationQueue {
         Some(news.rumor)
     }
 
-    /// How many pieces of news there are.
     #[cfg(test)]
     fn len(&self) -> usize {
         debug_assert_eq!(self.news.len(), self.turns.len());

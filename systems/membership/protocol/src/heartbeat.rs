@@ -12,20 +12,20 @@ use serde::Serialize;
 use super::phi::{Arrivals, PhiConfig};
 use super::{Body, Config, Cx, Detector, Membership, Timer};
 
-/// How many times a period a member looks whether heartbeats are late.
+/// Number of checks for late heartbeats per protocol period.
 const LOOKS: u32 = 4;
 
-/// Heartbeats sent and expected.
+/// The state of the heartbeat detector.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Heartbeats {
-    /// Who expects this member's heartbeats. As many as there are watchers.
+    /// The successors that expect this member's heartbeats.
     watchers: BTreeSet<PeerId>,
-    /// The heartbeats of those before this one. As many as there are watchers.
+    /// The heartbeat history of each monitored predecessor.
     arrivals: BTreeMap<PeerId, Arrivals>,
 }
 
 impl Heartbeats {
-    /// A peer is no member any more.
+    /// Forgets a peer that is no longer a member.
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.watchers.remove(&peer);
         self.arrivals.remove(&peer);
@@ -33,7 +33,7 @@ impl Heartbeats {
 }
 
 impl Membership {
-    /// Tells the next members that this one is up, and those who no longer expect it that they are right.
+    /// Sends heartbeats to this member's successors, and a final one to each former successor.
     pub(super) fn beat(&mut self, cx: Cx<'_, '_>, watchers: usize) {
         let next: BTreeSet<PeerId> = self.table.after(cx.me).take(watchers).collect();
         let before = std::mem::replace(&mut self.heartbeats.watchers, next.clone());
@@ -43,13 +43,13 @@ impl Membership {
         for peer in next {
             self.send(cx, peer, Body::Heartbeat { again: true });
         }
-        // Along the circle news is as slow as the circle is long.
+        // Updates would take linear time to travel along the ring, so also gossip to a random member.
         if let Some(peer) = cx.rng.choose(self.order.all()).copied() {
             self.send(cx, peer, Body::Gossip);
         }
     }
 
-    /// A heartbeat came. Those of peers whose heartbeats nobody here expects are only news.
+    /// Records a heartbeat, if its sender is monitored. A final heartbeat starts a grace period.
     pub(super) fn heartbeat(&mut self, cx: Cx<'_, '_>, from: PeerId, again: bool) {
         let Detector::Heartbeats { phi, .. } = cx.config.detector else { return };
         let grace = self.grace(cx.config);
@@ -57,7 +57,7 @@ impl Membership {
         if again { arrivals.beat(cx.now, &phi) } else { *arrivals = Arrivals::new(cx.now + grace, cx.config.period) }
     }
 
-    /// Looks whose heartbeats are too late, and who should send some.
+    /// Updates the set of monitored predecessors, and suspects those whose heartbeats are late.
     pub(super) fn watch(&mut self, cx: Cx<'_, '_>) {
         let Detector::Heartbeats { watchers, phi } = cx.config.detector else { return };
         let expected: BTreeSet<PeerId> = self.table.before(cx.me).take(watchers).collect();
@@ -79,7 +79,7 @@ impl Membership {
         cx.set_timer(cx.config.period / LOOKS, Timer::Watch(self.epoch));
     }
 
-    /// As long as news takes: twice the logarithm of the members, in periods.
+    /// Returns the grace period, which is the time that dissemination takes: 2·log2(N + 1) periods.
     fn grace(&self, config: &Config) -> Duration {
         config.period * 2 * (config.times(self.group()) / config.spread)
     }

@@ -14,8 +14,8 @@ use super::{DisseminationQueue, ProbeOrder, Table, Timer};
 const LEAVE_FANOUT: usize = 4;
 
 impl Membership {
-    /// Joins through any of these; without any it is the first of its group. A member that is asked again knows more
-    /// contacts from then on.
+    /// Joins through any of the contacts, or starts a new group if there are none. An active member only adds them to
+    /// its contacts.
     pub(super) fn join(&mut self, cx: Cx<'_, '_>, contacts: Vec<PeerId>) {
         for contact in contacts {
             if contact != cx.me && !self.contacts.contains(&contact) && self.contacts.len() < CONTACTS_MAX {
@@ -37,11 +37,11 @@ impl Membership {
         if self.contacts.is_empty() { self.enter(cx) } else { self.request_join(cx, 1) }
     }
 
-    /// Periods of different members begin at different times, so that there is always somebody about to probe.
+    /// Starts the timers. The first period is randomized, which spreads the members' probes over time.
     fn set_timers(&mut self, cx: Cx<'_, '_>) {
         let first = cx.rng.between(Duration::ZERO, cx.config.period);
         cx.set_timer(first, Timer::Period(self.epoch));
-        // When many join at once, the first that each hears is not much: it asks again soon.
+        // When many peers join at once, the first state that each receives is incomplete, so it soon synchronizes again.
         self.fresh_until = cx.now + cx.config.period * FRESH_PERIODS;
         self.sync_later(cx);
         self.reconnect_later(cx);
@@ -62,7 +62,7 @@ impl Membership {
         }
     }
 
-    /// Sends all that it knows, in as many messages as it takes. In the last one it may ask for the same.
+    /// Sends the full state, in pages. If `wants` is set, the last page requests the receiver's state in return.
     pub(super) fn send_state(&mut self, cx: Cx<'_, '_>, to: PeerId, wants: bool) {
         if self.states >= STATES_PER_PERIOD {
             return;
@@ -78,7 +78,7 @@ impl Membership {
         }
     }
 
-    /// A peer told what it knows: whoever waited for that is a member now.
+    /// Handles a page of a peer's full state, which completes a pending join.
     pub(super) fn synchronized(&mut self, cx: Cx<'_, '_>, from: PeerId, wants: bool) {
         if self.stage == Stage::Joining {
             self.enter(cx);
@@ -88,8 +88,8 @@ impl Membership {
         }
     }
 
-    /// Exchanges all that is known with a random member; a newcomer with one through which it joined, who has heard most
-    /// of others that came at the same time.
+    /// Exchanges the full state with a random member. A new member picks one of its contacts, which know the most about
+    /// concurrent joins.
     pub(super) fn sync(&mut self, cx: Cx<'_, '_>) {
         let is_fresh = cx.now < self.fresh_until && !self.contacts.is_empty();
         let peers = if is_fresh { &self.contacts } else { self.order.all() };
@@ -99,8 +99,8 @@ impl Membership {
         self.sync_later(cx);
     }
 
-    /// Looks for a random peer that failed, or through which it joined and that it no longer knows: when the group was
-    /// split, it is there and thinks the same of this one.
+    /// Partition recovery: contacts a random failed member or forgotten contact. After a partition, that peer is alive
+    /// and has declared this one failed too.
     pub(super) fn reconnect(&mut self, cx: Cx<'_, '_>) {
         let lost = self.table.gone().filter(|&peer| self.has_failed(peer));
         let unknown = self.contacts.iter().copied().filter(|&peer| self.table.get(peer).is_none());
@@ -125,7 +125,7 @@ impl Membership {
         later(cx, cx.config.reconnect_every, Timer::Reconnect(self.epoch));
     }
 
-    /// Leaves: tells some members, who tell the others. From then on it knows nobody.
+    /// Leaves the group: notifies a few members, which disseminate the update, and clears all membership state.
     pub(super) fn leave(&mut self, cx: Cx<'_, '_>) {
         if !self.is_active() {
             return;
@@ -157,7 +157,7 @@ impl Membership {
     }
 }
 
-/// Sets a timer for a random time about so far off, so that members do not all do it at once; zero is never.
+/// Sets a timer with jitter around `mean`, so that members do not act in step. A zero `mean` sets none.
 fn later(cx: Cx<'_, '_>, mean: Duration, timer: Timer) {
     if !mean.is_zero() {
         let after = cx.rng.between(mean / 2, mean * 3 / 2);

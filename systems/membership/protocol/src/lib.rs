@@ -53,127 +53,127 @@ use probe_order::ProbeOrder;
 use suspicion::Suspicion;
 use table::Table;
 
-/// Where the incarnation is on disk.
+/// The disk key of the incarnation number.
 const KEY: &[u8] = b"incarnation";
 
-/// Peers to join through that are remembered.
+/// Maximum number of contacts kept.
 const CONTACTS_MAX: usize = 64;
 
-/// A member is a newcomer for so many periods.
+/// Number of periods for which a member counts as new after joining.
 const FRESH_PERIODS: u32 = 4;
 
-/// Full states that a member sends in one period, at most. Whoever gets none asks again.
+/// Maximum number of full states that a member sends per period. A joining peer that gets none retries.
 const STATES_PER_PERIOD: u32 = 64;
 
-/// One member.
+/// The membership state of one peer.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Membership {
     stage: Stage,
     incarnation: u32,
-    /// Timers of earlier stages have lower ones.
+    /// Incremented at each join and leave, which invalidates earlier periodic timers.
     epoch: u32,
-    /// The number of the last ping.
+    /// The sequence number of the last ping.
     number: u32,
     table: Table,
     order: ProbeOrder,
     rumors: DisseminationQueue,
-    /// Of every member that is suspect in the table.
+    /// One entry for each member that the table lists as suspect.
     suspicions: BTreeMap<PeerId, Suspicion>,
     probe: Option<Probe>,
     relays: Relays,
     health: Health,
     heartbeats: Heartbeats,
-    /// Through whom it joined. At most [`CONTACTS_MAX`].
+    /// The peers to join through, at most [`CONTACTS_MAX`].
     contacts: Vec<PeerId>,
-    /// Full states sent in this period.
+    /// Number of full states sent in this period.
     states: u32,
-    /// Until then it is a newcomer, who has most to hear from its contacts and nothing to tell.
+    /// Until this time the member is new: it synchronizes with its contacts, and does not gossip what they send it.
     fresh_until: Instant,
 }
 
-/// How far a member is.
+/// The lifecycle stage of a member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// It was not yet asked to join.
+    /// Not yet asked to join.
     #[default]
     Outside,
-    /// It asks others what they know.
+    /// Waiting for a contact's full state.
     Joining,
-    /// It is a member.
+    /// A member of the group.
     Inside,
-    /// It left.
+    /// Has left the group.
     Left,
 }
 
-/// What a timer hands back.
+/// The timers of a member. Periodic ones carry an epoch, so that those from before a leave are ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timer {
-    /// A protocol period begins.
+    /// Start of a protocol period.
     Period(u32),
-    /// The ping of this number should have been answered.
+    /// Timeout of the direct ping with this sequence number.
     Unanswered(u32),
-    /// A ping of this number for somebody else should have been answered.
+    /// Nack timeout of the indirect ping with this sequence number.
     Relay(u32),
-    /// A suspicion may have had its time.
+    /// Suspicion timeout.
     Suspicion {
-        /// Of this peer.
+        /// The suspected member.
         peer: PeerId,
-        /// In this incarnation.
+        /// The suspected incarnation.
         incarnation: u32,
     },
-    /// Are there heartbeats that did not come?
+    /// Check for late heartbeats.
     Watch(u32),
-    /// Exchange all that is known with some member.
+    /// Full state synchronization.
     Sync(u32),
-    /// Look for somebody who failed.
+    /// Partition recovery: an attempt to reach a failed member.
     Reconnect(u32),
 }
 
-/// What the layer above may ask of a member.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Join, also again after leaving.
+    /// Joins the group, or rejoins it after a leave.
     Join {
-        /// Through any of these; the first 64 of them are remembered. Who founds a group knows nobody.
+        /// The peers to join through, of which the first 64 are kept. Empty for the first member of a group.
         contacts: Vec<PeerId>,
     },
-    /// Leave, and say so.
+    /// Leaves the group and announces that.
     Leave,
 }
 
-/// What a member reports.
+/// An event that a member reports to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// A peer is a member from now on, for the first time or again. This peer itself: it has joined.
+    /// A peer joined or rejoined. A member also reports its own join.
     Joined {
-        /// Who.
+        /// The peer.
         peer: PeerId,
     },
-    /// A member does not answer somebody. It still counts as one.
+    /// A member is suspected of having failed. It still counts as a member.
     Suspected {
-        /// Who.
+        /// The member.
         peer: PeerId,
     },
-    /// A member that was suspected is up after all.
+    /// A suspected member refuted the suspicion.
     Alive {
-        /// Who.
+        /// The member.
         peer: PeerId,
     },
-    /// A member did not refute a suspicion: it is none any more.
+    /// A member was declared failed and removed from the group.
     Failed {
-        /// Who.
+        /// The former member.
         peer: PeerId,
     },
-    /// A member said that it leaves. This peer itself: it has left.
+    /// A member announced that it left. A member also reports its own leave.
     Left {
-        /// Who.
+        /// The former member.
         peer: PeerId,
     },
-    /// A peer sent something that no correct peer sends; it was ignored.
+    /// A peer sent a message that violates the protocol. It was ignored.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// A description of the violation.
         why: &'static str,
     },
 }
@@ -188,7 +188,7 @@ impl Protocol for Membership {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        // Whoever knew it in its last life must hear that this is another one.
+        // A new incarnation number overrides whatever others recorded before the restart.
         if let Some(last) = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<u32>(&bytes).ok()) {
             self.incarnation = last.saturating_add(1);
         }
@@ -225,7 +225,7 @@ impl Protocol for Membership {
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
-        // Pings and joins are answered, and the answers say so too.
+        // Tell a sender that is listed as failed or left, so that it can refute that. Replies to other messages do so.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
         if is_silent && self.table.get(from).is_some_and(|standing| !standing.status.is_live()) {
             self.send(cx, from, Body::Gossip);
@@ -254,30 +254,30 @@ impl Protocol for Membership {
 }
 
 impl Membership {
-    /// How far this peer is.
+    /// Returns this peer's lifecycle stage.
     #[must_use]
     pub fn stage(&self) -> Stage {
         self.stage
     }
 
-    /// Its own incarnation.
+    /// Returns this peer's incarnation number.
     #[must_use]
     pub fn incarnation(&self) -> u32 {
         self.incarnation
     }
 
-    /// The other members as far as it knows, suspected ones too, ascending.
+    /// Returns the other known members, including suspected ones, in ascending order.
     pub fn members(&self) -> impl Iterator<Item = PeerId> {
         self.table.members()
     }
 
-    /// How many these are.
+    /// Returns the number of other known members, including suspected ones.
     #[must_use]
     pub fn count(&self) -> usize {
         self.table.live()
     }
 
-    /// Is another peer a member as far as it knows, suspected or not?
+    /// Returns whether another peer is a known member, suspected or not.
     #[must_use]
     pub fn is_alive(&self, peer: PeerId) -> bool {
         self.table.is_live(peer)
@@ -289,28 +289,27 @@ impl Membership {
         self.table.get(peer)
     }
 
-    /// The members that are suspected, ascending.
+    /// Returns the suspected members in ascending order.
     pub fn suspects(&self) -> impl Iterator<Item = PeerId> {
         self.suspicions.keys().copied()
     }
 
-    /// Lifeguard's local health score: 0 when all is well, up to [`Lifeguard::health_max`].
+    /// Returns Lifeguard's local health score, from 0 (healthy) to [`Lifeguard::health_max`].
     #[must_use]
     pub fn health(&self) -> u32 {
         self.health.score()
     }
 
-    /// Does it take part, or try to?
     fn is_active(&self) -> bool {
         matches!(self.stage, Stage::Joining | Stage::Inside)
     }
 
-    /// All members with this one.
+    /// Returns the group size, including this member.
     fn group(&self) -> usize {
         self.table.live() + 1
     }
 
-    /// Sends something, with news on it.
+    /// Sends a message with piggybacked updates.
     fn send(&mut self, cx: Cx<'_, '_>, to: PeerId, body: Body) {
         let rumors = self.piggyback(cx, to);
         self.send_with(cx, to, body, rumors);
@@ -321,14 +320,14 @@ impl Membership {
         cx.send(to, Message { incarnation, body, rumors });
     }
 
-    /// The number of the next ping. After four thousand million they begin again.
+    /// Returns the next ping's sequence number, which wraps around.
     fn next_number(&mut self) -> u32 {
         self.number = self.number.wrapping_add(1);
         self.number
     }
 
     fn save_incarnation(&self, cx: Cx<'_, '_>) {
-        // A number is always written.
+        // Encoding an integer cannot fail.
         let bytes = postcard::to_stdvec(&self.incarnation).unwrap_or_default();
         cx.persist(KEY, &bytes);
     }

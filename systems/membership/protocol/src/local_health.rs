@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-/// Counts what speaks against this member itself: 0 is well, and the highest is [`Health::new`]'s limit.
+/// The local health score, from 0 (healthy) to the limit given to [`Health::new`].
 ///
-/// A member that is slow hears no answers, and would accuse others. By this count it waits longer for them instead.
+/// A slow member misses acks and would suspect healthy members. A higher score makes it wait longer instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Health {
     score: u32,
@@ -17,23 +17,22 @@ pub(super) struct Health {
 /// An event that changes the local health multiplier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum HealthEvent {
-    /// A probe was answered.
+    /// A probe was acknowledged.
     Answered,
-    /// A probe was not answered.
+    /// A probe failed.
     Unanswered,
-    /// So many of those who were asked to probe for this member did not even say that they had no answer.
+    /// This number of indirect pings got neither an ack nor a nack.
     MissedNacks(u32),
     /// This member had to refute a suspicion.
     Refuted,
 }
 
 impl Health {
-    /// Well; the score goes up to `limit`, and with 0 nothing changes ever.
+    /// Starts healthy. A `limit` of 0 disables the multiplier.
     pub(super) const fn new(limit: u32) -> Self {
         Self { score: 0, limit }
     }
 
-    /// Takes notice of a sign.
     pub(super) fn note(&mut self, sign: HealthEvent) {
         let score = match sign {
             HealthEvent::Answered => self.score.saturating_sub(1),
@@ -43,12 +42,11 @@ impl Health {
         self.score = score.min(self.limit);
     }
 
-    /// 0 when all is well.
     pub(super) const fn score(self) -> u32 {
         self.score
     }
 
-    /// So much longer than `span` this member waits for others.
+    /// Multiplies an interval or timeout by the score plus one.
     pub(super) fn stretch(self, span: Duration) -> Duration {
         span.saturating_mul(self.score + 1)
     }

@@ -4,28 +4,28 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What a member is, in one of its incarnations. Of two statements about one incarnation the later in this order
-/// counts (SWIM, section 4.2): a suspicion can only be refuted by the member itself, with its next incarnation.
+/// A member's status in one incarnation. Within an incarnation, later variants override earlier ones (SWIM, section
+/// 4.2), so only the member itself can refute a suspicion, by raising its incarnation number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Status {
-    /// It answers.
+    /// The member responds.
     Alive,
-    /// Somebody had no answer, and it may still refute that.
+    /// The member did not respond to a probe, but can still refute the suspicion.
     Suspect,
-    /// It did not refute it in time.
+    /// The member did not refute a suspicion in time.
     Failed,
-    /// It said that it leaves.
+    /// The member announced that it left.
     Left,
 }
 
 impl Status {
-    /// Is it a member that others probe and tell news?
+    /// Returns whether the member is alive or suspect, and so is still probed and sent updates.
     #[must_use]
     pub const fn is_live(self) -> bool {
         matches!(self, Self::Alive | Self::Suspect)
     }
 
-    /// In a word.
+    /// Returns the status in lowercase.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -43,20 +43,20 @@ impl Status {
 /// therefore agree, regardless of order and duplicates.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MemberState {
-    /// Grows with every life of a member and with every suspicion that it refutes.
+    /// The incarnation number, which a member raises at each start and to refute a suspicion.
     pub incarnation: u32,
-    /// What it is.
+    /// The status in that incarnation.
     pub status: Status,
 }
 
 impl MemberState {
-    /// A member that answers.
+    /// Returns the state of a member that is alive in this incarnation.
     #[must_use]
     pub const fn alive(incarnation: u32) -> Self {
         Self { incarnation, status: Status::Alive }
     }
 
-    /// What counts of the two: a join of a lattice.
+    /// Returns the state that takes precedence. This is a lattice join.
     #[must_use]
     pub fn merge(self, other: Self) -> Self {
         self.max(other)
@@ -96,7 +96,7 @@ mod tests {
         }
     }
 
-    /// The table of the paper's section 4.2, but that a failure is of one incarnation: so that a member can come back.
+    /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation so that a member can rejoin.
     #[test]
     fn the_papers_order_of_preference_holds() {
         let of = |incarnation, status| MemberState { incarnation, status };

@@ -5,95 +5,95 @@ use serde::{Deserialize, Serialize};
 
 use super::{MemberState, Status};
 
-/// Rumors that ride on a message, at most ([`Config::piggyback`](super::Config::piggyback) says how many do).
+/// Upper limit of [`Config::piggyback`](super::Config::piggyback), the number of updates piggybacked on a message.
 pub const PIGGYBACK_MAX: usize = 64;
 
-/// Members in one message of a full state, at most; a larger state takes several.
+/// Maximum number of members in one page of a full state. A larger state takes several messages.
 pub const PAGE_MAX: usize = 512;
 
 /// A claim about one member's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MembershipUpdate {
-    /// The member.
+    /// The member that the update is about.
     pub peer: PeerId,
     /// Member state: its status and incarnation number.
     #[doc(alias = "member_state")]
     pub standing: MemberState,
-    /// Who suspects it, when it is suspected; the sender, when it does not say.
+    /// For a suspicion, the member that raised it. `None` stands for the sender.
     pub by: Option<PeerId>,
 }
 
 impl MembershipUpdate {
-    /// That a member is so.
+    /// Returns an update that a member has this state.
     #[must_use]
     pub const fn new(peer: PeerId, standing: MemberState) -> Self {
         Self { peer, standing, by: None }
     }
 
-    /// That `by` suspects this incarnation of a member.
+    /// Returns an update that `by` suspects this incarnation of a member.
     #[must_use]
     pub const fn suspect(peer: PeerId, incarnation: u32, by: PeerId) -> Self {
         Self { peer, standing: MemberState { incarnation, status: Status::Suspect }, by: Some(by) }
     }
 }
 
-/// What members send each other: something about who is up, and news on the way.
+/// A message between members, with piggybacked membership updates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// The sender's incarnation, when it is a member or wants to be one: so each message also says that it is alive.
+    /// The sender's incarnation number, if it is a member or is joining. Each message thus shows that it is alive.
     pub incarnation: Option<u32>,
-    /// What it is sent for.
+    /// The message's kind and its fields.
     pub body: Body,
     /// Membership updates piggybacked on the message. In a [`Body::State`], the sender's membership table.
     #[doc(alias = "updates")]
     pub rumors: Vec<MembershipUpdate>,
 }
 
-/// What a message is sent for.
+/// The kind of a message, with its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
-    /// Is the receiver up?
+    /// A direct probe of the receiver.
     Ping {
-        /// The answer says it again.
+        /// The sequence number, which the ack echoes.
         number: u32,
     },
-    /// `of` is up: the sender, or whom it was asked to ping.
+    /// Acknowledges a direct or indirect ping.
     Ack {
-        /// The number of what this answers.
+        /// The sequence number of the ping or ping-req.
         number: u32,
-        /// Who is up.
+        /// The member that is alive: the sender, or the target of the ping-req.
         of: PeerId,
     },
-    /// The receiver shall ping `target`: the sender had no answer.
+    /// Ping-req: asks the receiver to ping `target`, which did not respond to the sender.
     PingReq {
-        /// The answer says it again.
+        /// The sequence number, which the ack or nack echoes.
         number: u32,
-        /// Whom to ping.
+        /// The member to ping.
         target: PeerId,
     },
-    /// The sender is up, but has no answer from whom it was asked to ping.
+    /// The sender is alive, but has no ack from the target of the ping-req.
     Nack {
-        /// The number of the [`Body::PingReq`].
+        /// The sequence number of the [`Body::PingReq`].
         number: u32,
     },
-    /// The sender joins, or looks for members that it lost: who is there?
+    /// Requests the receiver's full state, to join or to recover from a partition.
     Join,
-    /// What the sender knows of all members, or a part of that.
+    /// One page of the sender's full state.
     State {
-        /// Does it want to know the same of the receiver? Only said in the last part.
+        /// Whether the sender requests the receiver's state in return. Set only in the last page.
         wants: bool,
     },
-    /// The sender is up, and will say so again after a period.
+    /// A heartbeat, sent once per period.
     Heartbeat {
-        /// Shall the receiver go on expecting them? Not when others expect them from now on.
+        /// Whether more heartbeats will follow. False once the receiver is no longer among the sender's monitors.
         again: bool,
     },
-    /// Only news.
+    /// Carries only membership updates.
     Gossip,
 }
 
 impl Message {
-    /// Can a correct member have sent it?
+    /// Checks that a correct member could have sent this message.
     pub(super) fn is_sound(&self) -> Result<(), &'static str> {
         let most = if matches!(self.body, Body::State { .. }) { PAGE_MAX } else { PIGGYBACK_MAX };
         if self.rumors.len() > most {
@@ -107,7 +107,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// A page of rumors with three numbers and a status of at most 10, 5, 11 and 1 bytes.
+    /// Fits a full page of updates, whose four fields take at most 10, 5, 1 and 11 bytes.
     const MAX_BYTES: usize = 16 * 1024;
 
     fn kind(&self) -> &'static str {
@@ -135,7 +135,7 @@ impl Wire for Message {
     }
 
     fn may_be_lost(&self) -> bool {
-        // A lost page would be missed until the next exchange.
+        // A lost page would not be repaired until the next synchronization.
         !matches!(self.body, Body::Join | Body::State { .. })
     }
 }

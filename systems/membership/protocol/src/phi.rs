@@ -9,14 +9,14 @@ use std::time::Duration;
 use rumormill_core::Instant;
 use serde::Serialize;
 
-/// Phi, when the last heartbeat came `silence` ago and heartbeats come about every `mean`, give or take `deviation`:
-/// -log10(P(interval > silence)) for intervals that are normally distributed (the paper's equations 2 to 4).
+/// Returns phi after `silence` without a heartbeat: -log10(P(interval > silence)), for intervals that are normally
+/// distributed with this `mean` and standard `deviation` (equations 2 to 4 of the paper).
 ///
-/// All are seconds; `deviation` must be above 0. Never less than 0, never infinite: where the probability is too
-/// small for a number, its logarithm comes from the first term of the tail's asymptotic series.
+/// All arguments are in seconds, and `deviation` must be positive. The result is finite and not negative: where the
+/// probability would underflow, its logarithm comes from the first term of the tail's asymptotic series.
 #[must_use]
 pub fn phi(silence: f64, mean: f64, deviation: f64) -> f64 {
-    /// Beyond so many deviations `erfc` is too near to the least number there is.
+    /// Number of standard deviations beyond which `erfc` is too close to underflow.
     const FAR: f64 = 30.0;
     let z = (silence - mean) / deviation;
     if z > FAR {
@@ -25,47 +25,47 @@ pub fn phi(silence: f64, mean: f64, deviation: f64) -> f64 {
         return -ln / std::f64::consts::LN_10;
     }
     let later = 0.5 * libm::erfc(z / std::f64::consts::SQRT_2);
-    // Minus zero is shown as such.
+    // `max` avoids -0, which would be printed with its sign.
     (-libm::log10(later)).max(0.0)
 }
 
-/// The last intervals between heartbeats of one peer.
+/// A sliding window of the intervals between one peer's heartbeats.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Arrivals {
-    /// Seconds between two heartbeats, the newest last. At most [`PhiConfig::window`].
+    /// The intervals in seconds, oldest first. At most [`PhiConfig::window`].
     intervals: VecDeque<f64>,
     last: Instant,
 }
 
-/// How phi is computed.
+/// The parameters of phi accrual.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PhiConfig {
-    /// From this phi on a peer is suspected: 1 to 16, usually 8. At 1 one heartbeat in ten would be late enough, were
-    /// they normally distributed.
+    /// The value of phi at which a peer is suspected. 1 to 16, by default 8. At 1, one in ten normally distributed
+    /// heartbeats would cause a suspicion.
     pub threshold: f64,
-    /// Intervals that are remembered: 4 to 1,000, usually 200 of 8 bytes each (the paper has 1,000).
+    /// Number of intervals kept, at 8 bytes each. 4 to 1,000, by default 200 (the paper uses 1,000).
     pub window: usize,
-    /// The least deviation, so that a regular peer is not suspected at the first trifle.
+    /// Minimum standard deviation, so that a very regular peer is not suspected after a tiny delay.
     pub deviation_min: Duration,
 }
 
 impl Default for PhiConfig {
-    /// Threshold 8, 200 intervals, a deviation of 100 ms at least.
+    /// Uses threshold 8, 200 intervals and a minimum deviation of 100 ms.
     fn default() -> Self {
         Self { threshold: 8.0, window: 200, deviation_min: Duration::from_millis(100) }
     }
 }
 
 impl Arrivals {
-    /// A peer whose first heartbeat comes at this moment, which may lie ahead, and whose next is expected after `interval`, give or take a quarter of
-    /// that: until intervals are known.
+    /// Starts a history as if a heartbeat arrived at `now`, which may be in the future. The initial estimate has the mean
+    /// `interval` and a standard deviation of a quarter of that.
     #[must_use]
     pub fn new(now: Instant, interval: Duration) -> Self {
         let (mean, spread) = (interval.as_secs_f64(), interval.as_secs_f64() / 4.0);
         Self { intervals: VecDeque::from([mean - spread, mean + spread]), last: now }
     }
 
-    /// A heartbeat came. One that comes before the first was expected says nothing about intervals.
+    /// Records a heartbeat. One that arrives before the history's start adds no interval.
     pub fn beat(&mut self, now: Instant, config: &PhiConfig) {
         if now >= self.last {
             self.intervals.push_back(now.since(self.last).as_secs_f64());
@@ -76,20 +76,20 @@ impl Arrivals {
         self.last = now;
     }
 
-    /// How surprising it is that nothing was heard since.
+    /// Returns phi for the time since the last heartbeat.
     #[must_use]
     pub fn phi(&self, now: Instant, config: &PhiConfig) -> f64 {
         let (mean, deviation) = self.distribution();
         phi(now.since(self.last).as_secs_f64(), mean, deviation.max(config.deviation_min.as_secs_f64()))
     }
 
-    /// Is it so surprising that the peer is suspected?
+    /// Returns whether phi has reached the threshold.
     #[must_use]
     pub fn is_suspect(&self, now: Instant, config: &PhiConfig) -> bool {
         self.phi(now, config) >= config.threshold
     }
 
-    /// Mean and standard deviation of the intervals, in seconds.
+    /// Returns the mean and standard deviation of the intervals, in seconds.
     fn distribution(&self) -> (f64, f64) {
         let count = self.intervals.len() as f64;
         let mean = self.intervals.iter().sum::<f64>() / count;
@@ -104,7 +104,7 @@ mod tests {
 
     use super::*;
 
-    /// Values of the normal distribution's tail, to six digits, from tables.
+    /// Compares with tabulated tail probabilities of the normal distribution, to six digits.
     #[test]
     fn phi_is_the_closed_form() {
         let tails = [
@@ -143,7 +143,7 @@ mod tests {
             arrivals.beat(now, &config);
         }
         assert!(!arrivals.is_suspect(now + Duration::from_millis(1_300), &config));
-        // 5.6 deviations of a tenth of a second after the mean of a second.
+        // Phi reaches 8 at 5.6 standard deviations of 0.1 s above the mean of 1 s.
         assert!(arrivals.is_suspect(now + Duration::from_millis(1_600), &config));
     }
 

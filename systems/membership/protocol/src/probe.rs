@@ -9,39 +9,39 @@ use smallvec::SmallVec;
 use super::local_health::HealthEvent;
 use super::{Body, Config, Cx, Detector, Indication, Membership, Stage, Timer};
 
-/// Pings on behalf of others that wait for their answers, at most. Beyond, the oldest is given up.
+/// Maximum number of pending pings on behalf of other members. The oldest is dropped first.
 const RELAYS_MAX: usize = 256;
 
-/// Contacts that are asked at once for what they know.
+/// Number of contacts to which a joining member repeats its request in each period.
 const ASKED_TO_JOIN: usize = 2;
 
-/// A ping of this period that is not yet answered.
+/// This period's probe, until it is acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Probe {
     number: u32,
     target: PeerId,
-    /// Who was asked to ping too. At most [`Config::indirect`].
+    /// The members that were sent a ping-req. At most [`Config::indirect`].
     asked: SmallVec<[PeerId; 4]>,
-    /// Who of these said that there was no answer.
+    /// Those among them that responded with a nack.
     nacks: SmallVec<[PeerId; 4]>,
 }
 
-/// Pings on behalf of others, by their numbers. At most [`RELAYS_MAX`].
+/// Pending pings on behalf of other members, by sequence number. At most [`RELAYS_MAX`].
 pub(super) type Relays = BTreeMap<u32, Relay>;
 
 /// A ping on behalf of another member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Relay {
-    /// Who asked for it.
+    /// The sender of the ping-req.
     origin: PeerId,
-    /// By which number.
+    /// The sequence number of the ping-req.
     number: u32,
     target: PeerId,
     since: Instant,
 }
 
 impl Membership {
-    /// A protocol period ends, and another begins.
+    /// Ends a protocol period and starts the next.
     pub(super) fn period(&mut self, cx: Cx<'_, '_>) {
         self.conclude(cx);
         self.states = 0;
@@ -66,11 +66,11 @@ impl Membership {
         cx.set_timer(self.health.stretch(cx.config.ping_timeout), Timer::Unanswered(number));
     }
 
-    /// The member that was pinged does not answer: others shall try.
+    /// Handles the timeout of a direct ping by sending ping-reqs.
     pub(super) fn unanswered(&mut self, cx: Cx<'_, '_>, number: u32) {
         let Some(probe) = self.probe.as_mut().filter(|probe| probe.number == number) else { return };
         let target = probe.target;
-        // One more than are needed, for the target may be among them.
+        // Sample one extra member, because the sample may include the target.
         let drawn = cx.rng.sample(self.order.all(), cx.config.indirect + 1);
         probe.asked = drawn.into_iter().filter(|peer| *peer != target).take(cx.config.indirect).collect();
         for relay in probe.asked.clone() {
@@ -78,7 +78,7 @@ impl Membership {
         }
     }
 
-    /// Somebody is up: the answer to a ping of this member, or to one that it sent for another.
+    /// Handles an ack for this member's probe, or forwards one for an indirect ping.
     pub(super) fn acknowledged(&mut self, cx: Cx<'_, '_>, from: PeerId, number: u32, of: PeerId) {
         let is_answer =
             |probe: &Probe| probe.number == number && probe.target == of && (from == of || probe.asked.contains(&from));
@@ -93,7 +93,7 @@ impl Membership {
         }
     }
 
-    /// Whoever was asked to ping had no answer, but is up itself.
+    /// Handles a nack: its sender is alive, but has no ack from the target.
     pub(super) fn no_answer_elsewhere(&mut self, from: PeerId, number: u32) {
         let Some(probe) = self.probe.as_mut().filter(|probe| probe.number == number) else { return };
         if probe.asked.contains(&from) && !probe.nacks.contains(&from) {
@@ -101,7 +101,7 @@ impl Membership {
         }
     }
 
-    /// At the end of the period: there was no answer.
+    /// At the end of a period: suspects the probe's target if no ack has arrived.
     fn conclude(&mut self, cx: Cx<'_, '_>) {
         let Some(probe) = self.probe.take() else { return };
         self.health.note(HealthEvent::Unanswered);
@@ -111,7 +111,7 @@ impl Membership {
         self.suspect_unresponsive(cx, probe.target);
     }
 
-    /// Pings somebody for another member.
+    /// Handles a ping-req.
     pub(super) fn relay(&mut self, cx: Cx<'_, '_>, origin: PeerId, number: u32, target: PeerId) {
         if target == origin {
             return cx.indicate(Indication::Misbehaved { peer: origin, why: "a ping-req whose target is its sender" });
@@ -119,7 +119,7 @@ impl Membership {
         if target == cx.me {
             return self.send(cx, origin, Body::Ack { number, of: cx.me });
         }
-        // A stranger is not pinged because somebody says so.
+        // A ping-req must not make this member send to an unknown peer.
         if self.table.get(target).is_none() {
             if cx.config.has_nacks() {
                 self.send(cx, origin, Body::Nack { number });
@@ -137,8 +137,7 @@ impl Membership {
         }
     }
 
-    /// A ping for somebody else is not answered so far: tells it that this member at least is up. A late answer is
-    /// still passed on.
+    /// Sends a nack for an indirect ping that is still unanswered. A late ack is forwarded anyway.
     pub(super) fn relay_unanswered(&mut self, cx: Cx<'_, '_>, number: u32) {
         if let Some(relay) = self.relays.get(&number).copied().filter(|_| self.is_active()) {
             self.send(cx, relay.origin, Body::Nack { number: relay.number });
@@ -146,8 +145,8 @@ impl Membership {
     }
 }
 
-/// So early that it arrives before the end of the period even of a healthy member: four fifths of the time that a ping
-/// has, as in Lifeguard.
+/// Returns the nack timeout. As in Lifeguard it is 80 % of the ping timeout, so that the nack arrives before even the
+/// shortest period ends.
 fn nack_after(config: &Config) -> Duration {
     config.ping_timeout * 4 / 5
 }

@@ -4,18 +4,18 @@
 use rumormill_core::{PeerId, Rng};
 use serde::Serialize;
 
-/// Members in a random order, and how far a round through them has come.
+/// The members in a random order, and the position of the current pass.
 ///
-/// Between two probes of a member are at most 2N - 2 others: it is the first of one round and the last of the next.
+/// At most 2N - 2 other probes separate two probes of a member: when it is first in one pass and last in the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct ProbeOrder {
     order: Vec<PeerId>,
-    /// The members before this place were probed in this round.
+    /// The members before this position have been probed in this pass.
     next: usize,
 }
 
 impl ProbeOrder {
-    /// Adds a member at a random place: it is as likely in the rest of this round as what was there is probed.
+    /// Inserts a member at a uniformly random position.
     pub(super) fn insert(&mut self, rng: &mut Rng, peer: PeerId) {
         debug_assert!(!self.order.contains(&peer), "{peer} is probed twice a round");
         self.order.push(peer);
@@ -23,10 +23,9 @@ impl ProbeOrder {
         self.order.swap(last, rng.below(last as u64 + 1) as usize);
     }
 
-    /// Takes a member out.
     pub(super) fn remove(&mut self, peer: PeerId) {
         let Some(place) = self.order.iter().position(|&other| other == peer) else { return };
-        // Order does not matter but on which side of `next` a member is.
+        // Order matters only in that every other member must stay on its side of `next`.
         if place < self.next {
             self.next -= 1;
             self.order.swap(place, self.next);
@@ -36,7 +35,7 @@ impl ProbeOrder {
         }
     }
 
-    /// The next member to probe; none when there is none.
+    /// Returns the next member to probe, and reshuffles after each pass.
     pub(super) fn next(&mut self, rng: &mut Rng) -> Option<PeerId> {
         if self.next >= self.order.len() {
             rng.shuffle(&mut self.order);
@@ -47,7 +46,7 @@ impl ProbeOrder {
         Some(peer)
     }
 
-    /// All members, in an order that means nothing.
+    /// Returns all members in arbitrary order.
     pub(super) fn all(&self) -> &[PeerId] {
         &self.order
     }
@@ -77,7 +76,7 @@ mod tests {
     }
 
     proptest! {
-        /// In a group that stays the same, at most 2N - 2 probes go to others between two of a member.
+        /// In a fixed group, at most 2N - 2 other probes separate two probes of a member.
         #[test]
         fn nobody_waits_longer_than_the_bound(seed: u64, members in 1_u64..40) {
             let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(seed));
@@ -90,7 +89,7 @@ mod tests {
             }
         }
 
-        /// Members that come while others wait lengthen a round by one probe each.
+        /// Each member that joins lengthens a pass by one probe.
         #[test]
         fn whoever_comes_and_goes_the_others_have_their_turn(seed: u64, steps in prop::collection::vec(0_u8..8, 1..400)) {
             let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(seed));

@@ -7,20 +7,20 @@ use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 use smallvec::SmallVec;
 
-/// The time that a suspected member has.
+/// The suspicion timeout, as a function of the number of confirmations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct SuspicionTime {
-    /// When as many others as wanted suspect it too.
+    /// The timeout once there are `wanted` confirmations.
     pub min: Duration,
-    /// When nobody else does.
+    /// The timeout without any confirmation.
     pub max: Duration,
-    /// How many others are wanted; with 0 the time is `min` from the beginning.
+    /// Number of confirmations needed to reach `min`. With 0, the timeout is always `min`.
     pub wanted: u32,
 }
 
 impl SuspicionTime {
-    /// The time, when so many others suspect it too: falls from `max` to `min` with the logarithm of their number,
-    /// so that the first counts most.
+    /// Returns the timeout for this number of confirmations. It falls logarithmically from `max` to `min`, so the first
+    /// confirmation counts most.
     #[must_use]
     pub fn after(&self, confirmations: u32) -> Duration {
         if confirmations >= self.wanted || self.max <= self.min {
@@ -32,24 +32,23 @@ impl SuspicionTime {
     }
 }
 
-/// A suspicion that is not yet refuted.
+/// A suspicion that has not been refuted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Suspicion {
-    /// Of which incarnation.
+    /// The suspected incarnation.
     pub(super) incarnation: u32,
     since: Instant,
     time: SuspicionTime,
-    /// Who suspects it, first come first: as many as are wanted, and the first.
+    /// The member that raised the suspicion, then up to `wanted` that confirmed it.
     by: SmallVec<[PeerId; 4]>,
 }
 
 impl Suspicion {
-    /// The first suspicion of an incarnation, by this peer.
     pub(super) fn new(now: Instant, incarnation: u32, by: PeerId, time: SuspicionTime) -> Self {
         Self { incarnation, since: now, time, by: SmallVec::from_slice(&[by]) }
     }
 
-    /// Another peer suspects it; is that news that others should hear?
+    /// Records a confirmation. Returns whether it counted and should be disseminated.
     pub(super) fn confirm(&mut self, by: PeerId) -> bool {
         let is_news = self.confirmations() < self.time.wanted && !self.by.contains(&by);
         if is_news {
@@ -58,12 +57,11 @@ impl Suspicion {
         is_news
     }
 
-    /// When it has had its time.
     pub(super) fn deadline(&self) -> Instant {
         self.since + self.time.after(self.confirmations())
     }
 
-    /// Who suspected it first.
+    /// Returns the member that raised the suspicion.
     pub(super) fn first(&self) -> Option<PeerId> {
         self.by.first().copied()
     }

@@ -8,19 +8,18 @@ use serde::Serialize;
 
 use super::MemberState;
 
-/// What a member holds of all others. At most [`Config::members_max`](super::Config::members_max) of them: when there
-/// is no place for one more, whoever is gone the longest is forgotten, and when nobody is, it is not let in.
+/// The states of at most [`Config::members_max`](super::Config::members_max) other peers. A full table evicts the oldest
+/// former member, and admits no new peer if there is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Table {
     peers: BTreeMap<PeerId, MemberState>,
-    /// Who failed or left, and when that was heard: the longest ago first.
+    /// The peers that failed or left, ordered by the time at which that was learned.
     gone: BTreeSet<(Instant, PeerId)>,
-    /// When each of these was heard.
+    /// The same times, by peer.
     gone_at: BTreeMap<PeerId, Instant>,
 }
 
 impl Table {
-    /// What is held of a peer.
     pub(super) fn get(&self, peer: PeerId) -> Option<MemberState> {
         self.peers.get(&peer).copied()
     }
@@ -29,7 +28,7 @@ impl Table {
         self.get(peer).is_some_and(|standing| standing.status.is_live())
     }
 
-    /// Holds this of a peer from now on; false when there is no place for it.
+    /// Sets a peer's state. Returns false if the table is full.
     pub(super) fn set(&mut self, now: Instant, peer: PeerId, standing: MemberState, members_max: usize) -> bool {
         if !self.peers.contains_key(&peer) && self.peers.len() >= members_max && !self.forget_oldest() {
             return false;
@@ -45,7 +44,7 @@ impl Table {
         true
     }
 
-    /// Forgets whoever failed or left before this moment.
+    /// Forgets the peers that failed or left before this time.
     pub(super) fn forget_before(&mut self, moment: Instant) {
         while self.gone.first().is_some_and(|(since, _)| *since < moment) {
             self.forget_oldest();
@@ -59,33 +58,33 @@ impl Table {
         true
     }
 
-    /// How many are members.
+    /// Returns the number of current members.
     pub(super) fn live(&self) -> usize {
         self.peers.len() - self.gone.len()
     }
 
-    /// Who failed or left.
+    /// Returns the peers that failed or left.
     pub(super) fn gone(&self) -> impl Iterator<Item = PeerId> {
         self.gone.iter().map(|(_, peer)| *peer)
     }
 
-    /// All that is known, ascending.
+    /// Returns all entries in ascending order.
     pub(super) fn all(&self) -> impl Iterator<Item = (PeerId, MemberState)> {
         self.peers.iter().map(|(peer, standing)| (*peer, *standing))
     }
 
-    /// The members, ascending.
+    /// Returns the current members in ascending order.
     pub(super) fn members(&self) -> impl Iterator<Item = PeerId> {
         self.all().filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| peer)
     }
 
-    /// The members that follow a peer when all stand in a circle by their ids.
+    /// Returns a peer's successors on the ring of members ordered by ID, nearest first.
     pub(super) fn after(&self, peer: PeerId) -> impl Iterator<Item = PeerId> {
         let (above, below) = (self.peers.range((Excluded(peer), Unbounded)), self.peers.range(..peer));
         above.chain(below).filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| *peer)
     }
 
-    /// The members that precede a peer in that circle, the nearest first.
+    /// Returns a peer's predecessors on that ring, nearest first.
     pub(super) fn before(&self, peer: PeerId) -> impl Iterator<Item = PeerId> {
         let (below, above) = (self.peers.range(..peer), self.peers.range((Excluded(peer), Unbounded)));
         below.rev().chain(above.rev()).filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| *peer)

@@ -13,7 +13,7 @@ use super::*;
 
 type One = TestPeer<Membership>;
 
-/// A member that knows these others, all in incarnation 0; its first period has not begun.
+/// Returns a member that knows these others, all in incarnation 0, before its first period.
 fn member(others: &[u64], config: Config) -> One {
     let mut peer = TestPeer::new(Membership::default(), config, PeerId(1), &[]);
     peer.start();
@@ -29,7 +29,7 @@ fn member(others: &[u64], config: Config) -> One {
     peer
 }
 
-/// Without heed of what it knows it would say about itself and others on the side.
+/// The default configuration without background synchronization and partition recovery.
 fn usual() -> Config {
     Config { sync_every: Duration::ZERO, reconnect_every: Duration::ZERO, ..Config::default() }
 }
@@ -46,7 +46,6 @@ fn suspect(peer: u64, incarnation: u32, by: u64) -> MembershipUpdate {
     MembershipUpdate::suspect(PeerId(peer), incarnation, PeerId(by))
 }
 
-/// A message with news, and nothing else.
 fn gossip(rumors: &[MembershipUpdate]) -> Message {
     Message { incarnation: Some(0), body: Body::Gossip, rumors: rumors.to_vec() }
 }

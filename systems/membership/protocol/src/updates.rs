@@ -11,8 +11,8 @@ use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Sta
 const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
-    /// News for a message. What is held of the receiver itself goes first when it must hear it: that it failed, or in
-    /// the buddy system that it is suspected. Then it can refute it.
+    /// Returns the updates to piggyback on a message. If the receiver is listed as failed or left, or with the buddy
+    /// system as suspect, that update goes first so that the receiver can refute it.
     pub(super) fn piggyback(&mut self, cx: Cx<'_, '_>, to: PeerId) -> Vec<MembershipUpdate> {
         let (count, times) = (cx.config.piggyback, cx.config.times(self.group()));
         let urgent = self.update_for(to).filter(|rumor| match rumor.standing.status {
@@ -32,7 +32,7 @@ impl Membership {
         Some(MembershipUpdate { peer, standing, by })
     }
 
-    /// Hears news from a peer.
+    /// Handles a membership update from a peer.
     pub(super) fn hear(&mut self, cx: Cx<'_, '_>, from: PeerId, rumor: MembershipUpdate) {
         if rumor.peer == cx.me {
             return self.refute(cx, from, rumor.standing);
@@ -47,9 +47,9 @@ impl Membership {
         }
     }
 
-    /// Hears a part of all that a peer knows. It may be old, or from the other half of a split group: who failed is not
-    /// news when it was never known here, and one who is a member here is told what is said of it, so that it can
-    /// refute it. Should it really have failed, it does not answer here either.
+    /// Merges a page of a peer's full state, which may be stale or come from the other side of a partition. Unknown peers
+    /// that failed or left are ignored. A live member that the page lists as failed is only notified, so that it can
+    /// refute that; if it really has failed, this member's own detector will notice.
     pub(super) fn handle_state_update(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<MembershipUpdate>) {
         let mut told = 0;
         for rumor in page {
@@ -63,14 +63,14 @@ impl Membership {
                 }
                 _ => self.hear(cx, from, rumor),
             }
-            // What the others tell a newcomer is no news to them, but what one tells of itself may be.
+            // A new member does not gossip what the group already knows. Updates about the sender or itself may be new.
             if cx.now < self.fresh_until && rumor.peer != from && rumor.peer != cx.me {
                 self.rumors.drop(rumor);
             }
         }
     }
 
-    /// Takes in something that is newer than what it holds.
+    /// Applies an update that overrides the known state, and queues it for dissemination.
     fn learn(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, known: Option<MemberState>, by: PeerId) {
         let MembershipUpdate { peer, standing, .. } = rumor;
         if !self.table.set(cx.now, peer, standing, cx.config.members_max) {
@@ -105,7 +105,7 @@ impl Membership {
         });
     }
 
-    /// Gives a member time to refute a suspicion.
+    /// Starts the suspicion timeout.
     fn suspect(&mut self, cx: Cx<'_, '_>, peer: PeerId, incarnation: u32, by: PeerId) {
         let time = cx.config.suspicion_time(self.group());
         let suspicion = Suspicion::new(cx.now, incarnation, by, time);
@@ -113,7 +113,7 @@ impl Membership {
         self.suspicions.insert(peer, suspicion);
     }
 
-    /// Somebody else suspects it too: less time, and others shall hear of it.
+    /// Handles an independent confirmation of a suspicion: shortens the timeout and disseminates the confirmation.
     fn confirm(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, by: PeerId) {
         let Some(suspicion) = self.suspicions.get_mut(&rumor.peer) else { return };
         if suspicion.confirm(by) {
@@ -123,7 +123,7 @@ impl Membership {
         }
     }
 
-    /// A suspicion may have had its time; a clock that was set back gives it more.
+    /// Declares a suspect failed if its deadline has passed. After the clock was set back, the timer is set again.
     pub(super) fn suspicion_over(&mut self, cx: Cx<'_, '_>, peer: PeerId, incarnation: u32) {
         let Some(suspicion) = self.suspicions.get(&peer).filter(|suspicion| suspicion.incarnation == incarnation)
         else {
@@ -153,7 +153,7 @@ impl Membership {
         if said <= MemberState::alive(self.incarnation) {
             return;
         }
-        // A higher incarnation that it knows nothing of is one that it had before it lost its disk.
+        // The claim may name a higher incarnation than the current one, which this member had before it lost its disk.
         let Some(next) = said.incarnation.checked_add(1) else {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,

@@ -6,21 +6,21 @@ use rumormill_core::{ParameterError, Parameters};
 
 use crate::{Config, Detector, Lifeguard, PhiConfig};
 
-/// What all peers of an experiment share.
+/// The configuration that all peers of an experiment share.
 #[derive(Clone, Debug)]
 pub struct SwimConfig {
-    /// The membership's.
+    /// The configuration of the membership layer.
     pub membership: Config,
-    /// A peer joins through so many of its neighbors, the first ones.
+    /// Number of neighbors, from the first one on, that a peer uses as contacts.
     pub contacts: usize,
-    /// How many members there are in the end.
+    /// The expected number of members at the end of the run.
     pub remaining: u64,
-    /// A peer is done when it has counted so many for so long.
+    /// How long a peer must count `remaining` members before it is done.
     pub settle: Duration,
 }
 
 impl SwimConfig {
-    /// The configuration from `peers`, and where declared from the parameters of `experiments/swim.star`.
+    /// Reads `peers` and the optional parameters of `experiments/swim.star`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let has = |name: &str| parameters.0.contains_key(name);
         let span = |name: &str, usual: Duration| if has(name) { parameters.span(name) } else { Ok(usual) };

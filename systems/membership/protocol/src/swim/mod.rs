@@ -1,6 +1,6 @@
 //! The `swim` protocol of experiments: peers that run only [`Membership`].
 //!
-//! Each peer joins through its first neighbor. It is done once its member count has been correct for some time: all
+//! Each peer joins through its first few neighbors. It is done once its member count has been correct for some time: all
 //! peers of the run, except those that the experiment declares gone at the end.
 
 mod config;
@@ -14,16 +14,15 @@ use serde::{Deserialize, Serialize};
 use super::{Indication, Membership, Message, Stage, Status};
 pub use config::SwimConfig;
 
-/// The name of the target: how many members a peer counts, less those that it counts too many.
+/// The name of the progress target: the expected number of members minus the error of a peer's count.
 pub const TARGET: &str = "members";
 
-/// One peer that keeps a list of members.
+/// A peer that runs only the membership layer.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Swim {
     membership: Membership,
-    /// What it last told the trace.
     told: Reported,
-    /// Which calm timer counts.
+    /// The number of changes of the member count, which identifies the current stability timer.
     calm: u32,
 }
 
@@ -36,21 +35,21 @@ struct Reported {
     stage: Option<Stage>,
 }
 
-/// What a timer hands back.
+/// The timers of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timer {
-    /// The membership's.
+    /// A timer of the membership layer.
     Member(super::Timer),
-    /// The number of members was right, since this many changes.
+    /// Stability timer: the peer is done if the number of changes of its member count still has this value.
     Calm(u32),
 }
 
-/// What a person or an experiment may ask of a peer.
+/// A request from a user or an experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// `join`: be a member again.
+    /// `join`: rejoins the group.
     Join,
-    /// `leave`: be none any more, and say so.
+    /// `leave`: leaves the group and announces that.
     Leave,
 }
 
@@ -141,13 +140,13 @@ impl Protocol for Swim {
 }
 
 impl Swim {
-    /// What it knows of the others.
+    /// Returns this peer's membership layer.
     #[must_use]
     pub fn membership(&self) -> &Membership {
         &self.membership
     }
 
-    /// Activates the membership, passes on what it reports and tells the trace what is new.
+    /// Activates the membership layer, forwards its indications, and records changes in the trace.
     fn drive(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -190,7 +189,7 @@ impl Swim {
         }
     }
 
-    /// Another number of members than before. When it is right and stays so, this peer is done; whoever left is, too.
+    /// Handles a change of the member count. The peer is done once the count has been right for `settle`, or it has left.
     fn count(&mut self, cx: &mut Context<'_, Self>, members: u64) {
         let left = self.membership.stage() == Stage::Left;
         let goal = if left { 0 } else { cx.config.remaining };
@@ -203,7 +202,7 @@ impl Swim {
     }
 }
 
-/// The name of a stage in the chart.
+/// Returns the name of a stage's state in the statechart.
 fn name(stage: Stage) -> Option<&'static str> {
     match stage {
         Stage::Outside => None,

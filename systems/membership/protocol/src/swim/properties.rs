@@ -9,7 +9,7 @@ use rumormill_core::trace::{Event, Kind};
 use super::Swim;
 use crate::Stage;
 
-/// What must hold. Whether `nobody_fails_falsely` does depends on the faults of an experiment: a partition breaks it.
+/// Returns the properties. `nobody_fails_falsely` holds only under some faults: a partition violates it.
 pub(super) fn properties() -> Vec<Property<Swim>> {
     vec![
         Property::eventually("crashes_are_noticed", "no member lists a peer that is down or has left", missed),
@@ -30,7 +30,7 @@ pub(super) fn properties() -> Vec<Property<Swim>> {
 
 type Of<'a> = Peer<'a, Swim>;
 
-/// In experiments, ids are numbers.
+/// In experiments, a peer's ID is its number.
 fn id(peer: &Of<'_>) -> PeerId {
     PeerId(peer.seat.peerid.into())
 }
@@ -39,7 +39,7 @@ fn is_member(peer: &Of<'_>) -> bool {
     peer.is_up && peer.state.membership.stage() == Stage::Inside
 }
 
-/// The first two peers, the one a member, of which this holds.
+/// Returns the first pair of a member and another peer for which `wrong` holds.
 fn find<'a>(world: &World<'a, Swim>, wrong: impl Fn(&Of<'a>, &Of<'a>) -> bool) -> Option<(u32, u32)> {
     let peers: Vec<Of<'a>> = world.all().collect();
     peers.iter().filter(|peer| is_member(peer)).find_map(|one| {
@@ -87,7 +87,7 @@ fn agree(peer: &Of<'_>) -> Result<(), String> {
     }
 }
 
-/// Reads reports of failures. Remembers who was ever down.
+/// Checks that every peer that is declared failed has been down at some time.
 #[derive(Debug, Default)]
 struct NobodyFailsFalsely {
     down: BTreeSet<u64>,
@@ -100,7 +100,7 @@ impl Monitor for NobodyFailsFalsely {
             Kind::Indicated if event.name == "Failed" => {
                 let id = event.text.split("peer: #").nth(1).unwrap_or_default();
                 let id = id.split(' ').next().unwrap_or_default();
-                // The ids of real peers are hashes: only those of simulations can be told apart here.
+                // The IDs of real peers are hashes, so only simulated peers can be checked.
                 if id.parse::<u32>().is_ok_and(|peer| !self.down.contains(&u64::from(peer))) {
                     return Err(format!("peer {} declared peer {id} failed, although it is up", event.peer.0));
                 }

@@ -52,7 +52,7 @@ proptest! {
         prop_assert_eq!(Message::decode(&bytes).unwrap(), message);
     }
 
-    /// Whatever others say, a member keeps its lists in order.
+    /// The probe order, the suspicions and the membership table agree after any messages.
     #[test]
     fn no_messages_bring_a_member_into_disorder(
         messages in prop::collection::vec((2_u64..9, any_message()), 0..60),
@@ -88,7 +88,7 @@ proptest! {
         }
     }
 
-    /// Members that heard the same news hold the same, in whatever order it came and however often.
+    /// Members that received the same updates agree, regardless of order and duplicates.
     #[test]
     fn the_order_of_news_does_not_matter(
         rumors in prop::collection::vec((2_u64..6, 0_u32..4, 0_usize..4), 1..20),

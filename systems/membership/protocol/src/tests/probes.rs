@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Begins a period; whom it pings, and by which number.
+/// Starts a period, and returns the target and sequence number of its ping.
 fn ping(peer: &mut One) -> (u64, u32) {
     let epoch = peer.state.epoch;
     let effects = peer.timer(Timer::Period(epoch));
@@ -115,7 +115,7 @@ fn a_member_that_hears_nothing_doubts_itself() {
     };
     let (_, number) = ping(&mut peer);
     let asked = bodies(&peer.timer(Timer::Unanswered(number)));
-    // One of three says at least that it is up.
+    // One of the three relays sends a nack, twice.
     peer.message(PeerId(asked[0].0), said(Body::Nack { number }));
     peer.message(PeerId(asked[0].0), said(Body::Nack { number }));
     assert_eq!(period(&mut peer), Duration::from_secs(4), "no answer, and two nacks missed");

@@ -9,7 +9,7 @@ fn a_suspicion_that_is_not_refuted_is_a_failure() {
     assert_eq!(reported(&effects), [Indication::Suspected { peer: PeerId(3) }]);
     let timer = Timer::Suspicion { peer: PeerId(3), incarnation: 0 };
     let [(longest, set)] = timers(&effects)[..] else { panic!("{effects:?}") };
-    // Six times 3·log2(6 + 1) periods.
+    // 6 · 3 · log2(6 + 1) periods.
     assert!(set == timer && (50.53..50.54).contains(&longest.as_secs_f64()), "{longest:?}");
     peer.now = peer.now + Duration::from_secs(50);
     assert!(reported(&peer.timer(timer)).is_empty(), "too early");
@@ -87,7 +87,7 @@ fn whoever_is_suspected_or_failed_is_told_first() {
     assert_eq!(told(&mut peer, 3), [suspect(3, 0, 2)], "the buddy system");
     assert_eq!(told(&mut plain, 3), [alive(8, 0)], "the newest, without it");
     assert_eq!(told(&mut plain, 4), [failed(4, 0)], "or it would never know");
-    // It only said that it is up: that is answered, too.
+    // A failed member is also notified after an ack, which normally gets no reply.
     let effects = peer.message(PeerId(4), said(Body::Ack { number: 99, of: PeerId(4) }));
     assert_eq!(bodies(&effects), [(4, Body::Gossip)]);
 }

@@ -5,17 +5,17 @@ use rumormill_core::plan::{DiskFate, Fault, Peers};
 
 use super::world::{Group, PERIOD, Seen};
 
-/// A group in which one peer after the other crashes, and comes back long after that was noticed.
+/// A scenario in which peers crash one at a time, and each restarts long after its crash was detected.
 struct Crashes {
     group: Group,
-    /// Who, and when.
+    /// The crashes, as (peer, time in seconds).
     crashes: Vec<(u32, f64)>,
 }
 
-/// The first crash, in seconds: all have joined.
+/// The time of the first crash in seconds, by which all peers have joined.
 const FIRST: f64 = 40.0;
 
-/// From one crash to the next.
+/// Seconds between crashes.
 const EVERY: f64 = 26.3;
 
 impl Crashes {
@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// From every crash to the first and to the last report of this kind about it; it must be by all others.
+    /// Returns the delays from each crash to its first and last indication called `what`. Every other peer must report it.
     fn delays(&self, what: &str, seen: &Seen) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = seen.reports(what, peer, at);
@@ -48,13 +48,13 @@ fn mean(numbers: impl IntoIterator<Item = f64>) -> f64 {
     numbers.iter().sum::<f64>() / numbers.len() as f64
 }
 
-/// SWIM as it was published, without suspicion: what its section 3 analyses.
+/// SWIM without suspicion, as analyzed in section 3 of the paper.
 fn base(peers: u32) -> Group {
     Group::new(peers, 0).lifeguard(false).flag("suspicion", false)
 }
 
-/// The whole periods from a crash to its first detection have the mean e/(e - 1) = 1.58 (SWIM, section 3.1), whatever
-/// the number of members; nobody notices it later than after 2N - 1 periods and a period for the verdict.
+/// The mean number of whole periods until a crash is first detected is e/(e - 1) = 1.58 for any group size (SWIM,
+/// section 3.1). The maximum is 2N - 1 periods, plus one to declare the failure.
 #[test]
 fn the_first_detection_takes_as_long_however_many_there_are() {
     let expected = std::f64::consts::E / (std::f64::consts::E - 1.0);
@@ -63,7 +63,7 @@ fn the_first_detection_takes_as_long_however_many_there_are() {
         let delays: Vec<(f64, f64)> =
             (0..seeds).flat_map(|seed| crashes.delays("Failed", &crashes.group.run(seed))).collect();
         let periods = mean(delays.iter().map(|(first, _)| (first / PERIOD).floor()));
-        // The deviation of a single one is 0.96 periods: this is three of the mean's.
+        // One sample has a standard deviation of 0.96 periods. Allow three standard errors of the mean.
         let near = 3.0 * 0.96 / (delays.len() as f64).sqrt();
         assert!((periods - expected).abs() < near, "{peers} peers: {periods} periods, {near} would be near");
         let longest = delays.iter().map(|(first, _)| *first).fold(0.0, f64::max);
@@ -71,7 +71,7 @@ fn the_first_detection_takes_as_long_however_many_there_are() {
     }
 }
 
-/// News of a failure is with all others a few times the logarithm of their number in periods later (section 4.1).
+/// A failure is disseminated to all members in O(log N) periods (section 4.1).
 #[test]
 fn everybody_hears_of_it_after_a_logarithm_of_periods() {
     for (peers, most) in [(16, 6.0), (64, 8.0), (256, 10.0)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
@@ -83,7 +83,7 @@ fn everybody_hears_of_it_after_a_logarithm_of_periods() {
     }
 }
 
-/// A member sends a ping and an answer a period, and what it takes to ask others (section 3.2): however many there are.
+/// In each period a member sends one ping, one ack and occasional indirect probes, at any group size (section 3.2).
 #[test]
 fn the_load_of_a_member_does_not_depend_on_how_many_there_are() {
     let rates: Vec<f64> = [16, 64, 256]
@@ -103,7 +103,7 @@ fn the_load_of_a_member_does_not_depend_on_how_many_there_are() {
     assert!(rates.windows(2).all(|pair| (pair[0] - pair[1]).abs() < 0.25), "{rates:.2?}");
 }
 
-/// With heartbeats and phi accrual a crash is noticed as soon as by the next look after the threshold.
+/// With phi accrual, a crash is detected at the first check after phi passes the threshold.
 #[test]
 fn silence_is_noticed_by_its_phi() {
     let group = Group::new(24, 0).with("detector", Value::Text("heartbeats".into())).flag("suspicion", false);
@@ -112,7 +112,7 @@ fn silence_is_noticed_by_its_phi() {
         let seen = crashes.group.run(seed);
         let delays = crashes.delays("Failed", &seen);
         let first = mean(delays.iter().map(|(first, _)| *first));
-        // The next heartbeat was due half a period later on average; phi is 8 some 0.6 periods after that.
+        // On average the next heartbeat was due half a period after the crash. Phi reaches 8 about 0.6 periods later.
         assert!((0.6..1.6).contains(&first), "seed {seed}: {first} s of {delays:.2?}");
         assert!(delays.iter().all(|(first, _)| *first < 2.5), "seed {seed}: {delays:.2?}");
         let down: Vec<u32> = crashes.crashes.iter().map(|(peer, _)| *peer).collect();

@@ -13,7 +13,7 @@ fn numbers(peers: &[u32]) -> Peers {
     Peers::Numbers(peers.to_vec())
 }
 
-/// Both detectors, and with and without Lifeguard.
+/// Returns three variants: probes with Lifeguard, probes without it, and heartbeats.
 fn kinds(peers: u32, seconds: u64) -> [Group; 3] {
     let group = || Group::new(peers, seconds);
     let heartbeats = Value::Text("heartbeats".into());
@@ -30,16 +30,16 @@ fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
         who.truncate(1 + rng.below(u64::from(peers / 2)) as usize);
         let at = 20.0 + rng.unit() * 5.0;
         for (group, (slowest, rounds)) in kinds(peers, 400).into_iter().zip([(9, 1.0), (1, 1.0), (1, 3.0)]) {
-            // All properties hold, that none fails falsely among them.
+            // Checks all properties, including the absence of false positives.
             let seen = group.crash(at, numbers(&who)).checked().run(seed);
             for &gone in &who {
                 let failed = seen.reports("Failed", gone, at);
                 let up = (1..=peers).filter(|peer| !who.contains(peer));
                 assert!(up.clone().all(|peer| failed.contains_key(&peer)), "seed {seed}: {gone} by {failed:?}");
                 let last = failed.values().copied().fold(0.0, f64::max) - at;
-                // Twice as many periods as members to probe it, the longest suspicion, and time for news. In doubt of
-                // itself, a member probes up to nine times less often. Heartbeats are expected by few, and when these
-                // are gone too, others expect them only once that is known.
+                // The bound: 2N periods to probe the peer, the longest suspicion timeout, and the dissemination time. Local
+                // health can slow probing ninefold. Only a few members monitor a peer's heartbeats; if they crashed too,
+                // others take over only after detecting that.
                 let longest = Config::default().suspicion_time(peers as usize).max;
                 let bound = f64::from(2 * peers * slowest) + rounds * (longest.as_secs_f64() + 8.0);
                 assert!(last < bound, "seed {seed}: {gone} after {last} s of {bound}");
@@ -62,7 +62,7 @@ fn lost_messages_make_nobody_fail() {
     }
 }
 
-/// With a fifth of all messages lost, suspicions are common, and refuted.
+/// With 20 % message loss, suspicions are common, and are refuted.
 #[test]
 fn suspicions_are_refuted() {
     let (mut suspected, mut refuted) = (0, 0);
@@ -90,7 +90,7 @@ fn halves_of_a_split_group_find_together() {
                 "seed {seed}: the split was noticed by {failed:?}"
             );
             let split = seen.heard.iter().filter(|heard| heard.at > 220.0 && heard.what == "Failed").count();
-            // Heartbeats go other ways once the circle is whole: somebody may expect those that no longer come.
+            // Merging the ring changes the monitors, so a member may still expect heartbeats that are no longer sent.
             let most = if kind == 2 { 20 } else { 0 };
             assert!(split <= most, "kind {kind} seed {seed}: coming together makes {split} fail");
         }
@@ -127,7 +127,7 @@ fn a_leave_is_told_and_is_no_failure() {
     for seed in seeds(0..10) {
         for group in kinds(16, 120) {
             let ask = |text: &str| Fault::Request { peers: numbers(&[3, 9]), text: text.into() };
-            // They stop at once, without waiting for anybody to hear of it.
+            // Peer 9 stops right after leaving, without waiting for the update to spread.
             let group = group.at(20.0, ask("leave")).crash(20.3, numbers(&[9])).at(60.0, ask("join"));
             let seen = group.check(&["crashes_are_noticed", "members_are_known", "lists_agree"]).run(seed);
             for gone in [3, 9] {
@@ -141,7 +141,7 @@ fn a_leave_is_told_and_is_no_failure() {
     }
 }
 
-/// A thousand peers in one storm: each knows all others soon.
+/// Up to 1,000 peers join concurrently, and each soon knows all others.
 #[test]
 fn hundreds_join_at_once() {
     let peers = rumormill_test_kit::scaled(300, 1_000);

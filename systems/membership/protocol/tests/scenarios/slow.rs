@@ -6,8 +6,8 @@ use rumormill_test_kit::seeds;
 
 use super::world::Group;
 
-/// A group of which some members are slow again and again; how many reports of failures there were, about members that
-/// are never slow, and about all.
+/// Runs a group in which some members are repeatedly slow. Returns the number of false positives about healthy members,
+/// and about all members.
 fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
     let slow: Vec<u32> = (1..=4).collect();
     let mut group = Group::new(32, 300).lifeguard(lifeguard);
@@ -30,7 +30,7 @@ fn lifeguard_has_several_times_fewer_false_failures() {
     assert!(guarded.0 * 5 <= plain.0, "{guarded:?} of {plain:?}");
 }
 
-/// Members that freeze and go on may be held to have failed, but take no others for that.
+/// Paused members may be declared failed, but do not declare healthy members failed when they resume.
 #[test]
 fn frozen_members_hold_nobody_to_have_failed() {
     for lifeguard in [true, false] {

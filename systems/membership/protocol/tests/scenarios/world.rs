@@ -10,24 +10,24 @@ use rumormill_core::{Launch, Parameters, Topology, Value};
 use rumormill_membership_protocol::Swim;
 use rumormill_sim::{Checks, Report, Settings, Simulation, StopRule};
 
-/// The protocol period of all groups here, in seconds.
+/// The protocol period of all scenarios, in seconds.
 pub const PERIOD: f64 = 1.0;
 
-/// A group and what happens to it.
+/// A scenario: a group of peers, its parameters and its faults.
 #[derive(Clone)]
 pub struct Group {
     pub peers: u32,
     pub parameters: BTreeMap<String, Value>,
     pub plan: Plan,
     pub seconds: u64,
-    /// Properties that must hold.
+    /// The names of the properties to check.
     pub checks: Vec<&'static str>,
 }
 
-/// A report of a peer about another one.
+/// An indication that one peer reported about another.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Heard {
-    /// Seconds since the beginning.
+    /// Seconds since the start.
     pub at: f64,
     pub by: u32,
     pub about: u32,
@@ -35,20 +35,19 @@ pub struct Heard {
     pub what: String,
 }
 
-/// What a run has shown.
 pub struct Seen {
     pub report: Report,
     pub heard: Vec<Heard>,
     pub simulation: Simulation<Swim, Reports>,
 }
 
-/// Keeps reports about peers, and messages sent by peer.
+/// A trace sink that collects indications and counts each peer's messages.
 #[derive(Default)]
 pub struct Reports {
     heard: Vec<Heard>,
     pub sent: BTreeMap<u64, u64>,
     pub misbehaved: u64,
-    /// The most bytes of a message.
+    /// The size of the largest message.
     pub bytes_max: u64,
 }
 
@@ -76,7 +75,7 @@ impl Sink for Reports {
 }
 
 impl Group {
-    /// So many peers on a usual network, for so long, without faults.
+    /// Returns a scenario without faults on the default network.
     pub fn new(peers: u32, seconds: u64) -> Self {
         Self { peers, parameters: BTreeMap::new(), plan: Plan::default(), seconds, checks: Vec::new() }
     }
@@ -90,7 +89,7 @@ impl Group {
         self.with(name, Value::Flag(value))
     }
 
-    /// With or without all of Lifeguard.
+    /// Turns all of Lifeguard on or off.
     pub fn lifeguard(self, on: bool) -> Self {
         ["lha_probe", "lha_suspicion", "buddy"].into_iter().fold(self, |group, name| group.flag(name, on))
     }
@@ -109,7 +108,7 @@ impl Group {
         self.at(seconds, Fault::Crash { peers })
     }
 
-    /// What these peers send and hear takes so much longer for a while, as when they have no processor.
+    /// Delays all messages to and from these peers by `by` seconds for `length` seconds, as under CPU starvation.
     pub fn slow(self, seconds: f64, length: f64, who: &[u32], by: f64) -> Self {
         let who = Peers::Numbers(who.to_vec());
         let late = Conditions { delay: Duration::from_secs_f64(by), ..Conditions::default() };
@@ -124,7 +123,7 @@ impl Group {
         links(None).into_iter().fold(begun, |group, fault| group.at(seconds + length, fault))
     }
 
-    /// All properties must hold.
+    /// Checks all properties.
     pub fn checked(mut self) -> Self {
         self.checks = Swim::properties().iter().map(|property| property.name).collect();
         self
@@ -135,14 +134,13 @@ impl Group {
         self
     }
 
-    /// Runs it with a seed.
+    /// Runs the scenario and asserts that no property is violated.
     pub fn run(&self, seed: u64) -> Seen {
         let seen = self.look(seed);
         assert!(seen.report.violations.is_empty(), "seed {seed}: {:?}", seen.report.violations);
         seen
     }
 
-    /// Runs it with a seed, whatever does not hold.
     pub fn look(&self, seed: u64) -> Seen {
         let mut parameters = self.parameters.clone();
         parameters.insert("peers".into(), Value::Count(self.peers.into()));
@@ -170,7 +168,7 @@ impl Group {
 }
 
 impl Seen {
-    /// When each peer reported this about a peer, for the first time after a moment.
+    /// Returns when each peer first reported the indication `what` about a peer, from time `after` on.
     pub fn reports(&self, what: &str, about: u32, after: f64) -> BTreeMap<u32, f64> {
         let mut first = BTreeMap::new();
         for heard in self.heard.iter().filter(|heard| heard.what == what && heard.about == about && heard.at >= after) {
@@ -179,12 +177,12 @@ impl Seen {
         first
     }
 
-    /// How many reports of failures are about others than these.
+    /// Counts the failure reports about peers that are not in `down`.
     pub fn false_failures(&self, down: &[u32]) -> usize {
         self.heard.iter().filter(|heard| heard.what == "Failed" && !down.contains(&heard.about)).count()
     }
 
-    /// How many other members a peer counts.
+    /// Returns the number of other members that a peer knows.
     pub fn counted(&self, peerid: u32) -> usize {
         self.simulation.state(peerid).unwrap().membership().count()
     }

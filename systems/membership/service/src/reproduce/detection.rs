@@ -5,29 +5,29 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Whole periods until a member that crashed is pinged, and so detected, by any of the others, on average, when each
-/// pings a random one in each period: goes to e/(e-1) = 1.58 as there are more.
+/// Returns the expected number of periods until a crashed member is first pinged, if each other member pings a random
+/// one in each period. It tends to e/(e-1) = 1.58 for large groups.
 fn expected(peers: u32) -> f64 {
     let others = f64::from(peers - 1);
     1.0 / (1.0 - (1.0 - 1.0 / others).powf(others))
 }
 
-/// Further from it than so many standard errors is another time.
+/// Tolerance of the detection time, in standard errors.
 const ERRORS: f64 = 3.0;
 
-/// A period for the verdict, and one for a period that the crash falls into.
+/// Periods added to the bound: one to declare the failure, and the one in which the crash occurs.
 const VERDICT: f64 = 2.0;
 
-/// Messages of a member in a period: its ping, and an answer to somebody else's.
+/// Expected messages per member and period: one ping and one ack.
 const MESSAGES: f64 = 2.0;
 
-/// Loads further from that, in hundredths, are others.
+/// Tolerance of the message load, in percent.
 const NEAR: f64 = 15.0;
 
-/// Crashes in a run.
+/// Crashes per run.
 const CRASHES: u32 = 15;
 
-/// The runs: groups of several sizes, each several times.
+/// Returns the runs: several seeds for each group size.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let sizes: &[(u32, u64)] =
         if quick { &[(16, 12), (32, 10), (64, 8)] } else { &[(16, 24), (32, 24), (64, 20), (128, 12), (256, 8)] };
@@ -35,7 +35,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     sizes.iter().flat_map(|&(peers, runs)| (0..runs).map(move |run| of(peers, run))).collect()
 }
 
-/// The table of times until a crash is detected.
+/// Returns the table of detection times.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "First detection of a crash, in protocol periods",
@@ -65,7 +65,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         let bound = f64::from(2 * peers - 1) + VERDICT;
         near &= (mean - expected).abs() <= ERRORS * error;
         bounded &= longest <= bound && firsts.len() == crashes.len();
-        // One who was restarting itself may hear of it too late.
+        // A peer that was itself restarting may learn of the crash too late.
         known &= spreads.len() * 10 >= crashes.len() * 9;
         means.push((mean, error));
         table.row([
@@ -89,7 +89,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Does no mean differ from another one by more than chance explains?
+/// Whether all means agree within the tolerance, given as (mean, standard error).
 fn alike(means: &[(f64, f64)]) -> bool {
     let differ = |one: &(f64, f64), other: &(f64, f64)| {
         (one.0 - other.0).abs() > ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()
@@ -97,7 +97,7 @@ fn alike(means: &[(f64, f64)]) -> bool {
     !means.iter().any(|one| means.iter().any(|other| differ(one, other)))
 }
 
-/// The table of messages.
+/// Returns the table of message loads.
 pub(super) fn load_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "Messages sent per peer and period",

@@ -15,7 +15,6 @@ use rumormill_cli::reproduce::{Halt, Session};
 use setting::Setting;
 use tally::Tally;
 
-/// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "swim",
     title: "Failure detection in SWIM",
@@ -26,7 +25,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-/// The experiment that is run with many values.
+/// The experiment that every run uses, with different parameters.
 const EXPERIMENT: &str = include_str!("../../experiments/reproduce/swim.star");
 
 const NOTES: [&str; 5] = [
@@ -59,7 +58,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// The mean of numbers, and its standard error; zeros when there are too few.
+/// Returns the mean and its standard error, or zero for either if there are too few numbers.
 fn mean_and_error(numbers: &[f64]) -> (f64, f64) {
     let count = numbers.len() as f64;
     if numbers.is_empty() {

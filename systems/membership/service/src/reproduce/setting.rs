@@ -6,33 +6,32 @@ use rumormill_run::Order;
 
 use super::tally::Tally;
 
-/// Peers that are slow, in runs in which some are: the first ones.
+/// Number of slow peers, in runs that have any. They are the first peers.
 pub(super) const SLOW: u32 = 4;
 
-/// A group, and what happens to it.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
     pub(super) peers: u32,
-    /// How many of them crash, one after the other.
+    /// Number of peers that crash, one at a time.
     pub(super) crashes: u32,
-    /// How many times some are slow.
+    /// Number of intervals in which some peers are slow.
     pub(super) cycles: u32,
     pub(super) suspicion: bool,
     pub(super) lha_probe: bool,
     pub(super) lha_suspicion: bool,
     pub(super) buddy: bool,
-    /// Which of the runs that differ in nothing else.
+    /// The seed offset, which distinguishes runs with the same parameters.
     pub(super) run: u64,
 }
 
 impl Setting {
-    /// SWIM as it was published, without suspicion and without faults.
+    /// Returns the setting for SWIM as published, without suspicion and without faults.
     pub(super) fn new(peers: u32, run: u64) -> Self {
         let (suspicion, lha_probe, lha_suspicion, buddy) = (false, false, false, false);
         Self { peers, crashes: 0, cycles: 0, suspicion, lha_probe, lha_suspicion, buddy, run }
     }
 
-    /// The run, and what counts in it.
+    /// Returns the run request and the sink that collects its results.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let mut order = Order::new("swim");
         let mut set = |name: &str, value: serde_json::Value| _ = order.values.insert(name.into(), value);

@@ -5,13 +5,12 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// So many times fewer is what Lifeguard is to show here at least. The paper has more than 50 times.
+/// The factor by which Lifeguard must at least reduce false positives. The paper reports more than 50.
 const FEWER: f64 = 10.0;
 
-/// Peers of a group.
 const PEERS: u32 = 32;
 
-/// What of Lifeguard is on: probes, suspicions, buddies.
+/// The variants, with whether each enables LHA-Probe, LHA-Suspicion and the buddy system.
 const VARIANTS: [(&str, [bool; 3]); 5] = [
     ("SWIM", [false, false, false]),
     ("with LHA-Probe", [true, false, false]),
@@ -20,7 +19,6 @@ const VARIANTS: [(&str, [bool; 3]); 5] = [
     ("Lifeguard", [true, true, true]),
 ];
 
-/// The runs.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let (seeds, cycles) = if quick { (2, 4) } else { (16, 8) };
     let of = |[lha_probe, lha_suspicion, buddy]: [bool; 3], run| Setting {
@@ -34,7 +32,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     VARIANTS.iter().flat_map(|(_, on)| (0..seeds).map(move |run| of(*on, run))).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "False failure reports while 4 of 32 peers are slow (mean per run)",

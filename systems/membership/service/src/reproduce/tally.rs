@@ -9,26 +9,25 @@ use rumormill_core::{Instant, PeerId};
 /// The protocol period of the runs.
 pub(super) const PERIOD: Duration = Duration::from_secs(1);
 
-/// Messages count from here on: all have joined.
+/// Messages are counted from this time on, when all peers have joined.
 const BEGIN: Duration = Duration::from_secs(30);
 
-/// What was counted in a run.
+/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     slow: u32,
     until: Instant,
-    /// The crashes, in their order.
     pub(super) crashes: Vec<Crash>,
-    /// Which of them has not ended.
+    /// The peers that are down, each with its index in `crashes`.
     down: BTreeMap<u64, usize>,
-    /// Messages sent since the group is complete.
+    /// Messages sent since `BEGIN`.
     pub(super) sent: u64,
-    /// Reports of failures of peers that are up: of those that are never slow, and of the others.
+    /// False positives about healthy peers, and below about slow peers.
     pub(super) false_about_well: u64,
     pub(super) false_about_slow: u64,
 }
 
-/// A crash, and who noticed it.
+/// A crash, and the peers that detected it.
 #[derive(Clone, Debug)]
 pub(super) struct Crash {
     at: Instant,
@@ -38,12 +37,12 @@ pub(super) struct Crash {
 }
 
 impl Crash {
-    /// Periods from the crash to the first report of it.
+    /// Returns the periods from the crash to its first detection.
     pub(super) fn first(&self) -> Option<f64> {
         self.first.map(|first| periods(first.since(self.at)))
     }
 
-    /// Periods from the first report to the last of so many others; none when some did not hear of it.
+    /// Returns the periods from the first detection to the last, or `None` unless all `others` detected the crash.
     pub(super) fn spread(&self, others: u32) -> Option<f64> {
         let is_known = self.heard.len() as u64 == u64::from(others);
         Some(periods(self.last.filter(|_| is_known)?.since(self.first?)))
@@ -55,7 +54,7 @@ fn periods(span: Duration) -> f64 {
 }
 
 impl Tally {
-    /// Counts in a run in which the first `slow` peers may be slow, until so long after its beginning.
+    /// Starts counting for a run of length `span` in which the first `slow` peers may be slow.
     pub(super) fn new(slow: u32, span: Duration) -> Self {
         Self {
             slow,
@@ -68,7 +67,7 @@ impl Tally {
         }
     }
 
-    /// Messages that a peer of so many sends in a period.
+    /// Returns the messages sent per peer and period.
     pub(super) fn load(&self, peers: u32) -> f64 {
         let counted = periods(self.until.since(Instant::ZERO + BEGIN));
         self.sent as f64 / f64::from(peers) / counted
