@@ -21,18 +21,18 @@ pub(crate) fn routes() -> Router<Arc<Client>> {
     Router::new().route("/trackers/{address}", get(one))
 }
 
-/// The most nodes that the page is told of, and the most links of all of them together.
+/// Maximum numbers of nodes and of links sent to the page.
 const NODES_MAX: usize = 1_000;
 const LINKS_MAX: usize = 10_000;
 
-/// The most things that happened, and nodes that have gone, that the page is told of: the latest.
+/// Maximum numbers of events and of removed nodes sent to the page. The most recent are kept.
 const HAPPENED_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
 /// An event's age in seconds, the event, and the node that reported it, if that was another node.
 type RecentEvent = (f64, Event, Option<String>);
 
-/// An overlay, as its tracker tells of it.
+/// An overlay as the tracker reports it.
 #[derive(Debug, Deserialize)]
 struct Overlay {
     nodes: Vec<Member>,
@@ -58,20 +58,20 @@ struct Link {
     cost_ms: f64,
 }
 
-/// An overlay, as the page hears of it.
+/// An overlay as it is sent to the page.
 #[derive(Debug, Serialize)]
 struct Shown {
-    /// All nodes, those that are suspected to be gone, and all links: there may be more than are told.
+    /// The numbers of nodes, suspects and links before truncation.
     totals: Totals,
-    /// Those that are suspected first, otherwise by address.
+    /// The nodes: suspects first, then by address.
     nodes: Vec<Node>,
-    /// From which node to which, by their places in the list, and what it costs in milliseconds.
+    /// The links, as (index of the source, index of the target, cost in milliseconds).
     links: Vec<(usize, usize, f64)>,
-    /// Who has gone of late, and how many seconds ago: the latest first.
+    /// Recently removed nodes with the seconds since their removal, newest first.
     gone: Vec<(String, f64)>,
-    /// What happened, the latest first.
+    /// The events, newest first.
     log: Vec<Happened>,
-    /// Who is silent for longer, in seconds, is suspected to be gone.
+    /// The seconds of silence after which a node is suspected.
     silence_s: f64,
 }
 
@@ -88,9 +88,9 @@ struct Node {
     standing: MemberState,
     /// Seconds since its last sign of life.
     silent_s: f64,
-    /// How often it has registered.
+    /// Number of times that it has registered.
     incarnation: u64,
-    /// Who reports that it is gone.
+    /// The nodes that have reported it as failed.
     reporters: Vec<String>,
 }
 
@@ -102,7 +102,7 @@ struct Happened {
     by: Option<String>,
 }
 
-/// `GET /api/trackers/{address}`: who is in its overlay.
+/// `GET /api/trackers/{address}`: returns that tracker's overlay.
 async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> Result<Json<Value>, ApiError> {
     let call = Call {
         server: "tracker",
@@ -135,13 +135,13 @@ impl Overlay {
         }
     }
 
-    /// What happened to all of them. Announcements of links are signs of life, which each node has one of.
+    /// Merges the events of all nodes. Updates are left out, because `silent_s` already shows each node's latest.
     fn log(&mut self) -> Vec<Happened> {
         let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));
         let mut log: Vec<Happened> = all
             .flat_map(|(node, events)| {
-                // Of what happened at once, the last comes first, too.
+                // Reversed, so that the stable sort also puts simultaneous events newest first.
                 let events = std::mem::take(events).into_iter().rev();
                 let events = events.filter(|(_, event, _)| *event != Event::Update);
                 events.map(|(ago_s, event, by)| Happened { ago_s, node: node.clone(), event, by })
@@ -152,7 +152,7 @@ impl Overlay {
         log
     }
 
-    /// The links between nodes that the page is told of.
+    /// Returns the links between the nodes that remain after truncation.
     fn links_between(&self) -> Vec<(usize, usize, f64)> {
         let places: BTreeMap<&str, usize> =
             self.nodes.iter().enumerate().map(|(place, member)| (&*member.node, place)).collect();

@@ -10,28 +10,28 @@ use serde::Serialize;
 /// Extra bytes in the large probe: as many as a new connection sends without waiting.
 pub(super) const PADDING: usize = 8 << 10;
 
-/// Of so many measurements, the last ones, the one in the middle counts.
+/// An estimate is the median of this many recent samples.
 const SAMPLES: usize = 3;
 
-/// Pairs that wait for their answers, at most; the oldest are given up.
+/// Maximum number of pairs in flight. The oldest is dropped first.
 const OPEN_MAX: usize = 64;
 
 /// The estimated bandwidth to other nodes.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct BandwidthEstimates {
-    /// The last measurements in kbit/s, the newest first.
+    /// Recent samples in kbit/s, newest first.
     of: BTreeMap<PeerId, Vec<u32>>,
-    /// Whom it has still to ask in this epoch.
+    /// The nodes that remain to be probed in this epoch.
     pub(super) ahead: Vec<PeerId>,
-    /// The pairs that wait for answers: to whom they went, and when the small message was answered.
+    /// The pairs in flight, as (receiver, when the small probe was acknowledged).
     open: BTreeMap<u32, (PeerId, Option<Instant>)>,
     next: u32,
-    /// How often anything was measured.
+    /// Total number of samples taken.
     taken: u64,
 }
 
 impl BandwidthEstimates {
-    /// A pair goes to somebody now; its number.
+    /// Records that a pair is being sent, and returns its number.
     pub(super) fn begin(&mut self, to: PeerId) -> u32 {
         self.next = self.next.wrapping_add(1);
         self.open.insert(self.next, (to, None));
@@ -41,7 +41,7 @@ impl BandwidthEstimates {
         self.next
     }
 
-    /// Somebody answered one of a pair.
+    /// Handles the acknowledgement of one probe of a pair.
     pub(super) fn hear(&mut self, from: PeerId, pair: u32, is_large: bool, now: Instant) {
         let Some((_, first)) = self.open.get_mut(&pair).filter(|(to, _)| *to == from) else { return };
         if !is_large {
@@ -50,7 +50,7 @@ impl BandwidthEstimates {
         }
         let first = *first;
         self.open.remove(&pair);
-        // Without the small one there is nothing to compare with.
+        // The gap is unknown if the small probe was not acknowledged first.
         let Some(first) = first else { return };
         let nanos = now.since(first).as_nanos().max(1);
         let kbits = (PADDING as u128 * 8 * 1_000_000 / nanos).clamp(1, u32::MAX.into()) as u32;
@@ -60,14 +60,14 @@ impl BandwidthEstimates {
         self.taken += 1;
     }
 
-    /// How much the way to somebody carries, in kbit/s; none when it was not measured.
+    /// Returns the estimated bandwidth to a peer in kbit/s, if it has been measured.
     pub(super) fn kbits(&self, peer: PeerId) -> Option<u32> {
         let mut samples = self.of.get(&peer)?.clone();
         samples.sort_unstable();
         samples.get(samples.len() / 2).copied()
     }
 
-    /// How often anything was measured: the same number, the same knowledge.
+    /// Returns the total number of samples, which serves as a version of the estimates.
     pub(super) const fn taken(&self) -> u64 {
         self.taken
     }
@@ -81,7 +81,7 @@ mod tests {
     fn the_later_the_large_one_is_answered_the_narrower_is_the_way() {
         let (mut widths, there, at) =
             (BandwidthEstimates::default(), PeerId(2), |us: u64| Instant::from_nanos(us * 1_000));
-        // 8 KiB take 6,554 µs at 10 Mbit/s; one measurement is far off.
+        // 8 KiB take 6,554 µs at 10 Mbit/s. One sample is an outlier.
         for (turn, behind) in [6_554, 65_540, 6_554].into_iter().enumerate() {
             let (pair, sent) = (widths.begin(there), turn as u64 * 1_000_000);
             widths.hear(PeerId(3), pair, false, at(sent));

@@ -3,7 +3,7 @@
 use rumormill_core::PeerId;
 use serde::{Serialize, Serializer};
 
-/// Something for each of many peers, in the order of their ids. They are looked up far more often than there are new ones.
+/// A map stored as a vector sorted by peer ID, because lookups are far more frequent than insertions.
 #[derive(Clone, Debug)]
 pub(super) struct ByPeer<T>(Vec<(PeerId, T)>);
 
@@ -14,7 +14,7 @@ impl<T> Default for ByPeer<T> {
 }
 
 impl<T> ByPeer<T> {
-    /// Where a peer is, or would be. Ids that follow each other, as in simulations, are found at once.
+    /// Returns a peer's position or insertion point. Consecutive IDs, as in simulations, take constant time.
     fn place(&self, peer: PeerId) -> Result<usize, usize> {
         let first = self.0.first().map_or(peer, |(first, _)| *first);
         let guess = peer.0.wrapping_sub(first.0) as usize;
@@ -40,7 +40,7 @@ impl<T> ByPeer<T> {
         self.place(peer).ok().map(|place| &mut self.0[place].1)
     }
 
-    /// What there is of a peer; something empty when there was nothing.
+    /// Returns a peer's value, inserting the default if there is none.
     pub fn entry(&mut self, peer: PeerId) -> &mut T
     where
         T: Default,

@@ -11,20 +11,20 @@ use super::wiring::{
     BestResponse, Closest, Coverage, FullMesh, Metric, Objective, Policy, Random, Regular, Sample, VariableDegree,
 };
 
-/// What all nodes of an overlay share. The defaults are those of EGOIST, section 3.
+/// The configuration that all nodes of an overlay share. The defaults are those of EGOIST, section 3.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// How nodes choose their links.
+    /// The neighbor selection policy.
     pub policy: Arc<dyn Policy>,
-    /// The same while they are young: then any gain is worth a change.
+    /// The policy in a node's first epochs, when it rewires for any gain.
     pub first_policy: Arc<dyn Policy>,
-    /// How many links a node may have.
+    /// Maximum number of links per node.
     pub degree: usize,
-    /// What links cost: a delay, the load of whose link it is, or how little it carries.
+    /// The link cost metric: delay, node load or bandwidth.
     pub metric: Metric,
-    /// How busy each node is, in hundredths, peer 1 first; for the metric load.
+    /// Each node's load in hundredths, starting with peer 1. Used by the load metric.
     pub loads: Arc<[u64]>,
-    /// How often a node chooses anew.
+    /// Interval between rewirings.
     pub epoch: Duration,
     /// Heartbeat interval: how often a node pings its neighbors.
     #[doc(alias = "heartbeat")]
@@ -32,24 +32,24 @@ pub struct Config {
     /// Timeout after which a node counts as unresponsive.
     #[doc(alias = "timeout")]
     pub answer_within: Duration,
-    /// Is a link that is lost replaced at once, and not only in the next epoch?
+    /// Whether a lost link is replaced immediately instead of in the next epoch.
     pub repairs_at_once: bool,
-    /// Do delays follow from coordinates, and not from a ping to each?
+    /// Whether delays are estimated from Vivaldi coordinates instead of a ping to each node.
     pub coordinates: bool,
-    /// So many others are pinged in an epoch; all without.
+    /// Number of nodes pinged per epoch, or `None` for all.
     pub probes: Option<usize>,
-    /// Does a node also want links to those of whom it only hears from others? Then one known node is enough to join.
+    /// Open membership: whether nodes that are learned from others are candidates too. One contact then suffices to join.
     pub open: bool,
-    /// The last so many nodes say that their links cost `exaggeration` times what they do.
+    /// Number of nodes, the last ones, that multiply their announced link costs by `exaggeration`.
     pub cheaters: u32,
-    /// How many times.
+    /// The factor by which cheaters inflate their link costs.
     pub exaggeration: f64,
-    /// After so many epochs in which it changed nothing, a node is done.
+    /// Number of epochs without rewiring after which a node is done.
     pub steady: u64,
     /// Packets that each node sends to random nodes, as synthetic load.
     #[doc(alias = "packets")]
     pub parcels: u64,
-    /// The pause between two of them.
+    /// Think time: the mean interval between two packets of the synthetic load.
     pub think: Duration,
     /// Multipath redundancy: each packet is sent over this many node-disjoint paths at once, 1 to 16, and the first
     /// copy to arrive counts. For latency-sensitive traffic.
@@ -58,7 +58,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared from the parameters of `experiments/overlay.star`.
+    /// Reads `peers` and the optional parameters of `experiments/overlay.star`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let peers = parameters.peers()?;
         let has = |name: &str| parameters.0.contains_key(name);
@@ -77,7 +77,7 @@ impl Config {
             "coordinates" => true,
             other => return Err(unknown("measure", other, "pings, coordinates")),
         };
-        // Who looks only at some measures only some.
+        // A node that considers only a sample also pings only a sample.
         let (sample, probes) = match count(parameters, "sample", 0, 0..=10_000)? as usize {
             0 if coordinates => (Sample::All, Some(count(parameters, "probes", 8, 1..=10_000)? as usize)),
             0 => (Sample::All, None),
@@ -108,19 +108,19 @@ impl Config {
         })
     }
 
-    /// How many times more than they do the node with this seat says that its links cost.
+    /// Returns the factor by which the node in this seat inflates its announced link costs.
     pub(super) fn exaggeration(&self, seat: Seat) -> f64 {
         if seat.peerid > seat.peers.saturating_sub(self.cheaters) { self.exaggeration } else { 1.0 }
     }
 
-    /// How busy the node with this seat is.
+    /// Returns the load of the node in this seat.
     pub(super) fn load(&self, seat: Seat) -> f64 {
         let place = seat.peerid.saturating_sub(1) as usize;
         self.loads.get(place).map_or(1.0, |hundredths| *hundredths as f64 / 100.0)
     }
 }
 
-/// The policy of this name; `best` is how best responses are found.
+/// Returns the policy with this name. `best` holds the best-response settings.
 fn policy_of(parameters: &Parameters, name: &str, best: BestResponse) -> Result<Arc<dyn Policy>, ParameterError> {
     Ok(match name {
         "best-response" => Arc::new(best),

@@ -7,19 +7,19 @@
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
-/// How much a measurement moves a node, and how much it changes its error (section 3.3).
+/// The weight of a sample in updating the position and the error estimate (section 3.3).
 const GAIN: f32 = 0.25;
 
-/// No node is nearer to the network's core than this, in milliseconds.
+/// Minimum height, the delay to the network core, in milliseconds.
 const HEIGHT_MIN: f32 = 0.1;
 
-/// Where a node is: two dimensions and a height, in milliseconds.
+/// A node's position: two dimensions and a height, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Coordinates {
     x: f32,
     y: f32,
     height: f32,
-    /// How wrong distances from here are, as a share of them: 1 at first.
+    /// The estimated relative error of distances from this position, initially 1.
     error: f32,
 }
 
@@ -30,19 +30,19 @@ impl Default for Coordinates {
 }
 
 impl Coordinates {
-    /// The delay to somebody in milliseconds, one way.
+    /// Returns the predicted one-way delay to another node, in milliseconds.
     #[must_use]
     pub fn distance(&self, other: &Self) -> f64 {
         f64::from(length(self.x - other.x, self.y - other.y) + self.height + other.height)
     }
 
-    /// Where it is without its height.
+    /// Returns the position in the plane, without the height.
     #[must_use]
     pub fn plane(&self) -> (f64, f64) {
         (self.x.into(), self.y.into())
     }
 
-    /// Could a correct node say this?
+    /// Returns whether all values are in the range that a correct node can report.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let is_near = |value: f32| value.abs() < 1e6;
@@ -52,8 +52,8 @@ impl Coordinates {
             && (0.0..=1.0).contains(&self.error)
     }
 
-    /// Somebody who says to be there was measured: moves so that the distance fits better, the more so the surer the other
-    /// one is.
+    /// Updates the position from a delay measured to the node at `other`. The lower that node's error is relative to this
+    /// one's, the larger the step.
     pub fn measured(&mut self, other: &Self, delay_ms: f64, rng: &mut Rng) {
         let delay = (delay_ms as f32).max(HEIGHT_MIN);
         let distance = self.distance(other) as f32;
@@ -64,7 +64,7 @@ impl Coordinates {
         let (mut x, mut y) = (self.x - other.x, self.y - other.y);
         let mut apart = length(x, y);
         if apart < 1e-3 {
-            // At the same place: away in any direction.
+            // The positions coincide, so pick a random direction.
             let angle = rng.unit() * std::f64::consts::TAU;
             (x, y, apart) = (libm::cos(angle) as f32, libm::sin(angle) as f32, 1.0);
         }

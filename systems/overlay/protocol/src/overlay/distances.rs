@@ -9,46 +9,46 @@ use serde::Serialize;
 
 use super::by_peer::ByPeer;
 
-/// A delay is the least of so many measurements, the last ones: whatever makes one longer is no part of the way.
+/// A delay is the minimum of this many recent samples, which filters out queuing.
 const SAMPLES: usize = 3;
 
-/// Who did not answer so many pings in a row is taken to be down.
+/// Consecutive missed pings after which a node counts as down.
 const MISSES_MAX: u32 = 2;
 
-/// Who did not answer so many is not asked any more.
+/// Consecutive missed pings after which a discovered node is forgotten.
 const GONE_AFTER: u32 = 20;
 
-/// What is known of how far others are.
+/// The measured delays to other nodes.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Distances {
     of: ByPeer<Distance>,
-    /// The pings that wait for answers, by their round: when they were sent, and to whom.
+    /// The ping rounds in flight, as (send time, nodes that have not responded).
     open: BTreeMap<u32, (Instant, Vec<PeerId>)>,
     round: u32,
-    /// How many do not answer.
+    /// Number of nodes that are down.
     down: u32,
-    /// A sum of who is how far: another one as soon as anything changes.
+    /// A digest of all delays.
     sum: u64,
 }
 
-/// How far somebody is.
+/// The measurements of one node.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Distance {
-    /// The last measurements, in microseconds one way.
+    /// Recent one-way delays in microseconds.
     samples: [u32; SAMPLES],
     taken: u32,
     misses: u32,
 }
 
 impl Distances {
-    /// Pings are sent to these now; the number of their round.
+    /// Starts a round of pings to these peers, and returns its number.
     pub fn begin(&mut self, now: Instant, peers: Vec<PeerId>) -> u32 {
         self.round = self.round.wrapping_add(1);
         self.open.insert(self.round, (now, peers));
         self.round
     }
 
-    /// Somebody answered; the delay one way, if it had been asked.
+    /// Records a response. Returns the one-way delay, or `None` if the response was not expected.
     pub fn hear(&mut self, from: PeerId, round: u32, now: Instant) -> Option<Duration> {
         let (sent, waiting) = self.open.get_mut(&round)?;
         let place = waiting.iter().position(|peer| *peer == from)?;
@@ -63,7 +63,7 @@ impl Distances {
         Some(delay)
     }
 
-    /// Whoever has not answered a round by now does not; returns those who are down only since then.
+    /// Ends a round and counts a miss for each node that has not responded. Returns the nodes that are newly down.
     pub fn close(&mut self, round: u32) -> Vec<PeerId> {
         let Some((_, silent)) = self.open.remove(&round) else { return Vec::new() };
         let mut down = Vec::new();
@@ -88,30 +88,30 @@ impl Distances {
         self.sum = self.sum.wrapping_sub(before).wrapping_add(part(distance));
     }
 
-    /// A sum of who is how far: the same as long as nothing changed.
+    /// Returns a digest of all delays, which changes whenever one does.
     #[must_use]
     pub const fn sum(&self) -> u64 {
         self.sum
     }
 
-    /// The delay to somebody in microseconds, one way; none when it was not measured, or is down.
+    /// Returns the one-way delay to a node in microseconds, or `None` if it is unmeasured or down.
     #[must_use]
     pub fn micros(&self, peer: PeerId) -> Option<u32> {
         self.of.get(peer)?.micros()
     }
 
-    /// All that were ever pinged, by id, and the delay to each.
+    /// Returns every node that was ever pinged with its delay, ordered by ID.
     pub(super) fn iter(&self) -> impl Iterator<Item = (PeerId, Option<u32>)> {
         self.of.iter().map(|(peer, distance)| (peer, distance.micros()))
     }
 
-    /// Has it not answered for so long that it will hardly come back?
+    /// Returns whether a node has been unresponsive for so long that it is unlikely to return.
     #[must_use]
     pub fn is_gone(&self, peer: PeerId) -> bool {
         self.of.get(peer).is_some_and(|distance| distance.misses >= GONE_AFTER)
     }
 
-    /// Does it not answer?
+    /// Returns whether a node has missed enough pings to count as down.
     #[must_use]
     pub fn is_down(&self, peer: PeerId) -> bool {
         self.down > 0 && self.of.get(peer).is_some_and(Distance::is_down)

@@ -9,21 +9,20 @@ use rumormill_core::Rng;
 
 use super::wiring::{Graph, Metric, Policy, UNREACHABLE, View};
 
-/// Nodes that choose links in turn.
+/// A game in which nodes choose their links in turn.
 #[derive(Clone, Debug)]
 pub struct Game {
     metric: Metric,
-    /// What a link from each node to each other one costs.
+    /// The true cost of a link between each pair of nodes.
     truth: Vec<Vec<f64>>,
-    /// What they take it to cost.
+    /// The same costs as the nodes measure them.
     measured: Vec<Vec<f64>>,
-    /// The links of all, as they say them.
+    /// All links, with their announced costs.
     said: Graph,
     players: Vec<Player>,
     rng: Rng,
 }
 
-/// A node of the game.
 #[derive(Clone, Debug)]
 struct Player {
     policy: Arc<dyn Policy>,
@@ -31,13 +30,13 @@ struct Player {
     weights: Vec<f64>,
     links: Vec<usize>,
     is_up: bool,
-    /// It says that its links cost so many times what they do.
+    /// The factor by which the node inflates its announced link costs.
     exaggerates: f64,
 }
 
 impl Game {
-    /// Nodes between which links cost this, a line for each; all have the same policy and number of links. They have none
-    /// before the first [round](Game::round).
+    /// Creates a game from the link cost matrix `truth`, which has one row per node. All nodes have the same policy and
+    /// degree, and no links before the first [round](Game::round).
     #[must_use]
     pub fn new(metric: Metric, truth: Vec<Vec<f64>>, policy: &Arc<dyn Policy>, degree: usize, seed: u64) -> Self {
         let nodes = truth.len();
@@ -53,24 +52,24 @@ impl Game {
         Self { metric, truth, measured, said, players: (0..nodes).map(player).collect(), rng: Rng::new(seed) }
     }
 
-    /// What links cost now, and what the nodes take them to cost.
+    /// Replaces the true and the measured link costs.
     pub fn change(&mut self, truth: Vec<Vec<f64>>, measured: Vec<Vec<f64>>) {
         (self.truth, self.measured) = (truth, measured);
         (0..self.players.len()).for_each(|node| self.say(node));
     }
 
-    /// A node chooses by another policy from now on.
+    /// Sets a node's policy.
     pub fn follow(&mut self, node: usize, policy: &Arc<dyn Policy>) {
         self.players[node].policy = Arc::clone(policy);
     }
 
-    /// A node says from now on that its links cost so many times what they do.
+    /// Makes a node inflate its announced link costs by this factor.
     pub fn exaggerate(&mut self, node: usize, times: f64) {
         self.players[node].exaggerates = times;
         self.say(node);
     }
 
-    /// A node comes or goes. Who goes has no links, and others notice at once that theirs to it are gone.
+    /// Marks a node as up or down. Either way, all links from and to it are removed immediately.
     pub fn turn(&mut self, node: usize, is_up: bool) {
         self.players[node].is_up = is_up;
         self.players[node].links.clear();
@@ -80,7 +79,7 @@ impl Game {
         }
     }
 
-    /// A node chooses its links; how many are new.
+    /// Rewires one node, and returns the number of new links.
     pub fn choose(&mut self, node: usize) -> usize {
         let player = &self.players[node];
         if !player.is_up {
@@ -105,25 +104,26 @@ impl Game {
         new
     }
 
-    /// Each node chooses once, in random order; how many links are new.
+    /// Rewires each node once in random order, and returns the number of new links.
     pub fn round(&mut self) -> usize {
         let mut order: Vec<usize> = (0..self.players.len()).collect();
         self.rng.shuffle(&mut order);
         order.into_iter().map(|node| self.choose(node)).sum()
     }
 
-    /// Plays until nobody changes anything, but at most so many rounds; how many it took. There may be no such end.
+    /// Plays until a round adds no link, and returns the number of rounds. Returns `None` if `rounds` do not suffice:
+    /// the game need not converge.
     pub fn settle(&mut self, rounds: usize) -> Option<usize> {
         (1..=rounds).find(|_| self.round() == 0)
     }
 
-    /// The links of a node.
+    /// Returns a node's links.
     #[must_use]
     pub fn links(&self, node: usize) -> &[usize] {
         &self.players[node].links
     }
 
-    /// The links of all with what they truly cost.
+    /// Returns all links with their true costs.
     #[must_use]
     pub fn graph(&self) -> Graph {
         let mut graph = Graph::new(self.players.len());
@@ -133,27 +133,27 @@ impl Game {
         graph
     }
 
-    /// What the best paths from each node that is up to all others that are cost, added up.
+    /// Returns, for each live node, the total cost of its best paths to all other live nodes.
     #[must_use]
     pub fn costs(&self) -> Vec<f64> {
         self.each(|costs| costs.fold(0.0, |sum, cost| sum + cost.min(UNREACHABLE)))
     }
 
-    /// What the best path from each node to the one that is farthest from it costs.
+    /// Returns, for each live node, the cost of its best path to the farthest live node.
     #[must_use]
     pub fn worst(&self) -> Vec<f64> {
         self.each(|costs| costs.fold(f64::NEG_INFINITY, |worst, cost| worst.max(cost.min(UNREACHABLE))))
     }
 
-    /// The mean of one over the cost of the best path to each other node, where 0 stands for none: defined also when not
-    /// everybody reaches everybody (EGOIST, section 4.4).
+    /// Returns each live node's efficiency (EGOIST, section 4.4): the mean reciprocal cost of its best paths. An
+    /// unreachable node counts as 0, so this is also defined for a disconnected overlay.
     #[must_use]
     pub fn efficiency(&self) -> Vec<f64> {
         let others = self.players.iter().filter(|player| player.is_up).count().saturating_sub(1).max(1) as f64;
         self.each(|costs| costs.map(|cost| 1.0 / cost).sum::<f64>() / others)
     }
 
-    /// How many others a search finds that a node floods so many hops far.
+    /// Returns the number of other nodes that a search reaches when `node` floods it for `hops` hops.
     #[must_use]
     pub fn found(&self, node: usize, hops: usize) -> usize {
         let (mut seen, mut edge) = (vec![false; self.players.len()], vec![node]);
@@ -175,7 +175,7 @@ impl Game {
         each.collect()
     }
 
-    /// A node tells the others its links.
+    /// Announces a node's links.
     fn say(&mut self, node: usize) {
         let player = &self.players[node];
         let cost = |&to: &usize| (to, self.measured[node][to] * player.exaggerates);
@@ -188,7 +188,7 @@ mod tests {
     use super::super::wiring::{BestResponse, Closest, Coverage, FullMesh, Random};
     use super::*;
 
-    /// Nodes at random places of a square; a link takes as long as it is.
+    /// Returns the delays between nodes at random points of a square.
     fn square(nodes: usize, seed: u64) -> Vec<Vec<f64>> {
         let mut rng = Rng::new(seed);
         let places: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();

@@ -10,51 +10,51 @@ use serde::Serialize;
 use super::by_peer::ByPeer;
 use super::message::{LINKS_MAX, LinkState};
 
-/// Nodes of which link states are kept, at most.
+/// Maximum number of nodes whose link state is kept.
 const NODES_MAX: usize = 100_000;
 
-/// The link states of all nodes, as far as one has heard.
+/// The link-state database: the newest known link state of each node.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct States {
-    /// What is said once is kept once, however many nodes a process has.
+    /// Shared pointers, so that all nodes in one process store each link state once.
     of: ByPeer<Arc<LinkState>>,
-    /// A sum of whose there are, and their numbers: equal where all are the same.
+    /// A digest of the origins and sequence numbers, which is equal for equal databases.
     sum: u64,
-    /// The highest of their numbers.
+    /// The highest sequence number.
     newest: u64,
 }
 
 impl States {
-    /// The link state of a node.
+    /// Returns a node's link state.
     #[must_use]
     pub fn get(&self, node: PeerId) -> Option<&LinkState> {
         self.of.get(node).map(|state| &**state)
     }
 
-    /// All of them, by node.
+    /// Returns all link states, ordered by node.
     pub fn iter(&self) -> impl Iterator<Item = &LinkState> {
         self.of.iter().map(|(_, state)| &**state)
     }
 
-    /// A sum of whose there are, and their numbers.
+    /// Returns a digest of the origins and sequence numbers.
     #[must_use]
     pub const fn sum(&self) -> u64 {
         self.sum
     }
 
-    /// The highest number of any.
+    /// Returns the highest sequence number.
     #[must_use]
     pub const fn newest(&self) -> u64 {
         self.newest
     }
 
-    /// Of how many nodes there are any.
+    /// Returns the number of nodes with a known link state.
     #[must_use]
     pub fn count(&self) -> usize {
         self.of.len()
     }
 
-    /// Takes a link state if it is news, and could have been said by a correct node.
+    /// Stores a link state if it is newer than the known one and within the limits. Returns whether it was stored.
     pub fn take(&mut self, state: &Arc<LinkState>) -> bool {
         let (count, known) = (self.of.len(), self.of.get_mut(state.node));
         let before = known.as_ref().map_or(0, |before| before.number);
@@ -66,23 +66,23 @@ impl States {
             None if count >= NODES_MAX => return false,
             None => *self.of.entry(state.node) = Arc::clone(state),
         }
-        // Numbers are above 0, so that one that is not there adds nothing.
+        // Sequence numbers are positive. 0 stands for a missing link state, which adds nothing to the digest.
         let part = |number: u64| if number > 0 { mix(mix(state.node.0) ^ number) } else { 0 };
         self.sum = self.sum.wrapping_sub(part(before)).wrapping_add(part(state.number));
         self.newest = self.newest.max(state.number);
         true
     }
 
-    /// Whose link states there are, and their numbers.
+    /// Returns a summary: the origin and sequence number of each link state.
     #[must_use]
     pub fn have(&self) -> Vec<(PeerId, u64)> {
         self.of.iter().map(|(node, state)| (node, state.number)).collect()
     }
 
-    /// What somebody lacks who has these, and whether it has any that are newer.
+    /// Compares with another node's summary. Returns the link states that it lacks, and whether it has any newer ones.
     #[must_use]
     pub fn compare(&self, mut have: Vec<(PeerId, u64)>) -> (Vec<Arc<LinkState>>, bool) {
-        // They come in this order already, unless somebody is up to something.
+        // A correct node sends the summary sorted, but the merge below must not depend on that.
         have.sort_unstable();
         let mut have = have.into_iter().peekable();
         let (mut lacking, mut has_newer) = (Vec::new(), false);

@@ -25,7 +25,7 @@ impl Overlay {
         let explained = OnceCell::new();
         let view = map.view(cx);
         let (neighbors, me, metric) = (cx.neighbors, self.seat.peerid, cx.config.metric);
-        // Neighbors come in the order of their numbers, without this node's own.
+        // Neighbors are ordered by peer number and exclude this node.
         let number = |peer: PeerId| {
             let place = neighbors.iter().position(|neighbor| *neighbor == peer).map_or(0, |place| place as u32 + 1);
             place + u32::from(place >= me)
@@ -42,9 +42,9 @@ impl Overlay {
 impl fmt::Display for LazyExplanation<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Explanation { cost, links } = self.explained.get_or_init(self.explain);
-        // Whoever is down since has no reason to be a link.
+        // The explanation omits links to nodes that have gone down.
         let Some(Reason { to, direct, carries, without, instead }) = links.get(self.nth) else { return Ok(()) };
-        // What links cost, in words, and what more of it is.
+        // The wording for each metric: a higher cost means less bandwidth.
         let (costs, unit, cost_more, more) = match self.metric {
             Metric::Delay => ("costs", " ms", "cost", "more"),
             Metric::Load => ("costs", "", "cost", "more"),

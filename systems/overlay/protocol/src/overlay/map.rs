@@ -10,23 +10,23 @@ use smallvec::SmallVec;
 use super::wiring::{Graph, Metric, View};
 use super::{LinkState, Overlay, coordinates::Coordinates};
 
-/// The overlay as one node knows it.
+/// One node's view of the overlay.
 pub(super) struct Map {
-    /// All nodes that it knows, itself too, in the order of the circle.
+    /// All known nodes, including this one, in ring order.
     pub(super) nodes: Vec<PeerId>,
-    /// The same by id, and which number each has; empty when that is the order of the circle.
+    /// The index of each node, sorted by ID. Empty if the ring is itself sorted by ID.
     by_id: Vec<(PeerId, usize)>,
     pub(super) me: usize,
-    /// The links of all; its own, too.
+    /// The links of all nodes, including this one.
     pub(super) graph: Graph,
-    /// What a link to each would cost it.
+    /// The cost of a direct link to each node.
     direct: Vec<f64>,
     weights: Vec<f64>,
     pub(super) links: Vec<usize>,
 }
 
 impl Map {
-    /// What a node knows now.
+    /// Builds the view from a node's current state.
     pub(super) fn of(overlay: &Overlay, cx: &Context<'_, Overlay>) -> Self {
         let mut nodes = overlay.others(cx);
         let me = if nodes.len() + 1 == overlay.seat.peers as usize && overlay.strangers.is_empty() {
@@ -56,12 +56,12 @@ impl Map {
         map
     }
 
-    /// To how many others it could have a link.
+    /// Returns the number of nodes that this one could link to.
     pub(super) fn known(&self) -> usize {
         self.direct.iter().filter(|cost| cost.is_finite()).count()
     }
 
-    /// Which node this is. Ids that follow each other, as in simulations, are found at once.
+    /// Returns a peer's index. Consecutive IDs, as in simulations, take constant time.
     fn place(&self, peer: PeerId) -> Option<usize> {
         let guess = peer.0.wrapping_sub(self.nodes[0].0) as usize;
         if self.nodes.get(guess) == Some(&peer) {
@@ -73,7 +73,7 @@ impl Map {
         }
     }
 
-    /// These are the links of a node now.
+    /// Replaces a node's links with those of its link state.
     pub(super) fn learn(&mut self, metric: Metric, state: &LinkState) {
         let Some(node) = self.place(state.node) else { return };
         let links = state.links.iter().filter_map(|&(to, said)| Some((self.place(to)?, metric.heard(said))));
@@ -81,7 +81,7 @@ impl Map {
         self.graph.set(node, links);
     }
 
-    /// What its policy is shown.
+    /// Returns the input for the policy.
     pub(super) fn view(&self, cx: &Context<'_, Overlay>) -> View<'_> {
         View {
             me: self.me,
@@ -94,13 +94,13 @@ impl Map {
         }
     }
 
-    /// The ids of some nodes.
+    /// Converts node indices to peer IDs.
     pub(super) fn ids(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<PeerId> {
         nodes.into_iter().map(|node| self.nodes[node]).collect()
     }
 
-    /// The best path to a node that goes through none of these: whom it leads over, the receiver last. When the receiver is
-    /// among them, it is not the link to it that is taken.
+    /// Returns the hops of the best path to `to` that passes through none of `avoided`, ending with `to`. If `to` itself
+    /// is in `avoided`, only the direct link to it is excluded.
     pub(super) fn path(&mut self, cx: &Context<'_, Overlay>, to: PeerId, avoided: &[PeerId]) -> Option<Vec<PeerId>> {
         let to = self.place(to)?;
         let first = self.graph.links(self.me).iter().copied();
@@ -116,12 +116,12 @@ impl Map {
 }
 
 impl Overlay {
-    /// What a link to somebody costs this node; none when it does not answer, or was not measured.
+    /// Returns the cost of a direct link to a peer, or `None` if the peer is down or unmeasured.
     pub(super) fn cost(&self, cx: &Context<'_, Self>, peer: PeerId) -> Option<f64> {
         self.cost_at(cx, peer, self.distances.micros(peer))
     }
 
-    /// The same, when it is so many microseconds away.
+    /// Returns the cost of a direct link to a peer whose measured delay is `micros`.
     fn cost_at(&self, cx: &Context<'_, Self>, peer: PeerId, micros: Option<u32>) -> Option<f64> {
         let guessed = |there: &Coordinates| self.coordinates.distance(there);
         let delay = if cx.config.coordinates {

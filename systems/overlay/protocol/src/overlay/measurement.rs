@@ -12,11 +12,10 @@ use super::{Indication, LinkState, Message, Overlay, Timer, bandwidth};
 /// A node fails the audit if the cost it announces for a link to this node differs from the ping by this factor.
 const AUDIT_TOLERANCE: f64 = 1.5;
 
-/// Milliseconds of a minute.
 const MINUTE_MS: f64 = 60_000.0;
 
 impl Overlay {
-    /// Pings these, with a sum of all link states when they are to compare it.
+    /// Pings these peers. If `compares` is set, the pings carry the link-state digest for anti-entropy.
     pub(super) fn ping(&mut self, cx: &mut Context<'_, Self>, peers: Vec<PeerId>, compares: bool) {
         if peers.is_empty() {
             return;
@@ -40,11 +39,11 @@ impl Overlay {
             }
             self.widths.ahead.clone_from(&peers);
         }
-        // Whoever knows nobody's links yet hears of all of them at once.
+        // A node without links receives no floods, so it fetches all link states by anti-entropy.
         self.ping(cx, peers, cx.config.open && self.links.is_empty());
     }
 
-    /// Sees how much the way to somebody carries: one after the other, so that they do not wait for each other.
+    /// Sends a packet pair to the next node. Pairs are spread over the epoch so that they do not queue behind each other.
     pub(super) fn probe(&mut self, cx: &mut Context<'_, Self>) {
         let Some(to) = self.widths.ahead.pop() else { return };
         let pair = self.widths.begin(to);
@@ -57,7 +56,7 @@ impl Overlay {
         }
     }
 
-    /// Measures what it costs to reach all others, when that may have changed; `map` is what it knew when it chose its links.
+    /// Reports the cost of reaching all nodes, if any link state has changed. `map` is the view of the last rewiring.
     pub(super) fn judge(&mut self, cx: &mut Context<'_, Self>, map: Option<Map>) {
         if std::mem::replace(&mut self.judged, self.states.sum()) == self.states.sum() {
             return;
@@ -72,7 +71,7 @@ impl Overlay {
         costs.retain(|cost| cost.is_finite());
         cx.measure("reached", costs.len() as u64);
         if metric == Metric::Delay {
-            // The efficiency of EGOIST, figure 4: who cannot be reached adds nothing.
+            // EGOIST's efficiency (figure 4), to which an unreachable node adds nothing.
             let trips: f64 = costs.iter().map(|ms| MINUTE_MS / ms.max(0.001)).sum();
             cx.measure("efficiency_per_min", (trips / others) as u64);
         }
@@ -92,7 +91,7 @@ impl Overlay {
         }
     }
 
-    /// Whoever has a link to this node says what it costs, and this node has measured the same way.
+    /// Compares the cost that a node announces for its link to this one with this node's own measurement.
     pub(super) fn audit(&mut self, cx: &mut Context<'_, Self>, state: &LinkState) {
         if let Some(&(_, said)) = state.links.iter().find(|(to, _)| *to == cx.me)
             && cx.config.metric == Metric::Delay

@@ -8,75 +8,75 @@ use smallvec::SmallVec;
 
 use super::coordinates::Coordinates;
 
-/// Links that a node may say that it has, at most.
+/// Maximum number of links in a link state.
 pub const LINKS_MAX: usize = 1_024;
 
-/// The links of a node as it says them.
+/// A link-state advertisement: a node's links and their costs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LinkState {
-    /// Whose they are.
+    /// The origin.
     pub node: PeerId,
-    /// Grows with each change, also over its lives.
+    /// The sequence number, which increases with each change, even across restarts.
     pub number: u64,
-    /// To whom, and what each costs, in thousandths: microseconds, of a load, or how many kbit/s it carries.
+    /// Each link's target and cost, in microseconds, thousandths of a load, or kbit/s.
     pub links: SmallVec<[(PeerId, u32); 4]>,
 }
 
 /// A message between two nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Message {
-    /// Asks for an answer at once, to see how long that takes.
+    /// Requests an immediate response, to measure the delay.
     Ping {
-        /// Which of the sender's rounds.
+        /// The sender's ping round.
         round: u32,
-        /// A sum of the link states that it has, said to those whom it has links to.
+        /// The digest of the sender's link states, for anti-entropy with the nodes that it links to.
         sum: Option<u64>,
     },
-    /// The answer.
+    /// The response to a ping.
     Pong {
-        /// As asked.
+        /// The round of the ping.
         round: u32,
-        /// Where the sender is.
+        /// The sender's Vivaldi coordinates.
         coordinates: Coordinates,
     },
-    /// Asks for an answer, to see how much the way carries: a small one, and a large one right behind it.
+    /// One probe of a packet pair, which measures bandwidth: a small probe immediately followed by a large one.
     Probe {
-        /// Which of the sender's pairs.
+        /// The number of the pair.
         pair: u32,
-        /// Nothing in the small one.
+        /// Padding, which is empty in the small probe.
         #[serde(with = "serde_bytes")]
         filling: Vec<u8>,
     },
-    /// The answer.
+    /// Probe acknowledgement.
     Probed {
-        /// As asked.
+        /// The number of the pair.
         pair: u32,
-        /// Was it the large one?
+        /// Whether this acknowledges the large probe.
         is_large: bool,
     },
-    /// Link states, new ones or those that were missed.
+    /// Link states, either flooded or sent to repair missed updates.
     Links(Vec<Arc<LinkState>>),
-    /// Which link states the sender has.
+    /// Link-state summary: the link states that the sender has.
     Have {
-        /// Of whom, and their numbers.
+        /// The origin and sequence number of each.
         states: Vec<(PeerId, u64)>,
-        /// It answers another one, and is not answered with a further one.
+        /// Whether this responds to another summary. The receiver then sends none in return.
         is_answer: bool,
     },
     /// Packet: source-routed data.
     #[doc(alias = "packet")]
     Parcel {
-        /// Who sent it, and its number there.
+        /// The source, and the packet's sequence number there.
         of: (PeerId, u64),
-        /// Whom it still goes to, the next one first and the receiver last.
+        /// The remaining hops, from the next one to the destination.
         path: SmallVec<[PeerId; 4]>,
-        /// Its content.
+        /// The payload.
         #[serde(with = "serde_bytes")]
         bytes: Vec<u8>,
     },
-    /// A parcel has arrived.
+    /// Packet acknowledgement.
     Arrived {
-        /// Its number.
+        /// The packet's sequence number.
         number: u64,
     },
 }

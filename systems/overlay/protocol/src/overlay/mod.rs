@@ -48,78 +48,78 @@ use coordinates::Coordinates;
 use map::Map;
 use wiring::{Explanation, Metric, Objective, explain};
 
-/// The name of the target: epochs in a row in which a node changed nothing, and parcels that arrived.
+/// The name of the progress target: consecutive epochs without rewiring, plus completed packets.
 pub const TARGET: &str = "steady";
 
 /// Relative cost changes below this are not announced: for a new node, and for an established one.
 const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
-/// In its first epochs a node takes the best links whatever that saves: it began with what it hardly knew, as delays measured
-/// while links are only being made are too long, and others told theirs as hastily.
+/// Number of initial epochs in which a node rewires for any gain. Its first choices rest on poor data: delays measured
+/// during connection setup are too long, and so are those that other nodes announced.
 const YOUNG: u64 = 10;
 
-/// A node around which nothing has happened for long looks around less often: only so many times while that time doubles.
+/// Backoff of a stable node: the number of times that it measures and rewires while its stable time doubles.
 const QUIET_PARTS: u64 = 4;
 
-/// But at the latest after so many epochs; a power of two.
+/// Maximum interval between rewirings, in epochs. Must be a power of two.
 const PAUSE_MAX: u64 = 64;
 
-/// Nodes of which it only hears from others, at most: whoever makes some up has it ping no more than these.
+/// Maximum number of discovered nodes, which limits the pings that forged link states can cause.
 const STRANGERS_MAX: usize = 1_024;
 
-/// Picture of the network: as many milliseconds from its middle to its rim.
+/// The radius of the network's drawing, in milliseconds.
 const RIM_MS: f64 = 200.0;
 
 /// A node of the overlay.
 #[derive(Clone, Debug, Serialize)]
 pub struct Overlay {
     seat: Seat,
-    /// Whom it has links to.
+    /// The nodes that this one links to.
     links: Vec<PeerId>,
-    /// The links of all, its own too.
+    /// The link states of all nodes, including this one.
     states: States,
-    /// Others of whom it has heard, beside those it knew from the beginning.
+    /// The nodes discovered after the start, in addition to the initial neighbors.
     strangers: BTreeSet<PeerId>,
     distances: Distances,
     widths: BandwidthEstimates,
     coordinates: Coordinates,
-    /// Where others are.
+    /// The coordinates of other nodes.
     places: ByPeer<Coordinates>,
     traffic: source_routing::Traffic,
-    /// A sum of all that it knew when it last chose: from the same it would choose the same.
+    /// A digest of the inputs of the last rewiring. The same inputs would give the same links.
     weighed: u64,
-    /// A sum of the link states from which it last found what it costs to reach all.
+    /// The link-state digest at the last report of this node's cost.
     judged: u64,
-    /// Epochs since it was started.
+    /// Epochs since the start.
     age: u64,
-    /// So many others answered when it last chose.
+    /// Number of candidates at the last rewiring.
     known: usize,
-    /// Epochs in a row in which it changed nothing.
+    /// Consecutive epochs without rewiring.
     calm: u64,
-    /// The same, but also somebody who comes or goes counts as a change.
+    /// Consecutive epochs without rewiring and without a node joining or leaving.
     quiet: u64,
-    /// Links that it has changed.
+    /// Total number of new links.
     rewired: u64,
-    /// The highest number that its own links had in an earlier life, as others remember it.
+    /// The highest sequence number of this node's own link state that others have sent back, as after a restart.
     past: u64,
-    /// Those whose links to it do not cost what they say.
+    /// Suspected cheaters, with the cost that each announced for its link to this node.
     doubted: BTreeMap<PeerId, u32>,
 }
 
-/// What a timer hands back.
+/// The timers of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Choose links anew, and ping all.
+    /// End of an epoch: rewire and ping the candidates.
     Epoch,
-    /// Ping those whom it has links to.
+    /// Heartbeat: ping the linked nodes.
     Beat,
-    /// Who has not answered this round of pings does not.
+    /// Timeout of this ping round.
     Late(u32),
-    /// See how much the way to the next one carries.
+    /// Send the next packet pair.
     Probe,
-    /// A parcel has not arrived.
+    /// Retransmission timeout of the packet with this sequence number.
     Parcel(u64),
-    /// Send the next parcel of the load.
+    /// Send the next packet of the synthetic load.
     Think,
 }
 
@@ -137,105 +137,106 @@ impl std::fmt::Debug for Timer {
     }
 }
 
-/// What a person or the layer above may ask.
+/// A request from a user or the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// `send 7 hello`: send this to a peer, by its number, over the overlay.
+    /// `send 7 hello`: routes a packet to the peer with this number.
     Send {
-        /// The number of the receiver.
+        /// The destination's peer number.
         to: u32,
-        /// What it gets.
+        /// The payload.
         bytes: Vec<u8>,
     },
-    /// The same for the layer above, which knows ids.
+    /// Routes a packet to the peer with this ID, for the layer above.
     Carry {
-        /// The receiver.
+        /// The destination.
         to: PeerId,
-        /// What it gets, once.
+        /// The payload, which the destination deduplicates.
         bytes: Vec<u8>,
     },
-    /// `explain`: say why it has its links.
+    /// `explain`: reports the utility of each link.
     Explain,
 }
 
-/// What a node reports.
+/// An event that a node reports.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Indication {
-    /// It has other links than before.
+    /// The node changed its links.
     Rewired {
-        /// These.
+        /// Its current links.
         links: Vec<PeerId>,
     },
-    /// A parcel came for it.
+    /// Delivery: a packet arrived for this node.
     Got {
-        /// From whom.
+        /// The source.
         from: PeerId,
-        /// What it says.
+        /// The payload.
         bytes: Vec<u8>,
     },
-    /// A parcel that it sent has arrived.
+    /// A packet that this node sent was acknowledged.
     Arrived {
-        /// At whom.
+        /// The destination.
         to: PeerId,
-        /// How often it was sent.
+        /// Number of transmissions.
         tries: u32,
-        /// Until the answer came.
+        /// The time from the first transmission to the acknowledgement.
         took: Duration,
     },
-    /// A parcel that it sent has not arrived, though it was sent again and again.
+    /// A packet was dropped, because no retransmission was acknowledged or too many packets were in flight.
     Lost {
-        /// For whom it was.
+        /// The destination.
         to: PeerId,
     },
-    /// Somebody's link to this node does not cost what it says.
+    /// Failed audit: the announced cost of a link to this node differs from the measured one.
     Doubted {
-        /// Whose.
+        /// The suspected cheater.
         peer: PeerId,
-        /// What it says, in microseconds.
+        /// The announced delay, in microseconds.
         said: u32,
-        /// What was measured.
+        /// The measured delay, in microseconds.
         measured: u32,
     },
-    /// Why it has its links; nodes are numbered by their places in this list.
+    /// The utility of each of this node's links.
     Explained {
-        /// Who has which number.
+        /// The peers that the explanation's node indices refer to.
         nodes: Vec<PeerId>,
-        /// The reasons.
+        /// The explanation.
         explanation: Explanation,
     },
 }
 
 impl Overlay {
-    /// Whom it has links to.
+    /// Returns the nodes that this one links to.
     #[must_use]
     pub fn links(&self) -> &[PeerId] {
         &self.links
     }
 
-    /// The links of all, as far as it has heard.
+    /// Returns this node's link-state database.
     #[must_use]
     pub const fn states(&self) -> &States {
         &self.states
     }
 
-    /// How far somebody is, one way, as last measured; none when it does not answer.
+    /// Returns the measured one-way delay to a node, or `None` if it is unmeasured or down.
     #[must_use]
     pub fn delay(&self, peer: PeerId) -> Option<Duration> {
         let is_up = !self.distances.is_down(peer);
         self.distances.micros(peer).filter(|_| is_up).map(|micros| Duration::from_micros(micros.into()))
     }
 
-    /// Who looks at some of the others only always comes to know further ones, and would never come to rest.
+    /// Whether this node is in its warm-up epochs. A sampling node has none: it keeps finding new candidates, and would
+    /// never converge.
     fn is_young(&self, cx: &Context<'_, Self>) -> bool {
         self.age <= YOUNG && cx.config.probes.is_none()
     }
 
-    /// All others that it knows.
+    /// Returns all other known nodes.
     fn others(&self, cx: &Context<'_, Self>) -> Vec<PeerId> {
         cx.neighbors.iter().chain(&self.strangers).copied().collect()
     }
 
-    /// Some do not answer any more: links to them are gone, and replaced now or in the next epoch.
+    /// Drops the links to nodes that are down. They are replaced immediately or in the next epoch.
     fn lose(&mut self, cx: &mut Context<'_, Self>, down: &[PeerId]) {
         let before = self.links.len();
         self.links.retain(|link| !down.contains(link));
@@ -249,14 +250,14 @@ impl Overlay {
         }
     }
 
-    /// Chooses its links. Returns what it knew, when that was worth a look.
+    /// Rewires and announces the links. Returns the view that it used, or `None` if no input has changed.
     fn choose(&mut self, cx: &mut Context<'_, Self>) -> Option<Map> {
         let known = [self.states.sum(), self.distances.sum(), self.widths.taken()];
         let weighed = known.into_iter().fold(1, |sum, part| mix(sum ^ part));
         let is_news = std::mem::replace(&mut self.weighed, weighed) != weighed;
         let map = is_news.then(|| {
             let mut map = Map::of(self, cx);
-            // Those who answer first are the nearest: whoever has come to know others beside them chooses as if for the first time.
+            // The first nodes to respond are the nearest. Once more are known, choose from scratch to avoid that bias.
             let known = map.known();
             if std::mem::replace(&mut self.known, known) < known && self.is_young(cx) {
                 map.links.clear();
@@ -280,10 +281,10 @@ impl Overlay {
         map
     }
 
-    /// Tells the others its links, when that is news.
+    /// Announces this node's link state, if it has changed significantly.
     fn tell(&mut self, cx: &mut Context<'_, Self>) {
         let (metric, times) = (cx.config.metric, cx.config.exaggeration(self.seat));
-        // A dearer link is one that carries less.
+        // For bandwidth, a higher cost is a lower value.
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
@@ -297,7 +298,7 @@ impl Overlay {
             return;
         }
         cx.relate("link", links.iter().map(|(to, _)| *to));
-        // The time, so that numbers grow also from one life to the next.
+        // Sequence numbers are timestamps, so that they keep increasing across restarts.
         let number =
             (cx.now.as_nanos() / 1_000_000 + 1).max(said.map_or(self.past, |said| said.number).saturating_add(1));
         let state = Arc::new(LinkState { node: cx.me, number, links });
@@ -305,13 +306,13 @@ impl Overlay {
         cx.send_all(self.links.iter().copied(), &Message::Links(vec![state]));
     }
 
-    /// Is this somebody whom it did not know? From now on it does.
+    /// Records a discovered node. Returns whether it is new and was admitted.
     fn meet(&mut self, cx: &Context<'_, Self>, peer: PeerId) -> bool {
         let has_room = cx.config.open && self.strangers.len() < STRANGERS_MAX;
         has_room && !cx.neighbors.contains(&peer) && self.strangers.insert(peer)
     }
 
-    /// Others told links: what is news goes on to those whom this node has links to.
+    /// Stores received link states, and floods the new ones over this node's links.
     fn handle_links(&mut self, cx: &mut Context<'_, Self>, from: PeerId, states: Vec<Arc<LinkState>>) {
         let (mut news, mut new, known) = (Vec::new(), Vec::new(), self.states.count());
         for state in states {
@@ -329,7 +330,7 @@ impl Overlay {
             self.quiet = 0;
         }
         self.ping(cx, new, false);
-        // From a life in which the clock was ahead: what this node says would be taken for old.
+        // The clock was ahead before a restart, so others would discard this node's link state as stale.
         if self.past > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.past) {
             self.tell(cx);
         }
@@ -339,7 +340,7 @@ impl Overlay {
         }
     }
 
-    /// Says how it fares.
+    /// Reports progress.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let goal = cx.config.steady + cx.config.parcels;
         let current = self.calm.min(cx.config.steady) + self.traffic.over;
@@ -349,7 +350,7 @@ impl Overlay {
         }
     }
 
-    /// An epoch is over.
+    /// Ends an epoch.
     fn epoch(&mut self, cx: &mut Context<'_, Self>) {
         self.age += 1;
         self.calm += 1;
@@ -369,9 +370,9 @@ impl Overlay {
     }
 }
 
-/// Does a node choose its links after so many quiet epochs?
+/// Whether a node rewires after this many stable epochs.
 fn chooses_after(quiet: u64) -> bool {
-    // Powers of two, so that the pauses are as long as they should be also where they get longer.
+    // Each interval is a power of two and so divides the longer ones, which avoids irregular gaps where it grows.
     let pause = 1 << (quiet / QUIET_PARTS).clamp(1, PAUSE_MAX).ilog2();
     quiet.is_multiple_of(pause)
 }
@@ -431,7 +432,7 @@ impl Protocol for Overlay {
         cx.show_requests(&[("explain", "Explain the choice of links"), ("send 7 hello", "Route a packet to a peer")]);
         self.traffic.begin_at(cx.now.as_nanos());
         self.ping_candidates(cx);
-        // Nodes are not to choose at the same time: each sees what the one before it did.
+        // Stagger the epochs, so that each node sees the previous node's rewiring.
         let (epoch, beat) = (cx.config.epoch, cx.config.beat);
         let first = cx.config.answer_within + cx.rng.between(Duration::ZERO, epoch.min(beat));
         cx.set_timer(first, Timer::Epoch);
@@ -447,12 +448,12 @@ impl Protocol for Overlay {
         match message {
             Message::Ping { round, sum } => {
                 cx.send(from, Message::Pong { round, coordinates: self.coordinates });
-                // Somebody new, or who was away for so long that it was forgotten.
+                // The sender may be new, or may have been forgotten after a long absence.
                 if self.meet(cx, from) {
                     self.ping(cx, vec![from], false);
                 }
                 if self.distances.is_down(from) {
-                    self.quiet = 0; // it is back, and perhaps nobody has a link to it
+                    self.quiet = 0; // the sender is back, and may have no incoming links
                 }
                 if sum.is_some_and(|sum| sum != self.states.sum()) {
                     cx.send(from, Message::Have { states: self.states.have(), is_answer: false });
@@ -500,7 +501,7 @@ impl Protocol for Overlay {
             Timer::Late(round) => {
                 let down = self.distances.close(round);
                 self.lose(cx, &down);
-                // Who comes back pings again.
+                // A forgotten node is rediscovered when it pings again.
                 self.strangers.retain(|peer| !self.distances.is_gone(*peer));
             }
             Timer::Probe => self.probe(cx),
@@ -512,7 +513,7 @@ impl Protocol for Overlay {
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
             Request::Send { to, bytes } => {
-                // Neighbors come in the order of their numbers, without this node's own.
+                // Neighbors are ordered by peer number and exclude this node.
                 let place = to.wrapping_sub(1 + u32::from(to > self.seat.peerid)) as usize;
                 if let Some(&to) = cx.neighbors.get(place).filter(|_| to != self.seat.peerid) {
                     self.send(cx, to, bytes, false);

@@ -7,7 +7,6 @@ use rumormill_core::property::{Peer, Property, World};
 
 use super::Overlay;
 
-/// What must hold.
 pub(super) fn properties() -> Vec<Property<Overlay>> {
     vec![
         Property::always_each("links_lead_somewhere", "no node has a link to itself or a duplicate link", links_differ),
@@ -21,14 +20,14 @@ pub(super) fn properties() -> Vec<Property<Overlay>> {
     ]
 }
 
-/// In experiments, ids are numbers.
+/// In experiments, a peer's ID is its number.
 fn id(peer: &Peer<'_, Overlay>) -> PeerId {
     PeerId(peer.seat.peerid.into())
 }
 
 fn links_differ(peer: &Peer<'_, Overlay>) -> bool {
     let (links, me) = (&peer.state.links, id(peer));
-    // This is asked after each event: for the usual few links, without a set of them.
+    // This runs after every event, so avoid allocating a set for the usual few links.
     let differ = match links.len() {
         0..=8 => links.iter().enumerate().all(|(nth, link)| !links[..nth].contains(link)),
         count => links.iter().collect::<BTreeSet<_>>().len() == count,
@@ -36,7 +35,7 @@ fn links_differ(peer: &Peer<'_, Overlay>) -> bool {
     differ && !links.contains(&me)
 }
 
-/// A number is the time of a change, and no change lies ahead.
+/// Sequence numbers are timestamps, so none may be in the future.
 fn known(peer: &Peer<'_, Overlay>) -> Result<(), String> {
     let (newest, latest) = (peer.state.states.newest(), peer.time.as_nanos() / 1_000_000 + 1_000);
     if newest <= latest { Ok(()) } else { Err(format!("it knows a link state of {newest} ms")) }

@@ -11,25 +11,25 @@ use smallvec::SmallVec;
 use super::map::Map;
 use super::{Indication, Message, Overlay, Timer};
 
-/// Parcels that a node has under way, at most; further ones are not taken.
+/// Maximum number of a node's packets in flight. Further ones are reported as lost.
 const OPEN_MAX: usize = 4_096;
 
-/// How often a parcel is sent before it is given up.
+/// Maximum number of transmissions of a packet.
 const TRIES_MAX: u32 = 10;
 
 /// The timeout for the first acknowledgement. It doubles with each retransmission.
 const INITIAL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// Parcels that a node remembers to have got, so that it gets none twice.
+/// Number of received packets remembered for deduplication.
 const SEEN_MAX: usize = 4_096;
 
-/// The most hops of a way.
+/// Maximum path length.
 const HOPS_MAX: usize = 64;
 
 /// The hops of a packet, ending with the receiver.
 type Path = SmallVec<[PeerId; 4]>;
 
-/// Those by whom a way goes; when it goes straight to the receiver, that one.
+/// Returns a path's intermediate nodes, or the destination if the path is a direct link.
 fn between(way: &[PeerId]) -> &[PeerId] {
     match way {
         [between @ .., _] if !between.is_empty() => between,
@@ -37,43 +37,43 @@ fn between(way: &[PeerId]) -> &[PeerId] {
     }
 }
 
-/// Parcels that a node has sent.
+/// The state of a node's outgoing and incoming packets.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Traffic {
     open: BTreeMap<u64, Open>,
     next: u64,
-    /// The best paths, as long as nobody's links change: `ways_for` is the sum of all.
+    /// Cached best paths, valid while the link-state digest equals `ways_for`.
     ways: BTreeMap<PeerId, Option<Path>>,
     ways_for: u64,
-    /// Those that it got last, by who sent them and their numbers, the oldest first.
+    /// Recently received packets, as (source, sequence number). `order` lists them oldest first.
     seen: BTreeSet<(PeerId, u64)>,
     order: VecDeque<(PeerId, u64)>,
-    /// Parcels of the made-up load that were sent, and that are over.
+    /// Number of synthetic packets sent. `over` counts those that were acknowledged or lost.
     sent: u64,
     pub(super) over: u64,
 }
 
-/// A parcel that is under way.
+/// A packet in flight.
 #[derive(Clone, Debug, Serialize)]
 struct Open {
     to: PeerId,
     bytes: Vec<u8>,
     tries: u32,
-    /// Nodes by which it did not get there.
+    /// The nodes on the paths that have timed out.
     avoided: Vec<PeerId>,
-    /// Whom it went by last, and the receiver.
+    /// The intermediate nodes of the last transmission, or the destination for a direct link.
     way: Path,
     since: Instant,
     is_load: bool,
 }
 
 impl Traffic {
-    /// Numbers of an earlier life are not used again: answers to them may still be under way.
+    /// Sets the first sequence number. Those from before a restart must not be reused, as acks may still be in flight.
     pub(super) fn begin_at(&mut self, number: u64) {
         self.next = number;
     }
 
-    /// Is this the first time that this parcel comes?
+    /// Records a received packet, and returns whether it is not a duplicate.
     fn is_new(&mut self, parcel: (PeerId, u64)) -> bool {
         if !self.seen.insert(parcel) {
             return false;
@@ -89,7 +89,7 @@ impl Traffic {
 }
 
 impl Overlay {
-    /// Sends something over the best path.
+    /// Sends a packet over the best path.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Self>, to: PeerId, bytes: Vec<u8>, is_load: bool) {
         if self.traffic.open.len() >= OPEN_MAX {
             return cx.indicate(Indication::Lost { to });
@@ -112,7 +112,7 @@ impl Overlay {
         open.avoided.extend(between(&std::mem::take(&mut open.way)));
         let mut way = self.best_path(cx, open.to, &open.avoided);
         if way.is_none() && !open.avoided.is_empty() {
-            // All have been tried: what failed may work again.
+            // Every path has been tried. Start over, because a failed node may have recovered.
             open.avoided.clear();
             way = self.best_path(cx, open.to, &[]);
         }
@@ -148,7 +148,7 @@ impl Overlay {
         way
     }
 
-    /// Hands a parcel to the next on its way, or has it.
+    /// Forwards a packet to its next hop, or delivers and acknowledges it if no hop remains.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, of: (PeerId, u64), path: Path, bytes: Vec<u8>) {
         match path.first() {
             Some(&next) if path.len() <= HOPS_MAX => cx.send(next, Message::Parcel { of, path, bytes }),
@@ -162,7 +162,7 @@ impl Overlay {
         }
     }
 
-    /// A parcel is there.
+    /// Handles a packet's acknowledgement.
     pub(super) fn handle_arrived(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(open) = self.traffic.open.remove(&number) else { return };
         cx.indicate(Indication::Arrived { to: open.to, tries: open.tries, took: cx.now.since(open.since) });
@@ -176,7 +176,7 @@ impl Overlay {
         }
     }
 
-    /// Sends the next parcel of the made-up load to anybody.
+    /// Sends the next packet of the synthetic load to a random node.
     pub(super) fn think(&mut self, cx: &mut Context<'_, Self>) {
         if self.traffic.sent >= cx.config.parcels {
             return;

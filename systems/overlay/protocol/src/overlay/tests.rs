@@ -10,7 +10,7 @@ use rumormill_sim::{Checks, Report, Settings, Simulation, StopRule};
 
 use super::*;
 
-/// An overlay, and what happens to it.
+/// A scenario: an overlay, its parameters and its faults.
 struct World {
     seed: u64,
     peers: u32,
@@ -20,7 +20,7 @@ struct World {
 }
 
 fn world(seed: u64, peers: u32, seconds: u64) -> World {
-    // A plane on which distances are delays.
+    // Delays are distances between random points in a plane.
     let mut rng = Rng::new(seed ^ 0x0e1a);
     let places: Vec<[f64; 2]> = (0..peers).map(|_| [rng.unit(), rng.unit()]).collect();
     let micros = |one: &[f64; 2], other: &[f64; 2]| {
@@ -120,7 +120,7 @@ fn whoever_exaggerates_is_doubted_by_those_it_has_links_to() {
 fn nodes_measure_what_ways_carry_and_take_the_wide_ones() {
     let reached = |policy: &str| {
         let mut world = world(5, 12, 900).with("metric", Value::Text("bandwidth".into()));
-        // Each third node has a narrow access: links carry 2 Mbit/s to and from it, 20 between others.
+        // Every third node has a 2 Mbit/s access link. Links between the others have 20 Mbit/s.
         let narrow = || Peers::Numbers(vec![3, 6, 9, 12]);
         let carries = |bits| Conditions { bandwidth: Some(bits), ..Conditions::default() };
         world.plan.network.conditions = carries(20_000_000);
@@ -138,7 +138,7 @@ fn nodes_measure_what_ways_carry_and_take_the_wide_ones() {
                 links.extend((truth == 20_000).then_some((u64::from(peer), to.0)));
             }
         }
-        // Who reaches whom over wide links alone.
+        // The transitive closure of the fast links.
         for _ in 0..12 {
             for &(from, by) in &links {
                 let further: Vec<_> = ways.iter().filter(|way| way.0 == by).map(|way| (from, way.1)).collect();
@@ -158,7 +158,7 @@ fn a_young_node_takes_small_gains_and_an_old_one_does_not() {
         let (simulation, _) = world.run(StopRule::TimeLimit);
         (1..=16).map(|peer| simulation.state(peer).unwrap().rewired).sum::<u64>()
     };
-    // The first three links of each are new, too.
+    // Each node's first three links also count as new.
     let young = rewired(60 * (YOUNG + 1));
     assert!(young > 16 * 3, "{young}");
     assert_eq!(rewired(60 * 3 * YOUNG), young);
@@ -197,7 +197,7 @@ fn a_node_whose_clock_went_back_is_heard_again() {
     let old = LinkState { node: PeerId(1), number: 9_000, links: [(PeerId(2), 7)].into_iter().collect() };
     node.message(PeerId(2), Message::Links(vec![old.into()]));
     assert_eq!((own(&node), node.state.links()), (9_001, &[][..]));
-    // Who lacks something says so once.
+    // A node that lacks a link state replies to a summary, but not to a reply.
     let have = |is_answer| Message::Have { states: vec![(PeerId(3), 5)], is_answer };
     let says = |effects: Vec<_>| {
         effects.iter().filter(|it| matches!(it, Effect::Send { message: Message::Have { .. }, .. })).count()
@@ -205,7 +205,7 @@ fn a_node_whose_clock_went_back_is_heard_again() {
     assert_eq!((says(node.message(PeerId(2), have(false))), says(node.message(PeerId(2), have(true)))), (1, 0));
 }
 
-/// Node 1 reaches 4 by 2 and by 3, and straight from neither.
+/// Node 1 reaches node 4 through 2 and through 3, but has no direct link to it.
 #[test]
 fn copies_go_by_ways_that_have_no_node_in_common_and_so_does_who_is_sent_again() {
     let node = |copies: u64| {
@@ -253,7 +253,7 @@ fn whoever_pings_an_open_node_is_known_to_it_also_after_it_was_forgotten() {
     };
     let ping = || Message::Ping { round: 1, sum: None };
     assert_eq!((pings(node.message(PeerId(9), ping())), pings(node.message(PeerId(9), ping()))), (1, 0));
-    // It is silent for very long.
+    // Node 9 stays silent until it is forgotten.
     node.timer(Timer::Late(1));
     for _ in 0..100 {
         for effect in node.timer(Timer::Epoch) {

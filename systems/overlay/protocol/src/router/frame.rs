@@ -5,47 +5,47 @@ use serde::{Deserialize, Serialize};
 
 use crate::overlay::LINKS_MAX;
 
-/// Bytes of a service's name, or of the reason why there is none, at most.
+/// Maximum length in bytes of a service name or of the reason for a refusal.
 pub const NAME_MAX: usize = 256;
 
-/// A stream, as both its ends call it.
+/// The ID of a stream, which both endpoints use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct StreamId {
-    /// Who has opened it.
+    /// The node that opened it.
     pub by: PeerId,
-    /// Its number there.
+    /// Its number at that node.
     pub number: u64,
 }
 
-/// What one end of a stream says to the other, or one node to another.
+/// A message between two routers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Frame {
-    /// Wants a stream to what is called this there.
+    /// Requests a stream to the named service.
     Open(StreamId, String),
-    /// It is open.
+    /// Accepts the stream.
     Accept(StreamId),
-    /// It is not, because of this.
+    /// Refuses the stream, with a reason.
     Refuse(StreamId, String),
-    /// Bytes, and where they belong.
+    /// Data at this offset.
     Data(StreamId, u64, #[serde(with = "serde_bytes")] Vec<u8>),
-    /// There is room for so many bytes in all.
+    /// Window update: the receiver may send up to this offset.
     Room(StreamId, u64),
-    /// Nothing comes after so many bytes.
+    /// The stream ends at this offset.
     End(StreamId, u64),
-    /// There is no such stream any more.
+    /// Aborts the stream.
     Reset(StreamId),
-    /// Why has the receiver the links that it has? With a number for the answer.
+    /// Requests the receiver's wiring report, with a request ID.
     Why(u64),
-    /// The answer.
+    /// The wiring report for this request ID.
     Because(u64, WiringReport),
 }
 
 /// A node's links with the utility of each.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WiringReport {
-    /// Whose they are.
+    /// The node.
     pub node: PeerId,
-    /// What it costs the node to reach all others, in milliseconds; none when it does not reach all.
+    /// Its cost of reaching all other nodes in milliseconds, or `None` if some are unreachable.
     pub cost: Option<f64>,
     /// Its links.
     pub links: Vec<LinkUtility>,
@@ -54,20 +54,20 @@ pub struct WiringReport {
 /// The utility of a link to the node that has it. Costs are in milliseconds, for reaching all other nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LinkUtility {
-    /// To whom it leads.
+    /// The link's target.
     pub to: PeerId,
-    /// What the link itself costs.
+    /// The link's own cost.
     pub direct: f64,
-    /// For how many others it is the first hop.
+    /// Number of destinations for which it is the first hop.
     pub carries: u32,
-    /// What it would cost without it; none when some could not be reached then.
+    /// The node's cost without this link, or `None` if some nodes would be unreachable.
     pub without: Option<f64>,
-    /// The best other link in its place, and what it would cost with that.
+    /// The best replacement, and the node's cost with it.
     pub instead: Option<(PeerId, f64)>,
 }
 
 impl Frame {
-    /// The frame in a parcel; none when no correct node could have sent it.
+    /// Decodes a packet's payload, or returns `None` if it is malformed.
     pub(super) fn read(bytes: &[u8]) -> Option<Self> {
         let frame: Self = postcard::from_bytes(bytes).ok()?;
         let is_sound = match &frame {
@@ -79,7 +79,7 @@ impl Frame {
     }
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
-        // It has only plain fields, and a vector takes all that comes.
+        // Encoding plain fields into a vector cannot fail.
         postcard::to_stdvec(self).unwrap_or_default()
     }
 }

@@ -27,46 +27,46 @@ use crate::overlay::{self, Overlay};
 use frame::Frame;
 use stream::Stream;
 
-/// Streams that end at a node, at most.
+/// Maximum number of streams per node.
 pub const STREAMS_MAX: usize = 4_096;
 
-/// Bytes that are written to a stream at once, at most.
+/// Maximum number of bytes in one write.
 pub const WRITE_MAX: usize = 64 << 10;
 
-/// A node of the overlay, as another one knows it.
+/// An overlay node, as another node knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Neighbor {
-    /// Which.
+    /// Its ID.
     pub node: PeerId,
-    /// How far it is, one way; none when it does not answer.
+    /// The one-way delay to it, or `None` if it is unmeasured or down.
     pub delay: Option<Duration>,
-    /// To whom it has links, and what it says that each costs, in microseconds.
+    /// Its links, with their announced costs in microseconds.
     pub links: Vec<(PeerId, u32)>,
 }
 
-/// A node.
+/// An overlay node that carries byte streams.
 #[derive(Clone, Debug, Serialize)]
 pub struct Router {
     overlay: Overlay,
     streams: BTreeMap<StreamId, Stream>,
-    /// Who was asked why it has its links, by the number of the question.
+    /// Pending requests for wiring reports: the queried node, by request ID.
     asked: BTreeMap<u64, PeerId>,
 }
 
 impl Router {
-    /// The overlay's part.
+    /// Returns the overlay layer.
     #[must_use]
     pub const fn overlay(&self) -> &Overlay {
         &self.overlay
     }
 
-    /// How many streams end at it.
+    /// Returns the number of streams that end at this node.
     #[must_use]
     pub fn streams(&self) -> usize {
         self.streams.len()
     }
 
-    /// All nodes that have said which links they have, this one too.
+    /// Returns all nodes with a known link state, including this one.
     fn neighbors(&self) -> Vec<Neighbor> {
         let neighbor = |state: &overlay::LinkState| Neighbor {
             node: state.node,
@@ -101,7 +101,7 @@ impl Router {
             Some(Frame::Accept(id)) => self.opened(cx, from, id),
             Some(Frame::Refuse(id, why)) => self.close(cx, from, id, Indication::Refused { stream: id, why }),
             Some(Frame::Data(id, offset, bytes)) => {
-                // Bytes may overtake the word that it is open.
+                // Data can overtake the `Accept` frame, and so implies it.
                 self.opened(cx, from, id);
                 self.handle_data(cx, from, id, offset, bytes);
             }
@@ -132,13 +132,13 @@ impl Router {
         }
     }
 
-    /// The stream with this name, if its other end is there.
+    /// Returns the stream with this ID, if its other endpoint is at `with`.
     fn stream(&mut self, with: PeerId, id: StreamId) -> Option<&mut Stream> {
         self.streams.get_mut(&id).filter(|stream| stream.with == with)
     }
 
     fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
-        // Both ends of a stream to oneself would have one name.
+        // A stream to this node itself is refused, because both endpoints would have the same ID.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
             return self.say(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
         }
@@ -149,7 +149,7 @@ impl Router {
         cx.indicate(Indication::Wanted { stream: id, service });
     }
 
-    /// The other end has agreed.
+    /// Marks a stream that this node requested as accepted.
     fn opened(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId) {
         let is_mine = id.by == cx.me;
         if let Some(stream) = self.stream(from, id).filter(|stream| is_mine && !stream.is_open) {
@@ -166,12 +166,12 @@ impl Router {
                 }
                 self.look_at_end(cx, id);
             }
-            // It was forgotten here, or the other does not keep to what was agreed.
+            // The stream is unknown here, or the sender violated flow control.
             _ => self.reset(cx, from, id),
         }
     }
 
-    /// Says when everything has come, and forgets a stream that is over.
+    /// Reports the end of a stream once all data has arrived, and removes the stream if both directions are finished.
     fn look_at_end(&mut self, cx: &mut Context<'_, Self>, id: StreamId) {
         let Some(stream) = self.streams.get(&id).filter(|stream| stream.is_at_end()) else { return };
         if stream.is_finished {
@@ -180,7 +180,7 @@ impl Router {
         cx.indicate(Indication::Ended { stream: id });
     }
 
-    /// Gives a stream up, and has the other end do so.
+    /// Aborts a stream at both endpoints.
     fn reset(&mut self, cx: &mut Context<'_, Self>, with: PeerId, id: StreamId) {
         self.close(cx, with, id, Indication::Broken { stream: id });
         self.say(cx, with, &Frame::Reset(id));
@@ -193,7 +193,7 @@ impl Router {
         }
     }
 
-    /// Something for a node did not arrive in minutes: no stream to it can go on.
+    /// Breaks all streams to a node after the overlay has given up on a packet to it.
     fn lose(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
         let lost: Vec<StreamId> =
             self.streams.iter().filter(|(_, stream)| stream.with == to).map(|(id, _)| *id).collect();
@@ -244,7 +244,7 @@ impl Stacks<Overlay> for Router {
 }
 
 impl Launch for Router {
-    /// The overlay's parameters.
+    /// Reads the overlay's parameters.
     fn config(parameters: &Parameters) -> Result<overlay::Config, ParameterError> {
         <Overlay as Launch>::config(parameters)
     }

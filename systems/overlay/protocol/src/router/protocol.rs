@@ -7,111 +7,111 @@ use super::stream::Stream;
 use super::{NAME_MAX, Neighbor, Router, STREAMS_MAX, StreamId, WRITE_MAX, WiringReport};
 use crate::overlay::{self, Overlay};
 
-/// What the layer above asks for.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Opens a stream to a service of a node.
     Open {
-        /// Which node.
+        /// The destination.
         to: PeerId,
-        /// A number that it never had for another stream, also in an earlier life.
+        /// A stream number that this node has never used, even before a restart.
         number: u64,
-        /// What the service is called there, at most [`NAME_MAX`] bytes.
+        /// The name of the service, at most [`NAME_MAX`] bytes.
         service: String,
     },
-    /// Agrees to a stream that another node wants.
+    /// Accepts an incoming stream.
     Accept(StreamId),
-    /// Does not agree.
+    /// Refuses an incoming stream, with a reason.
     Refuse(StreamId, String),
-    /// Sends these bytes, at most [`WRITE_MAX`] at once and only as far as there is [room](Indication::Room).
+    /// Sends at most [`WRITE_MAX`] bytes, which must fit in the [send window](Indication::Room).
     Write(StreamId, Vec<u8>),
-    /// So many of the bytes that came are read: others may follow.
+    /// Reports that this many received bytes were consumed, which advances the receive window.
     Read(StreamId, u64),
-    /// Sends nothing more.
+    /// Closes the sending direction.
     Finish(StreamId),
-    /// Gives the stream up, whatever is under way.
+    /// Aborts the stream and discards data in flight.
     Reset(StreamId),
-    /// Asks for all that this node knows of the overlay.
+    /// Requests this node's view of the topology.
     Map {
-        /// A number for the answer.
+        /// An ID that the response echoes.
         call: u64,
     },
-    /// Asks a node why it has its links.
+    /// Requests a node's wiring report.
     Explain {
-        /// Which node.
+        /// The node.
         node: PeerId,
-        /// A number for the answer, not in use.
+        /// An ID that the response echoes. It must not be in use.
         call: u64,
     },
 }
 
-/// What the layer above hears.
+/// An event that the router reports to the layer above.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Indication {
-    /// From the overlay.
+    /// An indication of the overlay layer.
     Overlay(overlay::Indication),
-    /// Another node wants a stream to a service here: accept or refuse it.
+    /// Incoming stream: another node requests a local service. Accept or refuse it.
     Wanted {
-        /// Which.
+        /// The stream.
         stream: StreamId,
-        /// To what.
+        /// The name of the service.
         service: String,
     },
     /// A stream is open: [`WINDOW`](super::WINDOW) bytes may be written.
     Opened {
-        /// Which.
+        /// The stream.
         stream: StreamId,
     },
-    /// The other node does not want it.
+    /// The stream was refused.
     Refused {
-        /// Which.
+        /// The stream.
         stream: StreamId,
-        /// Why.
+        /// The reason.
         why: String,
     },
-    /// So many bytes may be written in all.
+    /// Window update: more bytes may be written.
     Room {
-        /// To which stream.
+        /// The stream.
         stream: StreamId,
-        /// Counted from its beginning.
+        /// The offset up to which bytes may be written.
         upto: u64,
     },
-    /// The next bytes.
+    /// The next bytes of a stream, in order.
     Data {
-        /// Of which stream.
+        /// The stream.
         stream: StreamId,
-        /// These.
+        /// The bytes.
         bytes: Vec<u8>,
     },
-    /// The other end sends nothing more.
+    /// The other endpoint has closed its sending direction, and all its data has arrived.
     Ended {
-        /// Of which stream.
+        /// The stream.
         stream: StreamId,
     },
-    /// A stream cannot go on.
+    /// A stream was reset, or its other endpoint is unreachable.
     Broken {
-        /// Which.
+        /// The stream.
         stream: StreamId,
     },
-    /// What this node knows of the overlay.
+    /// This node's view of the topology.
     Mapped {
-        /// The number of the question.
+        /// The request's ID.
         call: u64,
-        /// All nodes, itself too.
+        /// All nodes, including this one.
         neighbors: Vec<Neighbor>,
     },
-    /// Why a node has its links.
+    /// A node's wiring report.
     Explained {
-        /// The number of the question.
+        /// The request's ID.
         call: u64,
-        /// The answer.
+        /// The report.
         account: WiringReport,
     },
-    /// A peer sent what no correct one would.
+    /// A peer sent a message that violates the protocol.
     Misbehaved {
-        /// Who.
+        /// The sender.
         peer: PeerId,
-        /// What it did.
+        /// A description of the violation.
         why: &'static str,
     },
 }

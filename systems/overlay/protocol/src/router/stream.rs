@@ -5,40 +5,39 @@ use std::collections::BTreeMap;
 use rumormill_core::PeerId;
 use serde::Serialize;
 
-/// Bytes that may be under way in each direction, or wait for whoever reads them.
+/// The flow-control window: the maximum number of bytes in flight or unread in each direction.
 pub const WINDOW: u64 = 1 << 20;
 
 /// The receiver sends a window update after this many bytes have been read.
 const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 
-/// One end of a stream.
+/// One endpoint of a stream.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Stream {
-    /// Who has the other end.
+    /// The node with the other endpoint.
     pub(super) with: PeerId,
-    /// Have both sides agreed to it?
+    /// Whether the stream has been accepted.
     pub(super) is_open: bool,
-    /// Bytes that were sent, and how many may be in all.
+    /// Bytes sent. `allowed` is the limit that the other endpoint has granted.
     sent: u64,
     allowed: u64,
-    /// Nothing more is sent.
+    /// Whether the sending direction is closed.
     pub(super) is_finished: bool,
-    /// Bytes that came without a gap; how many of those were read; and how many the other may send in all.
+    /// Bytes received in order. `read` counts those consumed, and `granted` is the other endpoint's limit.
     received: u64,
     read: u64,
     granted: u64,
-    /// What came before its turn, by where it belongs.
+    /// Out-of-order data, by offset.
     early: BTreeMap<u64, Vec<u8>>,
-    /// Where the other has finished.
+    /// The final offset, once the other endpoint has finished.
     end: Option<u64>,
 }
 
-/// The other end sends what it may not.
+/// The other endpoint exceeded the window or contradicted its final offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Overrun;
 
 impl Stream {
-    /// With the other end at a node.
     pub(super) fn new(with: PeerId) -> Self {
         Self {
             with,
@@ -54,7 +53,7 @@ impl Stream {
         }
     }
 
-    /// Where so many bytes belong that are sent next; none when they may not be.
+    /// Reserves `length` bytes and returns their offset, or `None` if the stream is not writable or the window is full.
     pub(super) fn send(&mut self, length: usize) -> Option<u64> {
         let (offset, upto) = (self.sent, self.sent + length as u64);
         if !self.is_open || self.is_finished || upto > self.allowed {
@@ -64,19 +63,19 @@ impl Stream {
         Some(offset)
     }
 
-    /// Nothing more is sent: where it ends, unless that was said already.
+    /// Closes the sending direction. Returns the final offset on the first call.
     pub(super) fn finish(&mut self) -> Option<u64> {
         (!std::mem::replace(&mut self.is_finished, true)).then_some(self.sent)
     }
 
-    /// The other end has room for so many bytes in all. True when that is more than before.
+    /// Applies a window update, and returns whether it raised the limit.
     pub(super) fn allow(&mut self, upto: u64) -> bool {
         let is_more = upto > self.allowed;
         self.allowed = self.allowed.max(upto);
         is_more
     }
 
-    /// Bytes came: returns those whose turn it is now, in their order. What is there already comes to nothing.
+    /// Stores received data, and returns the chunks that are now in order. Duplicates are ignored.
     pub(super) fn receive(&mut self, offset: u64, bytes: Vec<u8>) -> Result<Vec<Vec<u8>>, Overrun> {
         let upto = offset.checked_add(bytes.len() as u64).ok_or(Overrun)?;
         if upto > self.granted || self.end.is_some_and(|end| upto > end) {
@@ -93,7 +92,7 @@ impl Stream {
         Ok(ready)
     }
 
-    /// The other end sends nothing after this many bytes.
+    /// Records the final offset.
     pub(super) fn end_at(&mut self, end: u64) -> Result<(), Overrun> {
         if end > self.granted || end < self.received || self.end.is_some_and(|known| known != end) {
             return Err(Overrun);
@@ -102,12 +101,12 @@ impl Stream {
         Ok(())
     }
 
-    /// Has everything come that the other end sends?
+    /// Whether all data up to the final offset has arrived.
     pub(super) fn is_at_end(&self) -> bool {
         self.end == Some(self.received)
     }
 
-    /// The layer above has read so many bytes: how many the other end may send in all now, when it should hear that.
+    /// Records consumed bytes. Returns the new limit if a window update is due.
     pub(super) fn read(&mut self, bytes: u64) -> Option<u64> {
         self.read = (self.read + bytes).min(self.received);
         let grant = self.read + WINDOW;
@@ -138,7 +137,7 @@ mod tests {
                 parts.push((offset, (0..length).map(|place| (offset as usize + place) as u8).collect()));
             }
             let whole: Vec<u8> = parts.iter().flat_map(|(_, bytes)| bytes.clone()).collect();
-            // Some come twice.
+            // Duplicate some chunks.
             let again: Vec<_> = parts.iter().step_by(3).cloned().collect();
             parts.extend(again);
             rumormill_core::Rng::new(seed).shuffle(&mut parts);

@@ -4,34 +4,34 @@ use std::time::Duration;
 
 use rumormill_core::membership::Rules;
 
-/// Where nodes find the tracker: `BOOTSTRAP_PORT`.
+/// The tracker's default port: `BOOTSTRAP_PORT`.
 pub const PORT: u16 = 61_223;
 
-/// A reply that would have this many bytes comes in segments: `PKT_LIMIT`.
+/// A reply of this many bytes or more is split into segments: `PKT_LIMIT`.
 pub const PACKET_BYTES: usize = 8_190;
 
-/// The longest line without its end that is read: `MAX_LENGTH`.
+/// Maximum length of a received line, without its terminator: `MAX_LENGTH`.
 pub const LINE_BYTES: usize = 16_384;
 
-/// Updates are numbered modulo this: `PKT_IDS_LIMIT`.
+/// The modulus of update sequence numbers: `PKT_IDS_LIMIT`.
 pub const NUMBERS: u16 = 5_000;
 
-/// How a tracker works.
+/// The configuration of a tracker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// How often nodes announce themselves: `REWIRING_PERIOD`.
+    /// Interval between a node's announcements: `REWIRING_PERIOD`.
     pub epoch: Duration,
-    /// How often the tracker looks for nodes that are gone: `REMOVE_PERIOD`.
+    /// Interval between sweeps for failed nodes: `REMOVE_PERIOD`.
     pub sweep_every: Duration,
-    /// How long a node may take to answer a probe: `PING_TIMEOUT`.
+    /// Timeout of a probe: `PING_TIMEOUT`.
     pub probe_timeout: Duration,
-    /// How often it is probed before it counts as silent.
+    /// Number of failed probes after which a node counts as unresponsive.
     pub probes: u32,
-    /// So long a node that is gone is remembered, and an update that was seen: `ERASE_HASH`.
+    /// How long removed nodes and the hashes of seen updates are remembered: `ERASE_HASH`.
     pub remember: Duration,
-    /// The most nodes of the overlay.
+    /// Maximum number of nodes in the overlay.
     pub nodes_max: usize,
-    /// The most nodes that a newcomer is told of; all without.
+    /// Maximum number of nodes in the reply to a registration, or `None` for all.
     pub told_max: Option<usize>,
 }
 
@@ -50,13 +50,13 @@ impl Default for Config {
 }
 
 impl Config {
-    /// A node that is silent for longer is suspected, and gone when it does not answer a probe.
+    /// Returns the silence after which a node is suspected. It is then removed if it fails the probes.
     #[must_use]
     pub fn silence(&self) -> Duration {
         self.epoch * 3
     }
 
-    /// By which rules nodes are there, or gone.
+    /// Returns the rules for the membership table.
     pub(super) fn rules(&self) -> Rules {
         Rules {
             silence: self.silence(),

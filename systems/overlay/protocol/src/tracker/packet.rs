@@ -7,7 +7,7 @@
 //!                  RMV@node  RMV@node@reporter       a node is suspected
 //! from the tracker REG{@node}#{@node@node@cost|}     all nodes and links
 //!                  OVER{@node}[SEG]  NET{@node@node@cost|}[SEG]    the same in lines; SEG: continued in the next line
-//!                  NACK@reason                       refused
+//!                  NACK@reason                       a rejection
 //! between nodes    UPT@hash@id{@node@node@cost|}     a forwarded update
 //!                  TRD@                              the link is torn down
 //! ```
@@ -22,10 +22,10 @@ use serde::{Deserialize, Serialize};
 
 use super::config::{NUMBERS, PACKET_BYTES};
 
-/// Marks a line that goes on in the next one.
+/// The suffix of a line that continues in the next one.
 const SEGMENT: &str = "SEG";
 
-/// The longest name of a node.
+/// Maximum length of a node's address.
 const NAME_BYTES: usize = 255;
 
 /// The address of a node, `host:port`: a name, an IPv4 address, or an IPv6 address in brackets.
@@ -34,7 +34,7 @@ const NAME_BYTES: usize = 255;
 pub struct Node(Arc<str>);
 
 impl Node {
-    /// The address in this text, if it is one.
+    /// Parses an address, or returns `None` if it is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (host, port) = text.rsplit_once(':')?;
@@ -48,20 +48,20 @@ impl Node {
         (is_host && is_port && text.len() <= NAME_BYTES).then(|| Self(text.into()))
     }
 
-    /// Its host.
+    /// Returns the host, without brackets.
     #[must_use]
     pub fn host(&self) -> &str {
         self.0.rsplit_once(':').map_or("", |(host, _)| host).trim_matches(['[', ']'])
     }
 
-    /// Where it echoes what it is sent: one port above its own.
+    /// Returns the host and port of the node's echo service, which is one above its own port.
     #[must_use]
     pub fn echo(&self) -> Option<(&str, u16)> {
         let port: u16 = self.0.rsplit_once(':')?.1.parse().ok()?;
         Some((self.host(), port.checked_add(1)?))
     }
 
-    /// As it is written.
+    /// Returns the address as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -94,7 +94,7 @@ impl From<Node> for String {
     }
 }
 
-/// What a link costs, in millionths of a millisecond.
+/// The cost of a link, in millionths of a millisecond.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cost(pub u64);
 
@@ -113,7 +113,7 @@ impl Cost {
         Some(Self(whole.parse::<u64>().ok()? * 1_000_000 + format!("{part:0<6}").parse::<u64>().ok()?))
     }
 
-    /// In milliseconds.
+    /// Returns the cost in milliseconds.
     #[must_use]
     pub fn ms(self) -> f64 {
         self.0 as f64 / 1e6
@@ -133,33 +133,33 @@ impl fmt::Display for Cost {
 /// A link from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
-    /// Whose it is.
+    /// The node that has the link.
     pub source: Node,
-    /// To whom it leads.
+    /// The node that it leads to.
     pub target: Node,
-    /// What it costs.
+    /// Its cost.
     pub cost: Cost,
 }
 
-/// By what updates that were seen before are recognized.
+/// Update ID: the hash and sequence number by which duplicate and stale updates are recognized.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamp {
     /// The SHA-1 of source, time and number, in 40 hexadecimal digits.
     pub hash: String,
-    /// Counts updates, modulo [`NUMBERS`].
+    /// The sequence number, modulo [`NUMBERS`].
     pub number: u16,
 }
 
-/// Why something was refused.
+/// The reason for a rejection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// The line is none of the protocol's.
+    /// The line is malformed.
     Syntax,
-    /// The node is not registered, or not any more: it is to register again.
+    /// The node is not registered or was removed, and must register again.
     Unknown,
     /// The line is too long.
     TooLong,
-    /// There is no room for another node.
+    /// The tracker has reached its node limit.
     Full,
 }
 
@@ -171,23 +171,23 @@ const REASONS: [(Reason, &str); 4] =
 pub enum Packet {
     /// `REG@node`: a node registers.
     Register(Node),
-    /// `UPT`: all links of a node. Without any, the source must be named.
+    /// `UPT`: all links of a node. An update without links names its source explicitly.
     Update {
-        /// Whose links.
+        /// The node.
         source: Node,
-        /// All of them.
+        /// All its links.
         links: Vec<Link>,
-        /// Between nodes there is always one.
+        /// The update ID, which is always present between nodes.
         stamp: Option<Stamp>,
     },
     /// `RMV`: a node is suspected to have failed, or announces its own departure.
     Remove {
-        /// Which.
+        /// The suspected node.
         node: Node,
-        /// Who says so.
+        /// The reporter.
         by: Option<Node>,
     },
-    /// `TRD@`: the sender gives up its link to the receiver.
+    /// `TRD@`: the sender tears down its link to the receiver.
     TearDown,
     /// `REG{@node}#{...}`: all nodes and links.
     Overlay {
@@ -196,26 +196,26 @@ pub enum Packet {
         /// The links.
         links: Vec<Link>,
     },
-    /// `OVER`: nodes.
+    /// `OVER`: one segment of the node list.
     Nodes {
-        /// Some of them.
+        /// The nodes in this segment.
         nodes: Vec<Node>,
-        /// More come in the next line.
+        /// Whether the list continues in the next line.
         more: bool,
     },
-    /// `NET`: links.
+    /// `NET`: one segment of the link list.
     Links {
-        /// Some of them.
+        /// The links in this segment.
         links: Vec<Link>,
-        /// More come in the next line.
+        /// Whether the list continues in the next line.
         more: bool,
     },
-    /// `NACK@reason`.
+    /// `NACK@reason`: a rejection.
     Refused(Reason),
 }
 
 impl Packet {
-    /// The packet in a line without its end.
+    /// Parses a line without its terminator.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         let segment = |rest: &'_ str| match rest.strip_suffix(SEGMENT) {
@@ -251,7 +251,7 @@ impl Packet {
     }
 }
 
-/// `hash@id@node`, `hash@id{@node@node@cost|}` or `{@node@node@cost|}`, without the first `@`.
+/// Parses `hash@id@node`, `hash@id{@node@node@cost|}`, or `{@node@node@cost|}` without its first `@`.
 fn read_update(rest: &str) -> Option<Packet> {
     let (stamp, links) = match rest.split_once('@') {
         Some((hash, after)) if hash.len() == 40 && hash.bytes().all(|digit| digit.is_ascii_hexdigit()) => {
@@ -297,7 +297,7 @@ impl fmt::Display for Link {
     }
 }
 
-/// As a line without its end.
+/// Formats the packet as a line without its terminator.
 impl fmt::Display for Packet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let nodes = |nodes: &[Node]| nodes.iter().map(|node| format!("@{node}")).collect::<String>();
@@ -326,7 +326,7 @@ impl fmt::Display for Packet {
     }
 }
 
-/// What a newcomer is told: in one line, or when that would be too long in several.
+/// Returns the reply to a registration: one line, or several segments if one would be too long.
 #[must_use]
 pub fn overlay_lines(nodes: Vec<Node>, links: Vec<Link>) -> Vec<Packet> {
     let node_bytes = |node: &Node| node.as_str().len() + 1;
@@ -342,7 +342,7 @@ pub fn overlay_lines(nodes: Vec<Node>, links: Vec<Link>) -> Vec<Packet> {
     nodes.chain(links).collect()
 }
 
-/// Cuts a list so that each part fits a line; at least one part.
+/// Splits a list into at least one part, each of which fits in a line.
 fn segments<T>(all: Vec<T>, head: usize, bytes_of: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let (mut parts, mut bytes) = (vec![Vec::new()], head + SEGMENT.len());
     for one in all {
@@ -359,10 +359,10 @@ fn segments<T>(all: Vec<T>, head: usize, bytes_of: impl Fn(&T) -> usize) -> Vec<
     parts
 }
 
-/// For the fuzzer: whatever comes is a packet that is written as it came, or none.
+/// Fuzz target: checks that every line that parses survives a round trip.
 ///
 /// # Panics
-/// When what was read does not come back from what is written of it.
+/// If a formatted packet does not parse to the same packet.
 pub fn fuzz_packet(bytes: &[u8]) {
     for line in String::from_utf8_lossy(bytes).lines() {
         if let Some(packet) = Packet::parse(line) {
@@ -385,7 +385,7 @@ mod tests {
         Link { source: node(one), target: node(other), cost: Cost(cost) }
     }
 
-    /// A transcript of each kind of line: what is written here is what goes over the wire.
+    /// Pins the wire format of each kind of line.
     #[test]
     fn lines_are_written_and_read_exactly_so() {
         let hash = "0123456789abcdef0123456789abcdef01234567";

@@ -10,27 +10,27 @@ use serde::{Deserialize, Serialize};
 use super::config::{Config, LINE_BYTES, NUMBERS};
 use super::packet::{Cost, Link, Node, Packet, Reason, Stamp, overlay_lines};
 
-/// Updates that are remembered to have been seen, at most.
+/// Maximum number of update hashes remembered for deduplication.
 const SEEN_MAX: usize = 100_000;
 
-/// What a node says of itself.
+/// The state that a node has announced.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Announced {
     /// Its links.
     pub links: Vec<(Node, Cost)>,
-    /// The number of its last update; none when any will do.
+    /// The sequence number of its last update, or `None` if any number is accepted.
     number: Option<u16>,
 }
 
 /// A node of the overlay.
 pub type Member = membership::Member<Announced>;
 
-/// What becomes of a line: what is said to whoever sent it, and whether that is all.
+/// The tracker's response to a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// The lines of the answer.
+    /// The lines to send.
     pub lines: Vec<Packet>,
-    /// The connection is closed then.
+    /// Whether to close the connection afterwards.
     pub close: bool,
 }
 
@@ -44,44 +44,44 @@ impl Reply {
     }
 }
 
-/// Who is in the overlay. Without I/O: it is told lines and the time, and says what to answer and whom to probe.
+/// The sans-I/O tracker: it takes lines and the current time, and returns replies and the nodes to probe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tracker {
     #[serde(skip)]
     config: Config,
     roll: MembershipTable<Node, Announced>,
-    /// Updates that were seen, and when they may be forgotten.
+    /// The hashes of seen updates, with their expiry times.
     #[serde(skip)]
     seen: BTreeMap<String, Instant>,
 }
 
 impl Tracker {
-    /// A tracker of an empty overlay.
+    /// Creates a tracker without nodes.
     #[must_use]
     pub fn new(config: Config) -> Self {
         Self { config, roll: MembershipTable::new(config.rules()), seen: BTreeMap::new() }
     }
 
-    /// The same, working like this: that is not saved with what it knows.
+    /// Replaces the configuration, which is not serialized with the state.
     #[must_use]
     pub fn with(self, config: Config) -> Self {
         Self { config, roll: self.roll.with(config.rules()), ..self }
     }
 
-    /// Goes on after it was away. As it has heard nobody in the meantime, nobody's silence until now counts.
+    /// Resumes after downtime. The tracker could not hear any node meanwhile, so silence until `now` does not count.
     #[must_use]
     pub fn resumed(mut self, now: Instant) -> Self {
         self.roll.resume(now);
         self
     }
 
-    /// The nodes of the overlay.
+    /// Returns the nodes of the overlay.
     #[must_use]
     pub const fn members(&self) -> &BTreeMap<Node, Member> {
         self.roll.members()
     }
 
-    /// All links.
+    /// Returns all links.
     pub fn links(&self) -> impl Iterator<Item = Link> {
         self.members().iter().flat_map(|(source, member)| {
             let link =
@@ -90,7 +90,7 @@ impl Tracker {
         })
     }
 
-    /// Somebody sent a line. `from` is the address from which the connection comes, without its port.
+    /// Handles a line. `from` is the connection's source address, without the port.
     pub fn hear(&mut self, line: &str, from: &str, now: Instant) -> Reply {
         if line.len() > LINE_BYTES {
             return Reply::refused(Reason::TooLong);
@@ -106,15 +106,15 @@ impl Tracker {
         }
     }
 
-    /// A node registers, for the first time or again: it hears who else is there.
+    /// Registers a new or known node, and replies with the overlay's nodes and links.
     pub fn add_overlay_node(&mut self, node: Node, now: Instant) -> Reply {
         let Some(member) = self.roll.register(&node, now) else { return Reply::refused(Reason::Full) };
-        // Whoever boots again may count its updates from the beginning.
+        // A restarted node may number its updates from the beginning.
         member.about.number = None;
         Reply { lines: self.overlay(&node), close: false }
     }
 
-    /// What a newcomer is told: all, or as many as are allowed, those that come after it.
+    /// Returns the reply to a registration: up to `told_max` nodes, from the new one onwards, and the links among them.
     fn overlay(&self, newcomer: &Node) -> Vec<Packet> {
         let most = self.config.told_max.unwrap_or(usize::MAX);
         let after = self.members().range(newcomer.clone()..).chain(self.members().range(..newcomer.clone()));
@@ -125,7 +125,7 @@ impl Tracker {
         overlay_lines(nodes, links)
     }
 
-    /// A node announces its links: they take the place of all that it had.
+    /// Handles an update, which replaces all of a node's links.
     pub fn update_neighbors(&mut self, source: Node, links: Vec<Link>, stamp: Option<Stamp>, now: Instant) -> Reply {
         let silence = self.config.remember;
         let Some(member) = self.roll.member_mut(&source) else { return Reply::refused(Reason::Unknown) };
@@ -144,7 +144,7 @@ impl Tracker {
             }
             None => true,
         };
-        // An old one that comes again is no sign of life: anybody may have kept it.
+        // A stale or duplicate update does not show that the node is alive: it may be a replay.
         if is_new {
             member.about.links = links.into_iter().map(|link| (link.target, link.cost)).collect();
             member.lives(now, Event::Update);
@@ -152,7 +152,7 @@ impl Tracker {
         Reply::done()
     }
 
-    /// Somebody says that a node is gone. Only nodes of the overlay are heard, and only the node itself is believed at once.
+    /// Handles a failure report. Only reports from members' hosts count, and only a node's own removes it immediately.
     pub fn mark_remove(&mut self, node: &Node, by: Option<Node>, from: &str, now: Instant) {
         let is_local = |other: &Node| other.host() == from;
         if by.as_ref() == Some(node) && is_local(node) {
@@ -170,44 +170,44 @@ impl Tracker {
         }
     }
 
-    /// Looks for nodes that may be gone: those that are returned are to be probed, and [`Tracker::probed`] to hear of it.
+    /// Sweeps for suspects and returns them. The caller probes each, and passes the result to [`Tracker::probed`].
     pub fn periodic_rmv(&mut self, now: Instant) -> Vec<Node> {
         self.seen.retain(|_, until| *until > now);
         self.roll.sweep(now)
     }
 
-    /// Nodes that may be gone.
+    /// Returns the suspected nodes.
     #[must_use]
     pub fn suspects(&self) -> Vec<Node> {
         self.roll.suspects()
     }
 
-    /// A node answered a probe, or did not, however often it was asked.
+    /// Records whether a node responded to any of its probes.
     pub fn probed(&mut self, node: &Node, answered: bool, now: Instant) {
         if self.roll.probed(node, answered, now).is_some() {
             self.cut(node);
         }
     }
 
-    /// No link leads to a node that is gone.
+    /// Removes all links to a removed node.
     fn cut(&mut self, node: &Node) {
         self.roll.members_mut().for_each(|member| member.about.links.retain(|(target, _)| target != node));
     }
 
-    /// Who has gone of late.
+    /// Returns the recently removed nodes.
     #[must_use]
     pub const fn gone(&self) -> &BTreeMap<Node, Gone> {
         self.roll.gone()
     }
 
-    /// How it works.
+    /// Returns the configuration.
     #[must_use]
     pub const fn config(&self) -> &Config {
         &self.config
     }
 }
 
-/// Does an update come after another one, when numbers begin anew after [`NUMBERS`]? (RFC 1982.)
+/// Whether `number` follows `last` in serial number arithmetic modulo [`NUMBERS`] (RFC 1982).
 fn is_newer(number: u16, last: u16) -> bool {
     (1..NUMBERS / 2).contains(&((number + NUMBERS - last) % NUMBERS))
 }

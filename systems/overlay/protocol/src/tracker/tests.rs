@@ -16,7 +16,7 @@ fn at(seconds: u64) -> Instant {
     Instant::from_nanos(seconds * 1_000_000_000)
 }
 
-/// A node announces a link to the next one.
+/// Announces a link from this node to the next one.
 fn announce(tracker: &mut Tracker, number: u64, now: u64) -> Reply {
     let line = format!("UPT@{}@{}@10|", node(number), node(number + 1));
     tracker.hear(&line, &format!("10.0.0.{number}"), at(now))
@@ -30,12 +30,12 @@ fn registered(nodes: u64) -> Tracker {
     tracker
 }
 
-/// What happened, and in which second.
+/// Returns events as (second, event).
 fn told<'a>(events: impl IntoIterator<Item = &'a EventRecord>) -> Vec<(u64, Event)> {
     events.into_iter().map(|happened| (happened.at.as_nanos() / 1_000_000_000, happened.event)).collect()
 }
 
-/// Sweeps at this second; of the suspects, only these answer.
+/// Sweeps at this second. `answers` decides which suspects respond to their probes.
 fn sweep(tracker: &mut Tracker, now: u64, answers: impl Fn(&Node) -> bool) {
     let config = *tracker.config();
     for suspect in tracker.periodic_rmv(at(now)) {
@@ -54,7 +54,7 @@ fn the_living_stay_and_the_dead_go_whoever_says_what() {
     for seed in 1..=rumormill_test_kit::scaled(100, 1_000) {
         let mut rng = Rng::new(seed);
         let mut tracker = registered(10);
-        // Nodes 1 to 5 live, though no probe reaches 4 and 5; 6 to 10 crash. All slander whom they like.
+        // Nodes 1 to 5 stay up, though no probe reaches 4 and 5. Nodes 6 to 10 crash. All send false reports.
         let crash: BTreeMap<u64, u64> = (6..=10).map(|number| (number, 60 + rng.below(400))).collect();
         let phase: Vec<u64> = (0..=10).map(|_| rng.below(60)).collect();
         let mut last: BTreeMap<u64, u64> = (1..=10).map(|number| (number, 0)).collect();
@@ -69,7 +69,7 @@ fn the_living_stay_and_the_dead_go_whoever_says_what() {
                     reported.remove(&number);
                 }
                 if rng.chance(0.1) {
-                    // Only of itself a node is believed.
+                    // Never the reporter itself, because that report would remove it.
                     let victim = (number + rng.below(9)) % 10 + 1;
                     let line = format!("RMV@{}@{}", node(victim), node(number));
                     tracker.hear(&line, &format!("10.0.0.{}", if rng.chance(0.5) { number } else { 99 }), at(now));
@@ -113,7 +113,7 @@ fn a_crash_that_two_report_is_gone_within_150_seconds() {
     }
 }
 
-/// (a) One report removed a node that lived. (b) Signs of life did not count. (i) A crash that nobody reported stayed.
+/// egoTracker removed a live node after one report, ignored signs of life, and kept a crashed node that was not reported.
 #[test]
 fn reports_remove_nobody_and_silence_does() {
     let mut tracker = registered(6);
@@ -131,7 +131,7 @@ fn reports_remove_nobody_and_silence_does() {
     assert_eq!(tracker.members().keys().collect::<Vec<_>>(), [&node(2)], "all others were silent");
 }
 
-/// What became of a node is known for a while, also when it is back.
+/// A removed node's history is kept for a while, and continues if it registers again.
 #[test]
 fn the_past_of_a_node_outlives_it() {
     let mut tracker = registered(3);
@@ -145,7 +145,7 @@ fn the_past_of_a_node_outlives_it() {
     assert_eq!(told(&tracker.gone()[&node(3)].events).last(), Some(&(220, Event::Leave)));
 }
 
-/// (c) Whoever was removed stayed invisible. (d) Who registered again got an empty line.
+/// In egoTracker a removed node stayed invisible, and a repeated registration got an empty line.
 #[test]
 fn who_was_removed_hears_so_and_comes_back() {
     let mut tracker = registered(3);
@@ -160,7 +160,7 @@ fn who_was_removed_hears_so_and_comes_back() {
     assert_eq!(tracker.members()[&node(3)].incarnation, 2);
 }
 
-/// (e) After 5,000 updates, or when it booted again, a node was not heard any more.
+/// egoTracker ignored a node after 5,000 updates or a restart.
 #[test]
 fn updates_go_on_after_their_numbers_begin_anew() {
     let mut tracker = registered(3);
@@ -180,7 +180,6 @@ fn updates_go_on_after_their_numbers_begin_anew() {
     assert_eq!(tracker.members()[&node(1)].about.links[0].0, node(3), "that was seen before");
 }
 
-/// (f), (g): segments are in the packets' tests. (h) A probe that is lost counts: it is an event.
 #[test]
 fn a_probe_that_fails_is_recorded() {
     let mut tracker = registered(5);
@@ -191,7 +190,7 @@ fn a_probe_that_fails_is_recorded() {
     assert_eq!(events[1].by.as_deref(), Some("10.0.0.3:7000"), "who reported it");
 }
 
-/// (j) Whatever was not text was executed. Here it is refused, as is all that is no line.
+/// egoTracker executed input that was not text, such as a pickle.
 #[test]
 fn what_is_no_line_is_refused() {
     let mut tracker = registered(2);

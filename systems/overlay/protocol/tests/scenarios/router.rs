@@ -13,22 +13,22 @@ use serde::Serialize;
 
 use rumormill_test_kit::world::{World, one};
 
-/// Bytes that are carried.
+/// Number of bytes transferred.
 const LENGTH: usize = 3 << 20;
 
-/// When the overlay has been wired.
+/// When the transfer starts, by which time the overlay is wired.
 const BEGIN: Duration = Duration::from_secs(200);
 
-/// A program at each end: peer 1 sends to the last one, which says what it got once it has all.
+/// The application at each node. Peer 1 sends data to the last peer, which replies with a hash of all that it received.
 #[derive(Clone, Debug, Serialize)]
 struct Program {
     router: Router,
     seat: Seat,
-    /// What peer 1 sends.
+    /// The data that peer 1 sends.
     data: Vec<u8>,
     sent: usize,
     got: Vec<u8>,
-    /// How streams ended here.
+    /// How each stream ended at this node.
     ends: Vec<String>,
 }
 
@@ -155,7 +155,7 @@ fn a_stream_survives_whoever_fails_between_its_ends() {
         let mut rng = Rng::new(seed ^ 0x57e4);
         let mut world = World::new(seed, 12).with("degree", 2);
         world.plan.network.conditions.loss = if seed.is_multiple_of(3) { 0.05 } else { 0.0 };
-        // One after the other, so that there is always a way.
+        // One node is down at a time, so that a path always remains.
         for turn in 0..10 {
             let (at, peers) = (200_030 + turn * 400, one(2 + rng.below(10) as u32));
             let restart = Fault::Restart { peers: peers.clone(), disk: DiskFate::Kept };

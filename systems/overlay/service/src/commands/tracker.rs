@@ -46,7 +46,7 @@ pub(crate) struct TrackerArgs {
     json: JsonArgs,
 }
 
-/// What `--json` says, on one line, when it is ready.
+/// The line that `--json` prints once the tracker is up.
 #[derive(Serialize)]
 struct Ready {
     pid: u32,
@@ -62,7 +62,7 @@ struct ReplayedEntry<'a> {
     nodes: usize,
 }
 
-/// Is a tracker until a person stops it, or shows what one was told.
+/// Runs a tracker until it is interrupted, or replays a journal.
 pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
     let config = config(args);
     if let Some(folder) = &args.replay {
@@ -74,7 +74,7 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
     runtime()?.block_on(run(args, settings))
 }
 
-/// All its times follow from the epoch, as they do from the usual one.
+/// Returns the configuration, with all default durations scaled to the epoch.
 fn config(args: &TrackerArgs) -> Config {
     let usual = Config::default();
     let scaled = |span: Duration| span.mul_f64(args.epoch.as_secs_f64() / usual.epoch.as_secs_f64());
@@ -112,7 +112,7 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Lets labs of this user find the tracker, for as long as what it returns lives.
+/// Announces the tracker to this user's labs, until the result is dropped.
 fn announced(args: &TrackerArgs, server: &Server) -> Option<Announcement> {
     announce(&RunningService {
         kind: ServiceKind::Tracker,
@@ -123,7 +123,7 @@ fn announced(args: &TrackerArgs, server: &Server) -> Option<Announcement> {
     })
 }
 
-/// Says a line for each thing that a tracker was told.
+/// Prints each entry of a journal, and the resulting state.
 fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
     let mut first = None;
     let known = replay(&folder.join(JOURNAL_FILE), config, |entry, tracker| {

@@ -21,7 +21,7 @@ use rumormill_service::{http, openapi};
 
 type Reply<T> = Result<Json<T>, Problem>;
 
-/// A node that other programs can use over HTTP, for as long as this lives.
+/// A node's HTTP server, which stops when this is dropped.
 pub struct Api(http::Server);
 
 /// The status of the node that responds, and its view of the overlay: `GET /v1/overlay`.
@@ -115,7 +115,7 @@ impl Api {
         http::Server::spawn(listener, |_| auth::require(http::router(routes(), node, None), token)).map(Self)
     }
 
-    /// Where it speaks HTTP.
+    /// Returns the server's address.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.address()
@@ -209,7 +209,7 @@ fn all_forwards(node: &Node) -> Vec<Forward> {
     node.forwards().into_iter().map(forward).collect()
 }
 
-/// The node that is called this: by the beginning of its name or key, or by its address.
+/// Finds a node by a prefix of its name or key, or by its address.
 async fn find(node: &Node, name: &str) -> Result<PeerId, Problem> {
     if name == node.contact().key.to_string() {
         return Ok(node.me());

@@ -23,19 +23,19 @@ use crate::tracker::{AUTH, UNAUTHORIZED};
 use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
 
-/// How long a tracker, or another node, may take to answer.
+/// Timeout of a request to the tracker or to another node.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-/// How many times a node announces its links until it asks again who is there.
+/// Number of announcements after which a node registers again, to discover new nodes.
 const ASK_EVERY: u32 = 8;
 
-/// Lines of a tracker's answer, at most.
+/// Maximum number of lines in a tracker's response.
 const LINES_MAX: usize = 4_096;
 
-/// Nodes that are asked who they are, at most.
+/// Maximum number of nodes discovered through the tracker.
 const OTHERS_MAX: usize = 1_024;
 
-/// Asks a node which key it has. Every other line it sends back.
+/// The line that requests a node's key. Any other line is echoed.
 const QUESTION: &str = "WHO";
 
 /// A tracker's address, and the token that is sent to it.
@@ -57,18 +57,18 @@ impl TrackerClient {
 struct Discovery {
     tracker: TrackerClient,
     me: Name,
-    /// Those that it has met, and itself.
+    /// The nodes discovered so far, and this one.
     known: BTreeSet<Name>,
-    /// The next one's number.
+    /// The member number for the next discovered node.
     number: u32,
 }
 
-/// Looks for others, and is found by them, for as long as the node lives.
+/// Discovers other nodes and announces this one, until the node is dropped.
 pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) {
     let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
-    // It ends with this.
+    // Dropping the set aborts the echo server.
     let mut echoing = JoinSet::new();
     echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
     let Some(me) = Name::parse(&address.to_string()) else { return };
@@ -83,7 +83,7 @@ pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) 
             tracing::warn!(%error, tracker, "cannot register at the tracker; retrying");
         }
         was_away = done.is_err();
-        // Otherwise it does not know the node, or not any more.
+        // Register again if the request failed or the tracker does not know this node.
         turn = if matches!(done, Ok(true)) { turn + 1 } else { 0 };
         drop(node);
         sleep(epoch).await;
@@ -91,8 +91,8 @@ pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) 
 }
 
 impl Discovery {
-    /// Meets those whom it does not know yet, when it is to ask for them, and says its own links. False when the tracker wants
-    /// it to register again.
+    /// Registers and admits new nodes if `asks` is set, then announces this node's links. Returns false if the node must
+    /// register again.
     async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
         if asks {
             for other in register(&self.tracker, &self.me).await? {
@@ -114,15 +114,15 @@ impl Discovery {
     }
 }
 
-/// Says goodbye, so that the tracker need not find out.
+/// Deregisters this node, so that the tracker need not detect its departure.
 pub(super) async fn leave(tracker: &TrackerClient, me: SocketAddr) {
     if let Some(node) = Name::parse(&me.to_string()) {
-        // It finds out by itself otherwise.
+        // If this fails, the tracker's failure detection removes the node.
         let _ = ask(tracker, &Packet::Remove { node: node.clone(), by: Some(node) }).await;
     }
 }
 
-/// Registers, and hears who else is there.
+/// Registers this node, and returns the nodes that the tracker lists.
 async fn register(tracker: &TrackerClient, me: &Name) -> io::Result<Vec<Name>> {
     let mut found = Vec::new();
     for packet in ask(tracker, &Packet::Register(me.clone())).await? {
@@ -137,7 +137,7 @@ async fn register(tracker: &TrackerClient, me: &Name) -> io::Result<Vec<Name>> {
     Ok(found)
 }
 
-/// Tells the tracker its links. False when it wants the node to register again.
+/// Announces this node's links. Returns false if the node must register again.
 async fn announce(tracker: &TrackerClient, me: &Name, node: &Node) -> io::Result<bool> {
     let nodes = node.nodes().await.map_err(io::Error::other)?;
     let address = |peer| {
@@ -154,14 +154,14 @@ async fn announce(tracker: &TrackerClient, me: &Name, node: &Node) -> io::Result
         })
         .collect();
     if links.is_empty() {
-        // Having registered is a sign of life, too.
+        // There is nothing to announce, but registering again also shows that this node is alive.
         return Ok(false);
     }
     let answer = ask(tracker, &Packet::Update { source: me.clone(), links, stamp: None }).await?;
     Ok(!answer.contains(&Packet::Refused(Reason::Unknown)))
 }
 
-/// Says a line to the tracker, and reads its answer to the end.
+/// Sends a packet to the tracker, and reads the complete response.
 async fn ask(tracker: &TrackerClient, packet: &Packet) -> io::Result<Vec<Packet>> {
     let talk = async {
         let mut stream = BufReader::new(TcpStream::connect(&tracker.address).await?);
@@ -190,7 +190,7 @@ async fn ask(tracker: &TrackerClient, packet: &Packet) -> io::Result<Vec<Packet>
     timeout(ANSWER_WITHIN, talk).await?
 }
 
-/// The next line without its end; none when there is none.
+/// Reads a line without its terminator, or returns `None` at the end of the stream.
 async fn line(stream: &mut BufReader<TcpStream>, longest: usize) -> io::Result<Option<String>> {
     let mut line = Vec::new();
     stream.take(longest as u64 + 2).read_until(b'\n', &mut line).await?;
@@ -202,7 +202,7 @@ async fn line(stream: &mut BufReader<TcpStream>, longest: usize) -> io::Result<O
     String::from_utf8(text.to_vec()).map(Some).map_err(io::Error::other)
 }
 
-/// Asks a node for its key.
+/// Requests a node's key from its echo port.
 async fn who(node: &Name) -> Option<Contact> {
     let (host, port) = node.echo()?;
     let asked = async {
@@ -216,7 +216,7 @@ async fn who(node: &Name) -> Option<Contact> {
     timeout(ANSWER_WITHIN, asked).await.ok()?
 }
 
-/// Sends back every line, which shows that the node lives, and says whose it is when asked.
+/// Runs the echo server, which responds to the tracker's probes and to key requests.
 async fn echo(address: SocketAddr, key: PeerKey) {
     let listener = match TcpListener::bind(address).await {
         Ok(listener) => listener,

@@ -8,34 +8,34 @@ use std::time::Duration;
 use rumormill_core::ParameterError;
 use rumormill_net::{NodeError, Stopped};
 
-/// Why a node does not do what it was asked.
+/// An error of an overlay node.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OverlayError {
-    /// The settings make no node.
+    /// The settings are invalid.
     #[error(transparent)]
     Settings(#[from] ParameterError),
     /// The node cannot be started.
     #[error(transparent)]
     Node(#[from] NodeError),
-    /// A port cannot be had.
+    /// A port cannot be bound.
     #[error("cannot listen on {address}: {source}")]
     Listen {
-        /// Where.
+        /// The address.
         address: SocketAddr,
-        /// Why not.
+        /// The cause.
         source: io::Error,
     },
-    /// Nothing is forwarded from there.
+    /// This address is not a forwarded port.
     #[error("nothing is forwarded from {0}")]
     NotForwarded(SocketAddr),
-    /// No node is called this, or more than one.
+    /// The name matches no node, or several.
     #[error("{0}")]
     Name(String),
-    /// The other node did not answer in time.
+    /// Timeout: the other node did not respond in time.
     #[error("timed out after {} s; is the node up? `rumormill overlay nodes` lists those that respond", .0.as_secs())]
     Late(Duration),
-    /// The node could not go on.
+    /// The node failed while running.
     #[error("{0}")]
     Ended(Arc<NodeError>),
     /// The node has stopped.

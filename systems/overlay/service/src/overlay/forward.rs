@@ -15,24 +15,24 @@ use super::node::{Node, WeakNode};
 use super::{OverlayError, node};
 use rumormill_service::tcp;
 
-/// Connections through one forwarded port at once, at most; further ones wait.
+/// Maximum number of concurrent connections per forwarded port. Further ones wait.
 const CONNECTIONS_MAX: usize = 512;
 
-/// How long what a node exposes may take to answer.
+/// Timeout for connecting to an exposed port.
 const CONNECT_WITHIN: Duration = Duration::from_secs(5);
 
-/// A port that leads to another node.
+/// A local port that is forwarded to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Forwarded {
-    /// Where programs connect to.
+    /// The local address that programs connect to.
     pub listen: SocketAddr,
-    /// Which node it leads to.
+    /// The destination node.
     pub to: PeerId,
-    /// And to which of the ports that it exposes.
+    /// The exposed port at that node.
     pub port: u16,
 }
 
-/// All of them, by where programs connect to.
+/// A node's forwarded ports, by local address.
 #[derive(Default)]
 pub(super) struct Forwards(Mutex<BTreeMap<SocketAddr, (Forwarded, JoinHandle<()>)>>);
 
@@ -41,12 +41,10 @@ impl Forwards {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Those that there are.
     pub fn all(&self) -> Vec<Forwarded> {
         self.table().values().map(|(forwarded, _)| *forwarded).collect()
     }
 
-    /// Opens a port.
     pub async fn open(
         &self,
         node: WeakNode,
@@ -63,7 +61,7 @@ impl Forwards {
         Ok(forwarded)
     }
 
-    /// Closes a port, and the connections that came by it.
+    /// Closes a port and its connections.
     pub fn close(&self, listen: SocketAddr) -> Result<(), OverlayError> {
         let (_, task) = self.table().remove(&listen).ok_or(OverlayError::NotForwarded(listen))?;
         task.abort();
@@ -77,7 +75,7 @@ impl Drop for Forwards {
     }
 }
 
-/// Carries each connection to the other node.
+/// Accepts connections and relays each to the destination node.
 async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
     let (room, mut connections) = (Arc::new(Semaphore::new(CONNECTIONS_MAX)), JoinSet::new());
     while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
@@ -99,7 +97,7 @@ async fn carry(node: &Node, connection: TcpStream, to: Forwarded) -> Result<(), 
     end.carry(connection).await.map_err(|error| error.to_string())
 }
 
-/// Another node's program wants to connect to something here: is it exposed, and does it answer?
+/// Connects to the local service that another node requests, if its port is exposed.
 pub(super) async fn reach(exposed: &[SocketAddr], service: &str) -> Result<TcpStream, String> {
     let port: Option<u16> = service.parse().ok();
     let address = exposed.iter().find(|address| Some(address.port()) == port);
@@ -107,7 +105,7 @@ pub(super) async fn reach(exposed: &[SocketAddr], service: &str) -> Result<TcpSt
     let connected = timeout(CONNECT_WITHIN, TcpStream::connect(address)).await;
     let stream = connected.map_err(|_| "cannot connect to that port".to_string())?;
     let stream = stream.map_err(|error| format!("cannot connect to that port: {error}"))?;
-    // What is small goes on its way at once; where that cannot be set, it goes a little later.
+    // If Nagle's algorithm cannot be disabled, small writes are merely delayed.
     let _ = stream.set_nodelay(true);
     Ok(stream)
 }

@@ -17,21 +17,21 @@ use super::{Contact, OverlayError, Settings, discovery};
 use rumormill_service::pending::PendingRequests;
 use rumormill_service::{known, node};
 
-/// The name by which nodes know each other's protocol. The number is of the wire.
+/// The protocol's name in the handshake, with the version of its wire format.
 const PROTOCOL: &str = "overlay 1";
 
-/// Where a node writes down whom it has links to.
+/// The name under which a node saves its neighbors' contacts.
 const KNOWN: &str = "overlay";
 
-/// How long another node may take to answer. A way that leads nowhere is noticed sooner, and another one tried.
+/// Timeout for another node's response. It leaves time to detect a broken path and retry over another.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 
-/// A node of the overlay, as one knows it.
+/// An overlay node, as another node knows it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Known {
-    /// Its links, and how far it is.
+    /// Its links and its delay.
     pub neighbor: Neighbor,
-    /// Where it can be reached, if that is known.
+    /// Its key and address, if known.
     pub contact: Option<Contact>,
 }
 
@@ -50,10 +50,10 @@ struct Inner {
 }
 
 impl Node {
-    /// Starts a node on a thread of its own. It looks for others by itself, for as long as it takes.
+    /// Starts a node on its own thread. It keeps trying to reach other nodes in the background.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// If the settings are invalid, or the node cannot be started.
     pub async fn start(settings: Settings) -> Result<Self, OverlayError> {
         let config = settings.config()?;
         let mut contacts = settings.join.clone();
@@ -91,23 +91,23 @@ impl Node {
         &self.0.settings
     }
 
-    /// Its name, which follows from its key.
+    /// Returns the node's ID, which derives from its key.
     #[must_use]
     pub fn me(&self) -> PeerId {
         self.0.net.me()
     }
 
-    /// What others need to join by this node.
+    /// Returns the contact through which other nodes can join.
     #[must_use]
     pub fn contact(&self) -> Contact {
         let address = self.0.settings.advertise.unwrap_or_else(|| self.0.net.address());
         Contact { key: self.0.net.key(), address }
     }
 
-    /// All nodes of which it has heard, itself too, by name.
+    /// Returns all known nodes, including this one, ordered by ID.
     ///
     /// # Errors
-    /// When the node has stopped, or has too much to do.
+    /// If the node has stopped or is overloaded.
     pub async fn nodes(&self) -> Result<Vec<Known>, OverlayError> {
         let Indication::Mapped { neighbors, .. } = self.ask(|call| Request::Map { call }).await? else {
             return Err(OverlayError::Stopped);
@@ -117,10 +117,10 @@ impl Node {
         Ok(neighbors.into_iter().zip(contacts).map(|(neighbor, contact)| Known { neighbor, contact }).collect())
     }
 
-    /// Why a node has the links that it has, as it says itself.
+    /// Asks a node for the utility of each of its links.
     ///
     /// # Errors
-    /// When it does not answer.
+    /// If that node does not respond.
     pub async fn explain(&self, node: PeerId) -> Result<WiringReport, OverlayError> {
         match self.ask(|call| Request::Explain { node, call }).await? {
             Indication::Explained { account, .. } => Ok(account),
@@ -128,36 +128,36 @@ impl Node {
         }
     }
 
-    /// Opens a port of this machine that leads to one which another node exposes; port 0 for any. It stays open until it is
-    /// [closed](Self::unforward), or the node stops.
+    /// Forwards a local port to one that another node exposes; port 0 picks a free one. The port stays open until it is
+    /// [closed](Self::unforward) or the node stops.
     ///
     /// # Errors
-    /// When the port cannot be had.
+    /// If the port cannot be bound.
     pub async fn forward(&self, listen: SocketAddr, to: PeerId, port: u16) -> Result<Forwarded, OverlayError> {
         self.0.forwards.open(self.weak(), listen, to, port).await
     }
 
-    /// Closes a port, and the connections that came by it.
+    /// Closes a forwarded port and its connections.
     ///
     /// # Errors
-    /// When nothing is forwarded from there.
+    /// If the address is not a forwarded port.
     pub fn unforward(&self, listen: SocketAddr) -> Result<(), OverlayError> {
         self.0.forwards.close(listen)
     }
 
-    /// The ports that lead to other nodes.
+    /// Returns the forwarded ports.
     #[must_use]
     pub fn forwards(&self) -> Vec<Forwarded> {
         self.0.forwards.all()
     }
 
-    /// So many connections it carries at this moment, at either end.
+    /// Returns the number of open streams that start or end at this node.
     #[must_use]
     pub fn streams(&self) -> usize {
         self.0.ends.count()
     }
 
-    /// Wants a stream to a port that another node exposes.
+    /// Requests a stream to a port that another node exposes.
     pub(super) async fn open(&self, to: PeerId, port: u16) -> Result<End<'_>, OverlayError> {
         let number = self.0.calls.next_id();
         let end = self.0.ends.begin(&self.0.net, StreamId { by: self.me(), number });
@@ -165,17 +165,17 @@ impl Node {
         Ok(end)
     }
 
-    /// Makes a call, and waits for its answer.
+    /// Sends a request to the router and waits for its response.
     async fn ask(&self, request: impl FnOnce(u64) -> Request) -> Result<Indication, OverlayError> {
         let call = self.0.calls.begin();
         self.0.net.request(request(call.id)).await?;
         call.response(ANSWER_WITHIN).await.ok_or(OverlayError::Late(ANSWER_WITHIN))
     }
 
-    /// Stops it; others find ways around it.
+    /// Stops the node. Other nodes route around it.
     ///
     /// # Errors
-    /// When it had failed before.
+    /// If the node had already failed.
     pub async fn stop(self) -> Result<(), OverlayError> {
         if let Some(discovery) = self.0.discovery.lock().unwrap_or_else(PoisonError::into_inner).take() {
             discovery.abort();
@@ -186,19 +186,19 @@ impl Node {
         self.0.net.stop().await.map_err(OverlayError::Ended)
     }
 
-    /// Waits until the node has stopped, whyever.
+    /// Waits until the node has stopped for any reason.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// The failure that stopped it, unless it was stopped on request.
     pub async fn ended(&self) -> Result<(), OverlayError> {
         self.0.net.ended().await.map_err(OverlayError::Ended)
     }
 
-    /// Writes down whom it has links to, for its next life.
+    /// Saves the contacts of the linked nodes, to rejoin through them after a restart.
     async fn remember(&self, links: Vec<PeerId>) {
         let Ok(contacts) = self.0.net.contacts(links).await else { return };
         let contacts: Vec<Contact> = contacts.into_iter().filter_map(node::contact).collect();
-        // When all others are gone, they may come back.
+        // Keep the previous list if no neighbor is left: those nodes may return.
         if !contacts.is_empty()
             && let Err(error) = known::save(&self.0.settings.folder, KNOWN, &contacts)
         {
@@ -206,7 +206,7 @@ impl Node {
         }
     }
 
-    /// Another node's program wants to connect to something here.
+    /// Handles an incoming stream: relays it to an exposed port, or refuses it.
     async fn admit(&self, stream: StreamId, service: &str) {
         let answer = match reach(&self.0.settings.expose, service).await {
             Ok(connection) => {
@@ -220,7 +220,7 @@ impl Node {
             }
             Err(why) => Request::Refuse(stream, why),
         };
-        // A node that has stopped refuses by its silence.
+        // If this node has stopped, the requester times out instead.
         let _ = self.0.net.request(answer).await;
     }
 }
@@ -230,13 +230,12 @@ impl Node {
 pub(super) struct WeakNode(Weak<Inner>);
 
 impl WeakNode {
-    /// The node, while it lives.
     pub fn get(&self) -> Option<Node> {
         self.0.upgrade().map(Node)
     }
 }
 
-/// Hears what a node reports, for as long as it lives.
+/// Dispatches a node's indications until the node is dropped.
 async fn hear(node: Weak<Inner>, mut indications: Indications<Router>) {
     while let Some(indication) = indications.recv().await {
         let Some(node) = node.upgrade().map(Node) else { return };

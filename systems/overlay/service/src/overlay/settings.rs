@@ -11,39 +11,38 @@ use rumormill_service::node::check_count;
 
 use super::Contact;
 
-/// Links of a node when nothing else is said: enough that few failures cut nobody off.
+/// The default degree, high enough that a few failures isolate no node.
 const DEGREE: usize = 4;
 
-/// How often a node chooses its links anew when nothing else is said. EGOIST has a minute; a person who watches has less.
+/// The default epoch. It is shorter than EGOIST's minute, for interactive use.
 const EPOCH: Duration = Duration::from_secs(15);
 
-/// Links of a node, at most.
 const DEGREE_MAX: usize = 64;
 
-/// What a node is started with.
+/// The settings of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// Its folder: its key, and whom it knew. Made if need be, and used by one node at a time.
+    /// The folder for the node's key and known peers. It is created if missing, and used by one node at a time.
     pub folder: PathBuf,
-    /// Where other nodes reach it; port 0 for any.
+    /// The address for other nodes. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// Where others are told to reach it; none: where it listens.
+    /// The address advertised to other nodes, by default `listen`.
     pub advertise: Option<SocketAddr>,
-    /// Nodes of the overlay to join; one that answers is enough. Without any, the node waits for others.
+    /// Nodes to join through, of which one must respond. Without any, the node waits for others.
     pub join: Vec<Contact>,
-    /// A tracker that knows others, `HOST:PORT`: whoever answers at the addresses that it names is believed to be who it says.
+    /// A tracker's `HOST:PORT`. The node trusts the key of any peer that responds at an address from the tracker.
     pub tracker: Option<String>,
-    /// What other nodes' programs can connect to, each called by its port.
+    /// The local addresses that programs on other nodes can connect to, identified by port.
     pub expose: Vec<SocketAddr>,
-    /// So many links a node has, 1 to 64.
+    /// Number of links, from 1 to 64.
     pub degree: usize,
-    /// How often it chooses them anew, at least a second.
+    /// Interval between rewirings, at least one second.
     pub epoch: Duration,
 }
 
 impl Settings {
-    /// A node that exposes nothing, and waits for others.
+    /// Returns the defaults: a node that exposes no port and waits for others.
     #[must_use]
     pub fn new(folder: impl Into<PathBuf>, listen: SocketAddr) -> Self {
         Self {
@@ -58,14 +57,14 @@ impl Settings {
         }
     }
 
-    /// The protocol's configuration. All times follow from the epoch.
+    /// Returns the protocol's configuration, with all durations derived from the epoch.
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
         check_count("degree", self.degree, DEGREE_MAX)?;
         if self.epoch < Duration::from_secs(1) {
             return Err(ParameterError::Range { name: "epoch".into(), why: "must be at least 1s".into() });
         }
         let values = [
-            // Each node stands for itself: it knows no others by number.
+            // A real node starts without numbered neighbors, and discovers all others.
             ("peers", Value::Count(1)),
             ("open", Value::Flag(true)),
             ("repairs_at_once", Value::Flag(true)),

@@ -15,17 +15,17 @@ use tokio::sync::{mpsc, watch};
 /// An event for a stream's local endpoint.
 #[derive(Debug)]
 pub(super) enum StreamEvent {
-    /// The other end is there.
+    /// The other endpoint accepted the stream.
     Opened,
     /// The next bytes.
     Data(Vec<u8>),
-    /// Nothing more comes.
+    /// The other endpoint has finished sending.
     Ended,
-    /// It cannot go on, because of this.
+    /// The stream failed for this reason.
     Broken(String),
 }
 
-/// The ends of streams at a node.
+/// A node's stream endpoints.
 #[derive(Default)]
 pub(super) struct Ends(Mutex<BTreeMap<StreamId, Sender>>);
 
@@ -34,13 +34,13 @@ struct Sender {
     room: watch::Sender<u64>,
 }
 
-/// This end of a stream. When this is dropped before both sides have finished, the other end hears so.
+/// The local endpoint of a stream. Dropping it before both sides have finished resets the stream.
 pub(super) struct End<'a> {
     id: StreamId,
     net: &'a NodeHandle<Router>,
-    /// No more than the stream's window waits here.
+    /// The stream's flow-control window bounds this channel.
     news: mpsc::UnboundedReceiver<StreamEvent>,
-    /// So many bytes may be written in all.
+    /// The offset up to which bytes may be written.
     room: watch::Receiver<u64>,
     ends: &'a Ends,
 }
@@ -50,19 +50,18 @@ impl Ends {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How many there are.
     pub fn count(&self) -> usize {
         self.all().len()
     }
 
-    /// A new end, which hears what comes from now on.
+    /// Registers an endpoint, which receives the stream's events from then on.
     pub fn begin<'a>(&'a self, net: &'a NodeHandle<Router>, id: StreamId) -> End<'a> {
         let ((news, heard), (room, has_room)) = (mpsc::unbounded_channel(), watch::channel(WINDOW));
         self.all().insert(id, Sender { news, room });
         End { id, net, news: heard, room: has_room, ends: self }
     }
 
-    /// The node reports something of a stream; what is of none comes back.
+    /// Delivers an indication to its stream's endpoint. Returns indications that are not for an endpoint.
     pub fn hear(&self, indication: Indication) -> Option<Indication> {
         let (stream, news) = match indication {
             Indication::Room { stream, upto } => {
@@ -79,7 +78,7 @@ impl Ends {
             other => return Some(other),
         };
         if let Some(end) = self.all().get(&stream) {
-            // Whoever does not listen any more is gone.
+            // Sending fails only if the endpoint is being dropped.
             let _ = end.news.send(news);
         }
         None
@@ -89,16 +88,16 @@ impl Ends {
 impl Drop for End<'_> {
     fn drop(&mut self) {
         self.ends.all().remove(&self.id);
-        // Of one that is over the node knows nothing any more. With too much to do, it hears from the other end some time.
+        // The router ignores this for a finished stream. If its queue is full, the other endpoint ends the stream later.
         let _ = self.net.try_request(Request::Reset(self.id));
     }
 }
 
 impl End<'_> {
-    /// Waits until the other end is there.
+    /// Waits until the other endpoint accepts the stream.
     ///
     /// # Errors
-    /// Why it is not.
+    /// The reason why the stream was refused or broke.
     pub async fn opened(&mut self) -> Result<(), String> {
         match self.news.recv().await {
             Some(StreamEvent::Opened) => Ok(()),
@@ -107,7 +106,7 @@ impl End<'_> {
         }
     }
 
-    /// Carries a connection until both sides have finished; one that breaks off is reset at the other end, too.
+    /// Relays a connection until both sides have finished. If it fails, the other endpoint is reset too.
     pub async fn carry(mut self, connection: TcpStream) -> io::Result<()> {
         let (net, id, room) = (self.net, self.id, self.room.clone());
         let (from, to) = connection.into_split();
@@ -115,7 +114,7 @@ impl End<'_> {
     }
 }
 
-/// Sends what a program writes, as far as there is room.
+/// Copies from the TCP connection to the stream, within the send window.
 async fn send(
     net: &NodeHandle<Router>,
     id: StreamId,
@@ -136,7 +135,7 @@ async fn send(
     }
 }
 
-/// Gives a program what comes; says what it has taken, so that more may come.
+/// Copies from the stream to the TCP connection, and reports consumed bytes to advance the window.
 async fn receive(
     net: &NodeHandle<Router>,
     id: StreamId,

@@ -9,13 +9,13 @@ use super::{Halt, Session, Table, compared, mean, row};
 
 const CHEATERS: [usize; 5] = [1, 2, 4, 8, 16];
 
-/// Cost without cheating over that with it, for cheaters and for the others.
+/// The paper's ratio of the cost without cheating to that with it, for cheaters and for the other nodes.
 const PAPER: [[f64; 5]; 2] = [[0.98, 0.99, 1.01, 1.03, 1.01], [0.98, 1.01, 0.99, 1.00, 1.00]];
 
-/// They say that their links cost so many times what they do.
+/// The factor by which cheaters inflate their link costs.
 const TIMES: f64 = 2.0;
 
-/// Neither gains nor loses more than this.
+/// The largest relative gain or loss that counts as little effect.
 const NEAR: f64 = 0.15;
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {

@@ -10,10 +10,10 @@ use super::networks;
 use super::play::Who;
 use super::{Halt, Session, Table, compared, mean, row};
 
-/// The share of all nodes that comes or goes in a second.
+/// Churn rates: the fraction of all nodes that join or leave per second.
 const CHURN: [f64; 6] = [2e-5, 2e-4, 2e-3, 0.01, 0.013, 0.02];
 
-/// The papers' values beside best response.
+/// The papers' values, relative to best response.
 const PAPER: [(&str, [Option<f64>; 6]); 4] = [
     ("HybridBR", [Some(0.94), Some(0.94), Some(0.94), Some(1.12), Some(1.31), Some(1.70)]),
     ("k-Closest", [Some(0.80), None, Some(0.80), Some(0.80), Some(0.78), Some(0.78)]),
@@ -26,10 +26,10 @@ const HIGH_CHURN: f64 = 0.01;
 
 const DEGREE: usize = 5;
 
-/// An epoch lasts so long; each node chooses once in it, at a time of its own.
+/// The length of an epoch, in which each node rewires once at its own time.
 const EPOCH_S: f64 = 60.0;
 
-/// At most this share of the nodes is away.
+/// Maximum fraction of nodes that are down.
 const AWAY: f64 = 0.2;
 
 /// The policies, best response first.
@@ -57,7 +57,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     Ok(vec![table])
 }
 
-/// The mean efficiency of the nodes that are up, over the second half of the time.
+/// Returns the mean efficiency of the live nodes over the second half of the run.
 fn efficiency(policy: &Arc<dyn Policy>, churn: f64, epochs: usize, seed: u64) -> f64 {
     let truth = networks::planetlab();
     let nodes = truth.len();

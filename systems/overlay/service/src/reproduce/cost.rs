@@ -6,10 +6,9 @@ use super::networks::{self, Costs};
 use super::play::{OTHERS, Who, settled};
 use super::{Halt, Session, Table, compared, mean, places, row};
 
-/// Links of a node.
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
-/// By what nodes choose, and what the paper found for [`OTHERS`] and the full mesh.
+/// One plot: its metric, and the paper's values for [`OTHERS`] and the full mesh.
 struct Figure {
     title: &'static str,
     metric: Metric,
@@ -60,7 +59,7 @@ const FIGURES: [Figure; 4] = [
     },
 ];
 
-/// What links cost, and what nodes take them to cost.
+/// Returns the true and the measured link costs for a plot.
 fn network(figure: usize, seed: u64) -> (Costs, Costs) {
     let delays = networks::planetlab();
     match figure {

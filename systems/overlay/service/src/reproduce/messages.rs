@@ -14,17 +14,17 @@ use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const EXPERIMENT: &str = include_str!("../../experiments/overlay.star");
 
-/// Seconds of a run, and from when on messages count: all have found their links.
+/// The length of a run in seconds. Messages count from `BEGIN` on, when the wiring has converged.
 const SECONDS: u64 = 1_800;
 const BEGIN: u64 = 600;
 
-/// Bits that a node sends in a second, read off the paper's Figure 3, by how many there are.
+/// Bits sent per node and second, by number of nodes, as read from the paper's Figure 3.
 const PAPER: [(u32, f64); 3] = [(20, 250.0), (40, 550.0), (50, 690.0)];
 
-/// What a node of a run came to, and what all sent.
+/// The final costs and the traffic of a run.
 #[derive(Clone, Debug, Default)]
 struct Tally {
-    /// The mean cost of each node's paths in microseconds, as it said last.
+    /// Each node's last reported mean path cost, in microseconds.
     costs: BTreeMap<PeerId, u64>,
     bytes: u64,
 }
@@ -40,7 +40,7 @@ impl Sink for Tally {
 }
 
 impl Tally {
-    /// Bits that each of so many nodes sent in a second.
+    /// Returns the bits sent per node and second.
     fn rate(&self, peers: u32) -> f64 {
         self.bytes as f64 * 8.0 / f64::from(peers) / (SECONDS - BEGIN) as f64
     }
@@ -54,7 +54,7 @@ fn order(peers: u32, policy: &str) -> (Order, Tally) {
     set("epsilon", 0.into());
     set("seconds", SECONDS.into());
     set("crashes", 0.into());
-    // The papers' own times.
+    // The intervals that the papers use.
     set("epoch", "60s".into());
     set("heartbeat_every", "20s".into());
     set("response_timeout", "3s".into());
@@ -75,7 +75,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
         let game = mean(settled(Metric::Delay, &truth, who, 3, session.seed).costs()) / (truth.len() - 1) as f64;
         row(&mut cost, 3, who.name(), ours, Some(game));
-        // Random links are others in each.
+        // The protocol and the game draw different random links.
         near &= who == Who::Random || (ours / game - 1.0).abs() < 0.1;
     }
     cost.columns[3].name = "game".into();

@@ -21,7 +21,6 @@ use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
 use rumormill_cli::reproduce::{Halt, Session};
 
-/// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "egoist",
     title: "Selfish neighbor selection in overlays",
@@ -83,7 +82,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// A table with a row for each setting and policy: ours, the paper's, and their ratio.
+/// Returns an empty table for one row per setting and policy, with our value, the paper's, and their ratio.
 fn compared(title: &str, setting: &str) -> Table {
     let columns = [
         (setting, Unit::Plain),
@@ -107,7 +106,7 @@ fn claim_agreement(table: &mut Table) {
     }
 }
 
-/// A row of such a table; some values the papers do not have.
+/// Adds a row to such a table. The papers lack some values.
 fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, paper: Option<f64>) {
     let (paper, ratio) = match paper {
         Some(paper) => (paper.into(), (ours / paper).into()),
@@ -116,8 +115,8 @@ fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, pap
     table.row([setting.into(), policy.into(), ours.into(), paper, ratio]);
 }
 
-/// The columns of the papers' tables that are reproduced: all, or when it is to be quick the first and the third. With so few
-/// links as in the second one, nodes compare all choices, which takes them longest.
+/// Returns the columns of the papers' tables to reproduce: all, or in quick mode the first and third. The second is the
+/// slowest, because its degree is still low enough for an exhaustive search.
 fn places(session: &Session<'_>, columns: usize) -> Vec<usize> {
     if session.quick { vec![0, 2] } else { (0..columns).collect() }
 }

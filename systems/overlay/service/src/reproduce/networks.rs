@@ -4,31 +4,31 @@ use rumormill_core::Rng;
 use rumormill_overlay_protocol::overlay::coordinates::Coordinates;
 use rumormill_overlay_protocol::overlay::wiring::{Graph, Metric};
 
-/// What a link from each node to each other one costs.
+/// A matrix of link costs between all pairs of nodes.
 pub(super) type Costs = Vec<Vec<f64>>;
 
 const PLANETLAB: &str = rumormill_experiment::PLANETLAB;
 
-/// Nodes of an overlay on a drawn network.
+/// Number of overlay nodes on a generated network.
 const NODES: usize = 50;
 
-/// Delays between 50 sites, one way in milliseconds.
+/// Returns the one-way delays between 50 PlanetLab sites, in milliseconds.
 pub(super) fn planetlab() -> Costs {
     let lines = PLANETLAB.lines().filter(|line| !line.starts_with('#'));
     let cell = |cell: &str| cell.trim().parse::<f64>().unwrap_or(f64::NAN) / 2.0;
     lines.map(|line| line.split(',').map(cell).collect()).collect()
 }
 
-/// A number of the standard normal distribution, nearly: the sum of twelve draws (Irwin and Hall).
+/// Draws from an approximate standard normal distribution: the sum of twelve uniform draws (Irwin and Hall).
 pub(super) fn normal(rng: &mut Rng) -> f64 {
     (0..12).map(|_| rng.unit()).sum::<f64>() - 6.0
 }
 
-/// As BRITE draws a network of routers: 1,000 of them, many in few places, each with links to two that had many before;
-/// links take as long as they are. Between so many of them, the delays of the shortest ways.
+/// Returns the shortest-path delays between `nodes` routers of a BRITE-style topology: 1,000 clustered routers, each
+/// with two links by preferential attachment, and delays that grow with distance.
 pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
     let mut rng = Rng::new(seed ^ 0xb217e);
-    // A hundred squares, of which a few have most of the routers.
+    // A 10 × 10 grid with a heavy-tailed number of routers per square.
     let crowds: Vec<f64> = (0..100).map(|_| 1.0 / (rng.unit() + 1e-3)).collect();
     let all: f64 = crowds.iter().sum();
     let places: Vec<[f64; 2]> = (0..1_000)
@@ -48,7 +48,7 @@ pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
     between(&preferring(places.len(), &mut rng, length), &mut rng, nodes)
 }
 
-/// As the Internet's larger networks are linked: 497 of them, each link a hop. A little noise tells equal ways apart.
+/// Returns hop counts in an AS-level topology of 497 networks. A little noise breaks ties between equal paths.
 pub(super) fn internet(seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0xa5);
     let graph = preferring(497, &mut rng, |_, _| 1.0);
@@ -57,8 +57,7 @@ pub(super) fn internet(seed: u64) -> Costs {
     costs
 }
 
-/// So many nodes, each new one with links to two of those before it, the more likely the more links they have
-/// (Barabási, Albert 1999).
+/// Generates a graph by preferential attachment, with up to two links per new node (Barabási, Albert 1999).
 fn preferring(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usize) -> f64) -> Graph {
     let (mut ends, mut links) = (vec![0, 1], vec![vec![(1, cost(0, 1))], vec![(0, cost(1, 0))]]);
     for node in 2..nodes {
@@ -77,7 +76,7 @@ fn preferring(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usize) -> f64) -
     graph
 }
 
-/// What the best ways cost between some nodes that are drawn.
+/// Returns the shortest-path costs between a random sample of `nodes` nodes.
 fn between(graph: &Graph, rng: &mut Rng, nodes: usize) -> Costs {
     let all: Vec<usize> = (0..graph.count()).collect();
     let chosen = rng.sample(&all, nodes);
@@ -85,7 +84,7 @@ fn between(graph: &Graph, rng: &mut Rng, nodes: usize) -> Costs {
     costs.map(|costs| chosen.iter().map(|&to| costs[to]).collect()).collect()
 }
 
-/// Delays as nodes guess them by coordinates, after each has measured others 300 times.
+/// Returns the delays that Vivaldi coordinates predict after about 300 measurements per node.
 pub(super) fn guessed(truth: &Costs, seed: u64) -> Costs {
     let (mut rng, mut nodes) = (Rng::new(seed ^ 0xc0), vec![Coordinates::default(); truth.len()]);
     for _ in 0..300 * truth.len() {
@@ -98,14 +97,13 @@ pub(super) fn guessed(truth: &Costs, seed: u64) -> Costs {
     nodes.iter().map(|one| nodes.iter().map(|other| one.distance(other)).collect()).collect()
 }
 
-/// Links of busy nodes cost more, whomever they lead to; few are very busy.
+/// Returns costs that depend only on the source node's load, which is heavy-tailed.
 pub(super) fn loads(nodes: usize, seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0x10ad);
     (0..nodes).map(|_| vec![(0.8 * normal(&mut rng)).exp(); nodes]).collect()
 }
 
-/// Bandwidths in Mbit/s, with a minus: that of the narrower access of the two, less what others take, and less over long
-/// ways.
+/// Returns negated bandwidths in Mbit/s: that of the slower access link, reduced by cross traffic and long delays.
 pub(super) fn bandwidths(delays: &Costs, seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0xba);
     let access: Vec<f64> = delays.iter().map(|_| 30.0 * normal(&mut rng).exp()).collect();

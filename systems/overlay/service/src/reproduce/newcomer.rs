@@ -7,7 +7,7 @@ use super::play::{OTHERS, Who, settled};
 use super::social::DEGREES;
 use super::{Halt, Session, Table, compared, median, places, row};
 
-/// What the paper found, by the policy of those who are there, for newcomers with [`OTHERS`].
+/// The paper's values for newcomers with the policies [`OTHERS`], by the policy of the existing nodes.
 const PAPER: [(Who, [[f64; 5]; 3]); 4] = [
     (Who::Random, [[1.55, 1.58, 1.27, 1.11, 1.03], [1.86, 1.43, 1.37, 1.13, 1.04], [1.22, 1.28, 1.11, 1.03, 1.01]]),
     (Who::Regular, [[1.74, 1.72, 1.36, 1.13, 1.03], [2.46, 2.15, 1.67, 1.19, 1.04], [1.50, 1.29, 1.06, 1.02, 1.01]]),
@@ -25,7 +25,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let cost = |newcomer: usize, who: Who| {
             let mut game = there.clone();
             game.turn(newcomer, false);
-            // The others make good what they lost, and know nothing of who comes.
+            // The other nodes replace their lost links before the newcomer arrives.
             game.round();
             game.turn(newcomer, true);
             game.follow(newcomer, &who.policy());

@@ -28,7 +28,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     Ok(vec![table])
 }
 
-/// The most paths between two nodes without a common link: the largest flow when each link carries one (Ford, Fulkerson).
+/// Counts the link-disjoint paths between two nodes, as the maximum flow with unit capacities (Ford, Fulkerson).
 fn disjoint(game: &Game, from: usize, to: usize) -> usize {
     let mut free: BTreeSet<(usize, usize)> = BTreeSet::new();
     let nodes = game.graph().count();

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Closest, FullMesh, Metric, Policy, Random, Regular};
 
-/// Rounds that are played at most: some games have no end.
+/// Maximum number of rounds, because some games never converge.
 const ROUNDS: usize = 20;
 
-/// A policy, as the papers call it.
+/// A policy from the papers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Who {
     Best,
@@ -18,7 +18,7 @@ pub(super) enum Who {
     Mesh,
 }
 
-/// Those that best response is compared with, in the order of the papers' tables.
+/// The baselines, in the order of the papers' tables.
 pub(super) const OTHERS: [Who; 3] = [Who::Random, Who::Regular, Who::Closest];
 
 impl Who {
@@ -43,7 +43,7 @@ impl Who {
     }
 }
 
-/// A game that has been played to its end, or long enough.
+/// Plays a game until it converges or reaches the round limit.
 pub(super) fn settled(metric: Metric, truth: &[Vec<f64>], who: Who, degree: usize, seed: u64) -> Game {
     let mut game = Game::new(metric, truth.to_vec(), &who.policy(), degree, seed);
     game.settle(ROUNDS);

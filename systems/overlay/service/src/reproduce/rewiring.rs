@@ -12,25 +12,25 @@ use super::{Halt, Session, Table, compared, mean, places, row};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
-/// Best response, and best response that changes links only for a tenth of the cost.
+/// Best response, and lazy best response, which rewires only to save more than 10 %.
 const EPSILONS: [(f64, &str); 2] = [(0.0, "best response"), (0.1, "BR(0.1)")];
 
-/// Cost beside a full mesh, and links that all nodes change together in an epoch.
+/// For each of these, the paper's cost relative to a full mesh, and the links rewired per epoch over all nodes.
 const PAPER: [[[f64; 7]; 2]; 2] = [
     [[1.32, 1.08, 1.03, 1.02, 1.02, 1.02, 1.01], [1.6, 4.6, 8.2, 20.0, 27.0, 35.0, 46.0]],
     [[1.42, 1.17, 1.11, 1.10, 1.10, 1.09, 1.08], [0.13, 0.36, 0.81, 2.0, 3.6, 5.2, 6.8]],
 ];
 
-/// Measurements vary by this share of the delay, for half of all pairs less and for few much more: as those of the data do.
+/// The median relative variation of a pair's delay. As in the measured data, a few pairs vary much more.
 const SPREAD: f64 = 0.016;
 
-/// So much of how far a delay is from its mean stays from one epoch to the next: the data's time slices lie hours apart.
+/// The autocorrelation of a delay between epochs. It is high because the data's time slices are hours apart.
 const STAYS: f64 = 0.99;
 
 /// Delays that vary slowly around their means.
 struct DelayDrift {
     spreads: Costs,
-    /// How far each is from its mean now, in spreads.
+    /// Each delay's current deviation from its mean, in units of its spread.
     off: Costs,
 }
 
@@ -41,7 +41,7 @@ impl DelayDrift {
         Self { spreads, off: square(&mut || normal(rng)) }
     }
 
-    /// The delays of the next epoch.
+    /// Returns the delays of the next epoch.
     fn next(&mut self, truth: &Costs, rng: &mut Rng) -> Costs {
         let fresh = (1.0 - STAYS * STAYS).sqrt();
         self.off.iter_mut().flatten().for_each(|off| *off = STAYS * *off + fresh * normal(rng));
@@ -84,7 +84,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     }
     let (eager, lazy) = measured.split_at(places.len());
     let pairs = || eager.iter().zip(lazy);
-    // With two links, a node depends on where others happened to stay.
+    // With two links, a node's cost depends too much on the links that others happened to keep.
     let some = || pairs().zip(&places).filter(|(_, place)| DEGREES[**place] > 2);
     cost.claim(
         "with three or more links, lazy rewiring costs at most 20 % more",

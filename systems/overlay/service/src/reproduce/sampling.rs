@@ -12,10 +12,9 @@ use super::{Halt, Session, Table, compared, mean, row};
 const NODES: usize = 295;
 const DEGREE: usize = 3;
 
-/// How many others a newcomer looks at.
 const LOOKED_AT: [usize; 4] = [6, 10, 15, 20];
 
-/// What the paper found, by the policy of those who are there: drawn at random, and those with many near them.
+/// The paper's values for random and for topology-biased samples, by the policy of the existing nodes.
 const PAPER: [(Who, [[f64; 4]; 2]); 2] = [
     (Who::Random, [[1.29, 1.23, 1.19, 1.16], [1.20, 1.14, 1.10, 1.07]]),
     (Who::Closest, [[1.30, 1.23, 1.20, 1.15], [1.18, 1.15, 1.11, 1.07]]),

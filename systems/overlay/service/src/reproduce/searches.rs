@@ -10,13 +10,13 @@ use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const NODES: usize = 200;
 
-/// How far a search goes.
+/// The hop limit of a search.
 const HOPS: usize = 4;
 
-/// With so many links, a newcomer found so many times more than through random ones, at most.
+/// The dissertation's maximum gain over random links, by degree.
 const PAPER: [(usize, f64); 2] = [(2, 1.9), (3, 1.5)];
 
-/// How those have chosen their links who are there.
+/// The policies of the existing nodes.
 const THERE: [Who; 2] = [Who::Random, Who::Closest];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
@@ -46,7 +46,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
         row(&mut table, degree as u64, &format!("among {}", who.name()), ratio, paper);
     }
-    // Random links lead everywhere already: there is little to gain.
+    // Among random nodes there is little to gain, because their links already spread widely.
     let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, who), _)| *who == Who::Closest);
     let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
     table.claim("among k-Closest nodes, links chosen for coverage reach more nodes", holds);

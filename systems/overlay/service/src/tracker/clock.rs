@@ -4,7 +4,6 @@ use std::time::{Instant as Monotonic, SystemTime};
 
 use rumormill_core::Instant;
 
-/// A clock that begins with the time of day.
 pub(super) struct Clock {
     began: Monotonic,
     at: Instant,
@@ -16,7 +15,7 @@ impl Clock {
         Self { began: Monotonic::now(), at: Instant::ZERO + since }
     }
 
-    /// Nanoseconds since the Unix epoch.
+    /// Returns the time since the Unix epoch.
     pub(super) fn now(&self) -> Instant {
         self.at + self.began.elapsed()
     }

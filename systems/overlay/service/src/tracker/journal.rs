@@ -18,40 +18,40 @@ pub const JOURNAL_FILE: &str = "tracker.jsonl";
 /// The version of the format. Version 1 had no restart lines.
 const FORMAT: u32 = 2;
 
-/// A journal that has grown to so many bytes begins anew.
+/// The size at which the journal is compacted.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// The longest line that is read: what a tracker of very many nodes knows.
+/// Maximum length of a line, which must fit the snapshot of a very large overlay.
 const LINE_BYTES_MAX: u64 = 256 << 20;
 
-/// Something that a tracker was told.
+/// A journal entry: one input of the tracker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// When, in nanoseconds since the Unix epoch.
+    /// The time, in nanoseconds since the Unix epoch.
     pub at: Instant,
-    /// What.
+    /// The input.
     #[serde(flatten)]
     pub what: What,
 }
 
-/// What a tracker was told.
+/// An input of the tracker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum What {
     /// A node sent a line.
     Line {
-        /// From this address.
+        /// The sender's address.
         from: String,
-        /// Without its end.
+        /// The line, without its terminator.
         line: String,
     },
-    /// It was time to look for nodes that are gone.
+    /// A periodic sweep for failed nodes.
     Sweep,
-    /// A node was asked whether it lives.
+    /// The result of probing a node.
     Probed {
-        /// Which.
+        /// The node.
         node: Node,
-        /// Did it answer?
+        /// Whether it responded.
         answered: bool,
     },
 }
@@ -66,19 +66,19 @@ struct Restart {
 /// The file that is locked while a tracker uses the folder.
 const LOCK_FILE: &str = "lock";
 
-/// Why a journal cannot be used.
+/// An error in reading or opening a journal.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum JournalError {
-    /// It cannot be read or written.
+    /// The file cannot be read or written.
     #[error("{}: {source}", path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// What went wrong.
+        /// The cause.
         source: io::Error,
     },
-    /// Another tracker writes it.
+    /// Another tracker has locked the folder.
     #[error("another tracker uses {}; choose another folder with --dir", folder.display())]
     InUse {
         /// The folder.
@@ -92,19 +92,19 @@ pub enum JournalError {
         /// Its format.
         found: u32,
     },
-    /// It is no journal.
+    /// The file is not a journal.
     #[error("{}, line {line}: {why}; move the file away to start from scratch", path.display())]
     Content {
         /// The file.
         path: PathBuf,
-        /// Where.
+        /// The line number.
         line: u64,
-        /// What is wrong there.
+        /// A description of the problem.
         why: String,
     },
 }
 
-/// A journal that is written.
+/// A journal that is open for appending.
 pub(super) struct Journal {
     path: PathBuf,
     file: File,
@@ -112,12 +112,12 @@ pub(super) struct Journal {
     bytes: u64,
     /// Whether the last write failed. The warning is not repeated meanwhile.
     is_failing: bool,
-    /// The system frees it with the process, however that ends.
+    /// The operating system releases this lock when the process ends, even by a crash.
     _lock: File,
 }
 
 impl Entry {
-    /// Tells a tracker the same again.
+    /// Applies this entry to a tracker.
     pub fn replay(&self, tracker: &mut Tracker) -> Reply {
         match &self.what {
             What::Line { from, line } => tracker.hear(line, from, self.at),
@@ -133,11 +133,11 @@ impl Entry {
     }
 }
 
-/// Reads a journal: calls `each` with the tracker after each entry, and returns what it knows at the end. A last line that
-/// breaks off is ignored, as its writer may have been killed. Any other damaged entry is skipped with a warning.
+/// Replays a journal, calling `each` after every entry, and returns the final state. A truncated last line is ignored,
+/// as its writer may have been killed. Any other damaged entry is skipped with a warning.
 ///
 /// # Errors
-/// When the file cannot be read, or is no journal.
+/// If the file cannot be read, is not a journal, or has a newer format.
 pub fn replay(path: &Path, config: Config, mut each: impl FnMut(&Entry, &Tracker)) -> Result<Tracker, JournalError> {
     let failed = |source| JournalError::File { path: path.into(), source };
     let wrong =
@@ -169,7 +169,7 @@ pub fn replay(path: &Path, config: Config, mut each: impl FnMut(&Entry, &Tracker
 }
 
 impl Journal {
-    /// Goes on with the journal in this folder, or begins one.
+    /// Recovers a tracker from the journal in this folder, or creates the journal.
     pub(super) fn open(folder: &Path, config: Config, now: Instant) -> Result<(Tracker, Self), JournalError> {
         let path = folder.join(JOURNAL_FILE);
         let failed = |source| JournalError::File { path: path.clone(), source };
@@ -221,7 +221,7 @@ impl Journal {
     }
 }
 
-/// A file that begins with what a tracker knows: whole, or the old one stays.
+/// Atomically replaces the journal with a snapshot of the tracker.
 fn begin(path: &Path, tracker: &Tracker) -> io::Result<(File, u64)> {
     let mut text = serde_json::to_vec(tracker)?;
     text.push(b'\n');

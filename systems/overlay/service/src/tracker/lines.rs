@@ -16,13 +16,13 @@ use super::journal::What;
 use super::{AUTH, Shared, UNAUTHORIZED};
 use rumormill_service::tcp;
 
-/// Connections at once, at most: for a further one, the oldest is closed.
+/// Maximum number of concurrent connections. A further one closes the oldest.
 const CONNECTIONS_MAX: usize = 4_096;
 
 /// The timeout for reading a request line, and for writing a response.
 const IO_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Hears nodes for as long as it is polled.
+/// Accepts and serves nodes' connections until the future is dropped.
 pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
     let open: Arc<Mutex<BTreeMap<u64, AbortHandle>>> = Arc::default();
     let all = || open.lock().unwrap_or_else(PoisonError::into_inner);
@@ -31,7 +31,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         let (shared, others) = (Arc::clone(&shared), Arc::clone(&open));
         let (begin, begun) = tokio::sync::oneshot::channel();
         let task = tokio::spawn(async move {
-            // Not before it stands in the list, or it would stay there.
+            // Wait until the task is registered, or its entry would never be removed.
             let _ = begun.await;
             if let Err(error) = talk(stream, &shared).await {
                 tracing::debug!(%error, "a node disconnected");
@@ -49,14 +49,14 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
     }
 }
 
-/// Answers line by line until there is nothing more to say.
+/// Responds to each line until either side closes the connection.
 async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     let from = stream.peer_addr()?.ip().to_canonical().to_string();
     let mut stream = BufReader::new(stream);
     let mut is_authorized = shared.token.is_none();
     loop {
         let mut line = Vec::new();
-        // Its end, and one byte more that shows that it is too long.
+        // Allow for CR LF, and one more byte to detect an overlong line.
         let mut limited = (&mut stream).take(LINE_BYTES as u64 + 3);
         if timeout(IO_TIMEOUT, limited.read_until(b'\n', &mut line)).await?? == 0 {
             return Ok(());
@@ -83,7 +83,7 @@ async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     }
 }
 
-/// The line without its end.
+/// Decodes a line and strips its terminator.
 fn read(line: &[u8]) -> Result<String, Reason> {
     let line =
         line.strip_suffix(b"\n").ok_or(if line.len() > LINE_BYTES { Reason::TooLong } else { Reason::Syntax })?;

@@ -29,29 +29,29 @@ pub(crate) const AUTH: &str = "AUTH@";
 /// The reply to a node that has not sent the token.
 pub(crate) const UNAUTHORIZED: &str = "NACK@AUTH";
 
-/// How a tracker is started.
+/// The settings of a tracker.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Where nodes reach it.
+    /// The address for nodes.
     pub listen: SocketAddr,
-    /// Where it speaks HTTP.
+    /// The address of the HTTP server.
     pub http: SocketAddr,
-    /// Where it keeps what it knows; without, it forgets all when it ends.
+    /// The folder for the journal. Without one, the state is lost when the tracker stops.
     pub folder: Option<PathBuf>,
-    /// How it works.
+    /// The configuration of its state machine.
     pub config: Config,
 }
 
-/// Why a tracker does not start.
+/// An error in starting a tracker.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TrackerError {
-    /// An address cannot be listened on.
+    /// An address cannot be bound.
     #[error("cannot listen on {address}: {source}; is something else using it?")]
     Listen {
         /// The address.
         address: SocketAddr,
-        /// What went wrong.
+        /// The cause.
         source: io::Error,
     },
     /// Its journal cannot be used.
@@ -59,14 +59,14 @@ pub enum TrackerError {
     Journal(#[from] journal::JournalError),
 }
 
-/// A tracker that runs, for as long as this lives.
+/// A running tracker, which stops when this is dropped.
 pub struct Server {
     address: SocketAddr,
     http: SocketAddr,
     tasks: Vec<JoinHandle<()>>,
 }
 
-/// What all its tasks know.
+/// The state that the tracker's tasks share.
 struct Shared {
     tracker: Mutex<(Tracker, Option<Journal>)>,
     clock: Clock,
@@ -74,10 +74,10 @@ struct Shared {
 }
 
 impl Server {
-    /// Starts a tracker; it goes on with what its folder holds. Must run within a runtime of tokio.
+    /// Starts a tracker, recovering its state from its folder. Must be called within a Tokio runtime.
     ///
     /// # Errors
-    /// When an address is taken, or the folder cannot be used.
+    /// If an address is in use, or the folder cannot be used.
     pub async fn start(settings: Settings) -> Result<Self, TrackerError> {
         Self::start_with_token(settings, None).await
     }
@@ -88,7 +88,7 @@ impl Server {
     /// As [`Server::start`].
     pub async fn start_with_token(settings: Settings, token: Option<AccessToken>) -> Result<Self, TrackerError> {
         let clock = Clock::start();
-        // First of all, so that who cannot start has touched nothing.
+        // Bind first, so that a tracker whose address is in use leaves the journal untouched.
         let (nodes, address) = bind(settings.listen).await?;
         let (programs, http) = bind(settings.http).await?;
         let (tracker, journal) = match &settings.folder {
@@ -107,13 +107,13 @@ impl Server {
         Ok(Self { address, http, tasks })
     }
 
-    /// Where nodes reach it.
+    /// Returns the address for nodes.
     #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Where it speaks HTTP.
+    /// Returns the address of the HTTP server.
     #[must_use]
     pub const fn http(&self) -> SocketAddr {
         self.http
@@ -131,7 +131,7 @@ impl Shared {
         self.tracker.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Something happened: it is written down, and the tracker told.
+    /// Applies an input to the tracker and appends it to the journal.
     fn happened(&self, what: What) -> Reply {
         let mut both = self.lock();
         let (tracker, journal) = &mut *both;

@@ -12,17 +12,17 @@ use tokio::time::{interval, timeout};
 use super::Shared;
 use super::journal::What;
 
-/// Nodes that are asked at once, at most.
+/// Maximum number of concurrent probes.
 const AT_ONCE: usize = 64;
 
-/// What a node is to send back.
+/// The line that a node must echo.
 const QUESTION: &[u8] = b"PING\r\n";
 
-/// Sweeps for as long as it is polled.
+/// Sweeps periodically until the future is dropped.
 pub(super) async fn sweep(shared: Arc<Shared>) {
     let config = *shared.lock().0.config();
     let (mut turns, room) = (interval(config.sweep_every), Arc::new(Semaphore::new(AT_ONCE)));
-    // The first one comes at once, when there is nobody yet.
+    // Skip the first tick, which fires immediately.
     turns.tick().await;
     loop {
         turns.tick().await;
@@ -41,7 +41,7 @@ pub(super) async fn sweep(shared: Arc<Shared>) {
     }
 }
 
-/// Does a node echo what it is sent, on the port above its own?
+/// Whether a node echoes a probe on the port above its own.
 async fn lives(node: &Node, within: Duration) -> bool {
     let begun = tokio::time::Instant::now();
     let echoed = async {
@@ -54,7 +54,7 @@ async fn lives(node: &Node, within: Duration) -> bool {
     };
     let lives = matches!(timeout(within, echoed).await, Ok(Some(())));
     if !lives {
-        // Refused at once is no sooner a proof than silence: it may be starting again.
+        // Wait out the timeout even after a refused connection, because the node may be restarting.
         tokio::time::sleep_until(begun + within).await;
     }
     lives

@@ -20,23 +20,23 @@ use rumormill_service::middleware::same_site;
 use rumormill_service::problem::Problem;
 use rumormill_service::{auth, connections};
 
-/// The page: it asks for [`Overlay`] again and again.
+/// The status page, which polls [`Overlay`].
 const PAGE: &str = include_str!("page.html");
 
-/// It loads nothing, and nobody else's page shows it.
+/// The content security policy: the page loads no external resources and cannot be framed.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'; \
                       frame-ancestors 'none'";
 
-/// What a tracker knows.
+/// The tracker's state, as JSON.
 #[derive(Debug, Serialize)]
 struct Overlay {
-    /// Nodes of the overlay, by address.
+    /// The nodes, ordered by address.
     nodes: Vec<Member>,
     /// Their links.
     links: Vec<Cost>,
-    /// Who has gone of late, how many seconds ago, and what happened to it.
+    /// Recently removed nodes, each with the seconds since its removal and its events.
     gone: Vec<(Node, f64, Vec<RecentEvent>)>,
-    /// Who is silent for longer, in seconds, is suspected to be gone.
+    /// The seconds of silence after which a node is suspected.
     silence_s: f64,
 }
 
@@ -50,15 +50,15 @@ struct Member {
     standing: MemberState,
     /// Seconds since its last sign of life.
     silent_s: f64,
-    /// How often it has registered.
+    /// Number of times that it has registered.
     incarnation: u64,
-    /// Who reports that it is gone.
+    /// The nodes that have reported it as failed.
     reporters: Vec<String>,
-    /// What happened to it, the last things.
+    /// Its most recent events.
     events: Vec<RecentEvent>,
 }
 
-/// A link, and what it costs in milliseconds.
+/// A link with its cost in milliseconds.
 #[derive(Debug, Serialize)]
 struct Cost {
     source: Node,
@@ -66,7 +66,7 @@ struct Cost {
     cost_ms: f64,
 }
 
-/// Answers for as long as it is polled.
+/// Serves HTTP until the future is dropped.
 pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
     let token = shared.token;
     let router = Router::new()

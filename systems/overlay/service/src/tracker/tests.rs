@@ -15,7 +15,7 @@ fn settings(folder: Option<PathBuf>, epoch: Duration) -> Settings {
     Settings { listen: any, http: any, folder, config }
 }
 
-/// What the tracker says to a line, until it closes or has said its line.
+/// Sends a line, and returns the response up to a line end or until the connection closes.
 async fn say(address: SocketAddr, line: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(line.as_bytes()).await.unwrap();
@@ -35,11 +35,11 @@ async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
     assert_eq!(say(server.address(), "UPT@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n").await, "");
     let both = "REG@127.0.0.1:7000@127.0.0.1:7002#@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n";
     assert_eq!(say(server.address(), "REG@127.0.0.1:7002\r\n").await, both);
-    // Nobody else writes there meanwhile, and who tries has changed nothing.
+    // A second tracker cannot use the folder, and its attempt changes nothing.
     let second = Server::start(settings(Some(folder.path().into()), long)).await;
     assert!(matches!(second, Err(TrackerError::Journal(journal::JournalError::InUse { .. }))));
     drop(server);
-    // Its tasks end when the runtime comes to them.
+    // Let the runtime cancel the server's tasks.
     tokio::time::sleep(Duration::from_millis(50)).await;
     let server = Server::start(settings(Some(folder.path().into()), long)).await.unwrap();
     assert_eq!(say(server.address(), "REG@127.0.0.1:7002\n").await, both);
@@ -73,7 +73,7 @@ async fn the_idle_and_the_mad_are_in_nobodys_way() {
 async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
     let epoch = Duration::from_millis(400);
     let server = Server::start(settings(None, epoch)).await.unwrap();
-    // This one echoes on the port above its own, the other one does nothing.
+    // One node echoes on the port above its own. The other does not respond.
     let echo = loop {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         if listener.local_addr().unwrap().port() > 1_024 {

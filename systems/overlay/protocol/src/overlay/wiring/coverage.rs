@@ -5,13 +5,13 @@ use rumormill_core::Rng;
 use super::policy::{Policy, held_together};
 use super::view::View;
 
-/// Links through which most others are found within a few hops. To choose the best ones is maximum coverage, NP-hard; taking
-/// one after the other that adds most comes within 1 - 1/e of it (Nemhauser, Wolsey, Fisher 1978).
+/// Chooses the links through which the most nodes are reached within a few hops. This is maximum coverage, which is
+/// NP-hard; the greedy algorithm achieves at least 1 - 1/e of the optimum (Nemhauser, Wolsey, Fisher 1978).
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Coverage {
-    /// How far a search goes, 1 or more hops.
+    /// The hop limit of a search, at least 1.
     pub hops: usize,
-    /// Links are changed only when that finds more than this share more.
+    /// The node rewires only if coverage grows by more than this fraction.
     pub epsilon: f64,
 }
 
@@ -23,7 +23,7 @@ impl Policy for Coverage {
         while chosen.len() < view.degree.min(found.len()) {
             let new = |near: &[usize]| near.iter().filter(|node| !seen[**node]).count();
             let others = found.iter().filter(|(node, _)| !chosen.contains(node));
-            // Of those that add as much, the nearest.
+            // Ties go to the nearest node.
             let adds = others.map(|(node, near)| (new(near), *node, near));
             let best = adds.max_by(|one, other| {
                 let nearer = view.direct[other.1].total_cmp(&view.direct[one.1]).then(other.1.cmp(&one.1));
@@ -44,7 +44,7 @@ impl Policy for Coverage {
 }
 
 impl Coverage {
-    /// How many others are found through these links.
+    /// Returns the number of nodes that a search reaches through these links.
     fn finds(self, view: &View<'_>, links: &[usize]) -> usize {
         let mut found: Vec<usize> =
             links.iter().flat_map(|&link| view.within(link, self.hops.saturating_sub(1))).collect();
@@ -61,7 +61,7 @@ mod tests {
 
     #[test]
     fn links_lead_to_where_most_are_found() {
-        // Besides those next to them, 1 knows 3, and 4 too.
+        // Nodes form a ring, and nodes 1 and 4 also link to 3.
         let mut graph = Graph::new(7);
         (0..7).for_each(|node| graph.set(node, [((node + 1) % 7, 1.0)]));
         graph.set(1, [(2, 1.0), (3, 1.0)]);

@@ -5,31 +5,31 @@ use serde::Serialize;
 use super::k_median::{Objective, Offers};
 use super::view::View;
 
-/// Why a node has its links.
+/// An explanation of a node's wiring.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Explanation {
-    /// What it costs the node to reach all others.
+    /// The node's cost of reaching all others.
     pub cost: f64,
-    /// Its links, in their order.
+    /// The utility of each link, in the order of the links.
     pub links: Vec<Reason>,
 }
 
-/// Why a node has a link.
+/// Link utility: the effect of one link on its node's cost.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Reason {
-    /// To whom it leads.
+    /// The link's target.
     pub to: usize,
-    /// What the link itself costs.
+    /// The link's own cost.
     pub direct: f64,
-    /// For how many others it is the first hop.
+    /// Number of destinations for which it is the first hop.
     pub carries: usize,
-    /// What it would cost to reach all others without it.
+    /// The node's cost without this link.
     pub without: f64,
-    /// The best other link in its place, and what it would cost then; none when there is nobody else.
+    /// The best replacement and the node's cost with it, or `None` if there is no other candidate.
     pub instead: Option<(usize, f64)>,
 }
 
-/// Explains the present links of a node, against everybody to whom it could have one.
+/// Explains a node's current links by comparing each with all candidates.
 #[must_use]
 pub fn explain(view: &View<'_>, objective: Objective) -> Explanation {
     let mut candidates: Vec<usize> = view.links.iter().copied().filter(|&link| view.is_up(link)).collect();
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn a_link_saves_what_the_way_round_costs_more() {
-        // 0 has links to 1 and 2, which have links to each other; 3 has a link from 2 only.
+        // Node 0 links to 1 and 2, which link to each other. Only 2 links to 3.
         let mut graph = Graph::new(4);
         graph.set(1, [(2, 5.0)]);
         graph.set(2, [(1, 5.0), (3, 1.0)]);
@@ -80,7 +80,7 @@ mod tests {
             metric: Metric::Delay,
         };
         let Explanation { cost, links } = explain(&view, Objective::Sum);
-        // 2 in 4, 3 in 5, 1 by way of 2 in 9.
+        // Reaching 2 costs 4, reaching 3 costs 5, and reaching 1 through 2 costs 9.
         assert_eq!(cost, 18.0);
         let [to_one, to_two] = &links[..] else { panic!("{links:?}") };
         assert_eq!((to_one.to, to_one.carries, to_one.without), (1, 0, 18.0));

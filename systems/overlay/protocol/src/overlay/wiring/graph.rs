@@ -6,25 +6,25 @@ use std::collections::BinaryHeap;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-/// The cost of a node that no path leads to: far more than any path has, so that whoever cannot reach somebody links to
-/// whom it takes, and an overlay that fell apart heals. `HUGE_DELAY` of egoTracker's API document.
+/// The cost of an unreachable node, `HUGE_DELAY` in egoTracker's API document. It far exceeds any path's cost, so nodes
+/// restore reachability before anything else, and a disconnected overlay heals.
 pub const UNREACHABLE: f64 = 2_147_482_647.0;
 
-/// What links cost, and with them paths. Less is better for each.
+/// The cost metric of links and paths. Lower is always better.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Metric {
-    /// Milliseconds one way; a path's is the sum.
+    /// One-way delay in milliseconds, summed along a path.
     #[default]
     Delay,
-    /// How busy the node is whose link it is; a path's is the sum.
+    /// The load of the link's source node, summed along a path.
     Load,
-    /// Available bandwidth in Mbit/s, with a minus: less is more. A path has that of its narrowest link.
+    /// Available bandwidth in Mbit/s, negated so that lower is better. A path has the cost of its bottleneck link.
     Bandwidth,
 }
 
 impl Metric {
-    /// The cost of a path that goes on over a link.
+    /// Returns the cost of a path extended by one link.
     #[must_use]
     pub fn extend(self, path: f64, link: f64) -> f64 {
         match self {
@@ -33,7 +33,7 @@ impl Metric {
         }
     }
 
-    /// The cost of a path without links.
+    /// Returns the cost of the empty path.
     #[must_use]
     pub const fn nothing(self) -> f64 {
         match self {
@@ -42,13 +42,13 @@ impl Metric {
         }
     }
 
-    /// A cost as nodes tell it to each other: in thousandths, and of a bandwidth how much there is.
+    /// Encodes a cost for a link state: in thousandths, and with a bandwidth made positive.
     #[must_use]
     pub fn said(self, cost: f64) -> u32 {
         (1_000.0 * if self == Self::Bandwidth { -cost } else { cost }) as u32
     }
 
-    /// What was told, as a cost.
+    /// Decodes a cost from a link state.
     #[must_use]
     pub fn heard(self, said: u32) -> f64 {
         let cost = f64::from(said) / 1_000.0;
@@ -56,40 +56,40 @@ impl Metric {
     }
 }
 
-/// The links of all nodes, which are numbered from 0. They lead one way only.
+/// A weighted directed graph whose nodes are numbered from 0.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Graph(Vec<SmallVec<[(usize, f64); 4]>>);
 
 impl Graph {
-    /// So many nodes without links.
+    /// Creates a graph without links.
     ///
     /// # Panics
-    /// When there are more than a million (2^20).
+    /// If `nodes` exceeds 2^20.
     #[must_use]
     pub fn new(nodes: usize) -> Self {
         assert!(nodes as u64 <= NODE + 1, "a graph of {nodes} nodes");
         Self(vec![SmallVec::new(); nodes])
     }
 
-    /// How many nodes there are.
+    /// Returns the number of nodes.
     #[must_use]
     pub const fn count(&self) -> usize {
         self.0.len()
     }
 
-    /// To whom a node has links, and what each costs.
+    /// Returns a node's links, as (target, cost).
     #[must_use]
     pub fn links(&self, node: usize) -> &[(usize, f64)] {
         &self.0[node]
     }
 
-    /// A node has these links now, and no others.
+    /// Replaces a node's links.
     pub fn set(&mut self, node: usize, links: impl IntoIterator<Item = (usize, f64)>) {
         self.0[node].clear();
         self.0[node].extend(links);
     }
 
-    /// How many others have links to each node, without those of one of them.
+    /// Returns each node's in-degree, ignoring the links of node `without`.
     #[must_use]
     pub fn in_degrees(&self, without: usize) -> Vec<usize> {
         let mut degrees = vec![0; self.count()];
@@ -98,8 +98,8 @@ impl Graph {
         degrees
     }
 
-    /// What the best path from a node to each one costs, infinity where there is none (Dijkstra 1959). The links of
-    /// `without` are passed over: the residual graph of EGOIST, section 2.
+    /// Returns the cost of the best path from `from` to each node, or infinity if there is none (Dijkstra 1959). The
+    /// links of `without` are ignored, which gives the residual graph of EGOIST, section 2.
     #[must_use]
     pub fn costs(&self, metric: Metric, from: usize, without: Option<usize>) -> Vec<f64> {
         let mut costs = vec![f64::INFINITY; self.count()];
@@ -107,7 +107,7 @@ impl Graph {
         costs
     }
 
-    /// The same for a node that would also have these links: what it costs to reach each node gets less where they help.
+    /// Lowers the path `costs` of node `me` to what they would be with these additional links.
     pub(super) fn cheapen(
         &self,
         metric: Metric,
@@ -118,7 +118,7 @@ impl Graph {
         self.visit(metric, links, Some(me), costs, |_, _| {});
     }
 
-    /// The best path from a node to another one, both included.
+    /// Returns the best path between two nodes, including both.
     #[must_use]
     pub fn path(&self, metric: Metric, from: usize, to: usize) -> Option<Vec<usize>> {
         let (mut costs, mut before) = (vec![f64::INFINITY; self.count()], vec![usize::MAX; self.count()]);
@@ -131,7 +131,7 @@ impl Graph {
         Some(path)
     }
 
-    /// Goes on from some nodes, which cost so much to reach, to all that are reached for less than they cost so far.
+    /// Runs Dijkstra's algorithm from these sources and initial costs, visiting only the nodes whose `costs` improve.
     fn visit(
         &self,
         metric: Metric,
@@ -150,7 +150,7 @@ impl Graph {
         while let Some(Reverse(next)) = open.pop() {
             let node = (next & NODE) as usize;
             let cost = costs[node];
-            // It was reached for less since, or does not hand anything on.
+            // Skip stale heap entries, and the node whose links are ignored.
             if next != ranked(cost, node) || Some(node) == without {
                 continue;
             }
@@ -165,7 +165,7 @@ impl Graph {
         }
     }
 
-    /// Can each of these nodes reach each other one?
+    /// Returns whether each of these nodes can reach every other one.
     #[must_use]
     pub fn connects(&self, nodes: &[usize]) -> bool {
         let Some(&first) = nodes.first() else { return true };
@@ -189,13 +189,13 @@ impl Graph {
     }
 }
 
-/// The bits of a rank that say which node it is.
+/// The bits of a heap key that hold the node.
 const NODE: u64 = (1 << 20) - 1;
 
-/// A node with what it costs to reach it, as one number in the order of costs: a heap of those is twice as fast. Costs that
-/// differ by less than a billionth count as the same; then a node may be visited twice, and the result is exact all the same.
+/// Packs a cost and a node into one heap key ordered by cost, which makes the heap twice as fast. Costs within a
+/// billionth of each other may compare as equal; a node may then be visited twice, but the result stays exact.
 const fn ranked(cost: f64, node: usize) -> u64 {
-    // The trick of `f64::total_cmp`.
+    // The order-preserving bit transformation of `f64::total_cmp`.
     let bits = cost.to_bits();
     let in_order = bits ^ if bits >> 63 == 1 { u64::MAX } else { 1 << 63 };
     in_order & !NODE | node as u64
@@ -205,7 +205,7 @@ const fn ranked(cost: f64, node: usize) -> u64 {
 mod tests {
     use super::*;
 
-    /// 0 → 1 → 2 → 3 → 0, and a dear link from 0 to 3.
+    /// The ring 0 → 1 → 2 → 3 → 0, and an expensive link from 0 to 3.
     fn circle() -> Graph {
         let mut graph = Graph::new(4);
         graph.set(0, [(1, 1.0), (3, 9.0)]);

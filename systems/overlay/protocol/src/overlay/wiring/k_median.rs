@@ -9,32 +9,32 @@ use serde::{Deserialize, Serialize};
 use super::graph::UNREACHABLE;
 use super::view::View;
 
-/// Choices that are compared at most when all are; beyond that, links are replaced one after the other.
+/// Maximum number of combinations for an exhaustive search. Larger problems use local search.
 const CHOICES_MAX: u64 = 50_000;
 
-/// Links that are replaced in a search at most: each makes it better, and searches end much earlier.
+/// Maximum number of swaps in a local search. Each improves the cost, and searches normally end much earlier.
 const SWAPS_MAX: usize = 1_000;
 
-/// A gain that is less than so much of the cost may be an error of rounding.
+/// A relative gain below this may be a rounding error.
 pub(super) const LEAST_GAIN: f64 = 1e-9;
 
-/// Where the farthest node costs the same, the others count: by so much, so that it never matters more. Without that,
-/// nobody would link to one of two that cannot be reached, as the other one would be as far as before.
+/// The weight of the sum as a tie-breaker for the min-max objective. Without it, a node would link to neither of two
+/// unreachable nodes, because the other one keeps the maximum unchanged.
 const TIE: f64 = 1e-6;
 
-/// What a node wants to be small.
+/// The quantity that a node minimizes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Objective {
-    /// The costs to all others together, each as important as the node finds it.
+    /// The weighted sum of the costs to all destinations.
     #[default]
     Sum,
-    /// The cost to the one that costs most.
+    /// Min-max: the highest cost to any destination.
     Worst,
 }
 
 impl Objective {
-    /// What it costs to reach destinations that cost this each, and are so important.
+    /// Returns the objective's value for destinations given as (cost, weight).
     pub(super) fn total(self, destinations: impl Iterator<Item = (f64, f64)>) -> f64 {
         let (mut sum, mut worst) = (0.0, f64::NEG_INFINITY);
         for (cost, weight) in destinations {
@@ -52,29 +52,29 @@ impl Objective {
     }
 }
 
-/// What it costs a node to reach each destination, when a candidate is the first hop.
+/// The cost matrix: a node's cost of reaching each destination with each candidate as the first hop.
 #[derive(Clone, Debug)]
 pub struct Offers {
     objective: Objective,
     candidates: Vec<usize>,
     destinations: Vec<usize>,
-    /// How important each destination is.
+    /// The weight of each destination.
     weights: Vec<f64>,
-    /// A row for each candidate.
+    /// The matrix, with one row per candidate.
     costs: Vec<f64>,
 }
 
-/// The two best links of a choice to a destination.
+/// The costs of the best and second-best chosen link to a destination.
 #[derive(Clone, Copy)]
 struct Best {
     first: f64,
-    /// Which link of the choice that is.
+    /// The position of the best link among the chosen ones.
     by: usize,
     second: f64,
 }
 
 impl Offers {
-    /// What these candidates offer.
+    /// Computes the matrix for these candidates.
     #[must_use]
     pub fn of(view: &View<'_>, candidates: Vec<usize>, objective: Objective) -> Self {
         let rows: Vec<Vec<f64>> = candidates
@@ -85,7 +85,7 @@ impl Offers {
                 row
             })
             .collect();
-        // Whom nobody reaches costs the same whatever is chosen.
+        // A destination that no candidate reaches costs the same for every choice, so it is left out.
         let counts = |to: &usize| {
             let is_wanted = *to != view.me && view.weights[*to] > 0.0;
             is_wanted && rows.iter().any(|row| row[*to] < UNREACHABLE)
@@ -96,31 +96,31 @@ impl Offers {
         Self { objective, candidates, destinations, weights, costs }
     }
 
-    /// Who can be chosen.
+    /// Returns the candidate neighbors.
     #[must_use]
     pub fn candidates(&self) -> &[usize] {
         &self.candidates
     }
 
-    /// Whom the node wants to reach, and can.
+    /// Returns the reachable nodes that have a positive weight.
     #[must_use]
     pub fn destinations(&self) -> &[usize] {
         &self.destinations
     }
 
-    /// What a candidate costs as the first hop to each destination.
+    /// Returns the cost to each destination with this candidate as the first hop.
     pub(super) fn row(&self, nth: usize) -> &[f64] {
         &self.costs[nth * self.weights.len()..][..self.weights.len()]
     }
 
-    /// What a choice costs: candidates by their places in the list of them.
+    /// Returns the cost of a choice, given as indices into the candidates.
     #[must_use]
     pub fn cost(&self, chosen: &[usize]) -> f64 {
         let best = |to: usize| chosen.iter().map(|&nth| self.row(nth)[to]).fold(UNREACHABLE, f64::min);
         self.objective.total((0..self.weights.len()).map(best).zip(self.weights.iter().copied()))
     }
 
-    /// As [`Offers::cost`] of the better of two costs to each destination, several at a time: most choices are judged here.
+    /// Like [`Offers::cost`], for the element-wise minimum of two rows. It is the search's hot loop, and so vectorized.
     fn cost_of_both(&self, one: &[f64], other: &[f64]) -> f64 {
         const AT_ONCE: usize = 4;
         let (mut sums, mut worst) = ([0.0; AT_ONCE], [f64::NEG_INFINITY; AT_ONCE]);
@@ -141,8 +141,8 @@ impl Offers {
         self.objective.judge(sums.iter().sum(), worst.into_iter().fold(f64::NEG_INFINITY, f64::max))
     }
 
-    /// So many candidates that cost little together, among them the first `fixed` of `chosen`: the best ones when there
-    /// are few ways to choose, otherwise what comes of replacing one after the other.
+    /// Chooses `count` candidates of low cost, including the first `fixed` of `chosen`. The result is optimal if there
+    /// are few combinations, and otherwise comes from local search.
     #[must_use]
     pub fn choose(&self, mut chosen: Vec<usize>, fixed: usize, count: usize) -> Vec<usize> {
         let count = count.min(self.candidates.len()).max(fixed);
@@ -156,7 +156,7 @@ impl Offers {
         chosen
     }
 
-    /// The best of all choices with these in it.
+    /// Returns the optimal choice of `count` candidates that includes `fixed`, by branch and bound.
     #[must_use]
     pub fn best(&self, fixed: &[usize], count: usize) -> Vec<usize> {
         if count <= fixed.len() {
@@ -166,7 +166,7 @@ impl Offers {
         for &nth in fixed {
             reached.iter_mut().zip(self.row(nth)).for_each(|(reached, &cost)| *reached = reached.min(cost));
         }
-        // What each candidate and all after it offer together.
+        // Suffix minima: the lowest cost to each destination among a candidate and all later ones.
         let mut rest = self.costs.clone();
         let to = self.weights.len();
         for at in (0..rest.len().saturating_sub(to)).rev() {
@@ -188,7 +188,7 @@ impl Offers {
     ) {
         let to = self.weights.len();
         for nth in from..self.candidates.len() {
-            // Not even all that are left would make it better than the best so far.
+            // Prune if even all remaining candidates together would not beat the best choice so far.
             if chosen.len() + 1 < count && self.cost_of_both(reached, &rest[nth * to..][..to]) >= found.0 {
                 return;
             }
@@ -209,7 +209,7 @@ impl Offers {
         }
     }
 
-    /// Adds the candidate that helps most, until there are so many.
+    /// Greedily adds candidates until `count` are chosen.
     pub fn fill(&self, chosen: &mut Vec<usize>, count: usize) {
         while chosen.len() < count.min(self.candidates.len()) {
             let others = (0..self.candidates.len()).filter(|nth| !chosen.contains(nth));
@@ -222,8 +222,8 @@ impl Offers {
         }
     }
 
-    /// Replaces one link after the other by the best one, but not the first `fixed`, until nothing gets better; how many
-    /// were replaced.
+    /// Local search: applies the best swap until none lowers the cost, keeping the first `fixed` links. Returns the number
+    /// of swaps.
     pub fn improve(&self, chosen: &mut [usize], fixed: usize) -> usize {
         for swaps in 0..SWAPS_MAX {
             let before = self.cost(chosen);
@@ -235,7 +235,7 @@ impl Offers {
         SWAPS_MAX
     }
 
-    /// The best replacement of one link: its place in the choice, the candidate that takes it, and the cost then.
+    /// Returns the best swap, as (position in `chosen`, replacing candidate, resulting cost).
     pub(super) fn best_swap(&self, chosen: &[usize], fixed: usize) -> Option<(usize, usize, f64)> {
         let best: Vec<Best> = (0..self.weights.len()).map(|to| self.two_best(chosen, to)).collect();
         let others = (0..self.candidates.len()).filter(|nth| !chosen.contains(nth));
@@ -259,9 +259,9 @@ impl Offers {
         best
     }
 
-    /// What a choice costs with one candidate more, and in turn without each of those that were in it.
+    /// Returns the cost of swapping candidate `into` for each chosen link in turn.
     fn costs_with(&self, into: usize, best: &[Best], links: usize) -> Vec<f64> {
-        // What is reached by one link is all that changes when that one goes.
+        // Removing a link affects only the destinations for which it was the best.
         let (mut kept, mut lost) = (vec![f64::NEG_INFINITY; links], vec![f64::NEG_INFINITY; links]);
         let (mut sum, mut more, mut free) = (0.0, vec![0.0; links], f64::NEG_INFINITY);
         for ((best, &cost), &weight) in best.iter().zip(self.row(into)).zip(&self.weights) {
@@ -284,7 +284,7 @@ impl Offers {
     }
 }
 
-/// In how many ways so many of them can be chosen; as many as can be counted, when there are more.
+/// Returns the binomial coefficient of `of` and `count`. On overflow, the result is merely large.
 fn choices(of: u64, count: u64) -> u64 {
     (0..count.min(of)).fold(1_u64, |ways, nth| ways.saturating_mul(of - nth) / (nth + 1))
 }
@@ -296,7 +296,7 @@ mod tests {
 
     use super::*;
 
-    /// Offers that were drawn.
+    /// Returns a random cost matrix.
     fn drawn(seed: u64, candidates: usize, objective: Objective) -> Offers {
         let mut rng = Rng::new(seed);
         let (destinations, weights) = ((0..12).collect(), (0..12).map(|_| rng.unit()).collect());
@@ -334,7 +334,7 @@ mod tests {
         });
         let ratios: Vec<f64> = ratios.collect();
         assert!(ratios.iter().all(|&ratio| ratio >= 1.0 - 1e-9));
-        // Costs that are drawn keep no triangle inequality, so a single one may be far off.
+        // Random costs violate the triangle inequality, so a single result may be far from the optimum.
         let mean = ratios.iter().sum::<f64>() / ratios.len() as f64;
         assert!(mean < 1.05, "{mean} times the best");
     }

@@ -9,25 +9,25 @@ use super::pruning::promising;
 use super::sample::Sample;
 use super::view::View;
 
-/// How a node chooses its links.
+/// A neighbor selection policy.
 pub trait Policy: Debug + Send + Sync {
-    /// To whom it has links from now on: at most as many as it may have, and only to nodes that are up.
+    /// Returns the node's new links: only to live nodes, and within its degree limit.
     fn choose(&self, view: &View<'_>, rng: &mut Rng) -> Vec<usize>;
 }
 
-/// Links that cost the node least, given those that all others have: its best response to them.
+/// Best response: the links that minimize the node's cost, given the links of all others.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BestResponse {
-    /// What it wants to be small.
+    /// The quantity to minimize.
     pub objective: Objective,
-    /// It changes links only when that saves more than this share of the cost: BR(ε). The papers' system has 0.1.
+    /// The node rewires only if that saves more than this fraction of its cost: BR(ε). The papers' system uses 0.1.
     pub epsilon: f64,
-    /// So many links, an even number, it gives to cycles through all nodes, which hold the overlay together while others
-    /// come and go: HybridBR, which gives 2.
+    /// An even number of links donated to cycles through all nodes, which keep the overlay connected under churn.
+    /// HybridBR donates 2.
     pub donated: usize,
-    /// Nobody gets a link from it to whom so many others have one.
+    /// Nodes that already have this many incoming links from others get no new one.
     pub in_degree_max: Option<usize>,
-    /// Whom it looks at: all, or some of them.
+    /// The candidates that the node considers.
     pub sample: Sample,
 }
 
@@ -64,14 +64,14 @@ impl Policy for BestResponse {
         let before: Vec<usize> = (0..before).collect();
         let after = offers.choose(before.clone(), donated.len(), view.degree);
         let [cost, better] = [&before, &after].map(|chosen| offers.cost(chosen));
-        // Who has fewer links than it may have takes more, whatever that saves.
+        // A node below its degree limit adds links, however small the gain.
         let stays = before.len() >= after.len() && better >= cost - self.epsilon * cost.abs();
         let chosen = if stays { before } else { after };
         chosen.into_iter().map(|nth| offers.candidates()[nth]).collect()
     }
 }
 
-/// Whom a node gives links to for cycles through all that are up: those next to it, then those two places away, and so on.
+/// Returns the targets of the donated links: the ring neighbors at distance 1 in both directions, then 2, and so on.
 fn donated(view: &View<'_>, links: usize) -> Vec<usize> {
     let mut donated = Vec::new();
     for places in 1..=links / 2 {
@@ -84,15 +84,15 @@ fn donated(view: &View<'_>, links: usize) -> Vec<usize> {
     donated
 }
 
-/// As many links as it takes to reach everybody within a target, and no more.
+/// Uses as few links as bring every node within a target cost.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VariableDegree {
-    /// What the farthest node may cost.
+    /// The maximum cost to the farthest node.
     pub target: f64,
 }
 
 impl Policy for VariableDegree {
-    /// One step: above the target a better link or one more, below it one less if that still does.
+    /// Takes one step: above the target, swaps or adds a link; below it, drops one if the target still holds.
     fn choose(&self, view: &View<'_>, _rng: &mut Rng) -> Vec<usize> {
         let links: Vec<usize> = view.links.iter().copied().filter(|&link| view.is_up(link)).collect();
         let others = view.up().into_iter().filter(|node| !links.contains(node));
@@ -116,7 +116,7 @@ impl Policy for VariableDegree {
     }
 }
 
-/// A choice without the link that is missed least, and what it costs.
+/// Returns the choice without its least useful link, and the resulting cost.
 fn drop_one(offers: &Offers, chosen: &[usize]) -> Option<(Vec<usize>, f64)> {
     let without = (0..chosen.len()).filter(|_| chosen.len() > 1).map(|out| {
         let fewer = [&chosen[..out], &chosen[out + 1..]].concat();
@@ -126,7 +126,7 @@ fn drop_one(offers: &Offers, chosen: &[usize]) -> Option<(Vec<usize>, f64)> {
     without.min_by(|one, other| one.1.total_cmp(&other.1))
 }
 
-/// Links to anybody: k-Random. Links stay as long as those are up whom they lead to.
+/// k-Random: links to random nodes, which are kept while those nodes are up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Random;
 
@@ -140,7 +140,7 @@ impl Policy for Random {
     }
 }
 
-/// Links to the nearest: k-Closest.
+/// k-Closest: links to the nearest nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Closest;
 
@@ -153,7 +153,7 @@ impl Policy for Closest {
     }
 }
 
-/// Gives one link up for the next node in the circle when otherwise not everybody could reach everybody: all nodes do.
+/// Replaces one link with a link to the ring successor if the overlay would be disconnected. Every node does the same.
 pub(super) fn held_together(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize> {
     let Some(next) = view.after(1) else { return links };
     if !links.contains(&next) && !view.connects(&links) {
@@ -163,7 +163,7 @@ pub(super) fn held_together(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize
     links
 }
 
-/// Links over the same distances around the circle for everybody: k-Regular.
+/// k-Regular: every node links to the same offsets on the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Regular;
 
@@ -178,7 +178,7 @@ impl Policy for Regular {
     }
 }
 
-/// Links to everybody: what no choice can do better than.
+/// Links to all nodes, which gives the lower bound on cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FullMesh;
 
@@ -193,7 +193,7 @@ mod tests {
     use super::super::{Graph, Metric};
     use super::*;
 
-    /// Nodes on a line, 10 ms from each to the next; each has a link to the next, the last to the first.
+    /// Runs a policy for nodes on a line, 10 ms apart. Each links to the next, and the last to the first.
     fn choose(policy: &dyn Policy, me: usize, links: &[usize], degree: usize) -> Vec<usize> {
         let (mut graph, distance) = (Graph::new(8), |one: usize, other: usize| one.abs_diff(other) as f64 * 10.0);
         (0..8).for_each(|node| graph.set(node, [((node + 1) % 8, distance(node, (node + 1) % 8))]));
@@ -219,9 +219,9 @@ mod tests {
 
     #[test]
     fn a_best_response_reaches_all_for_less() {
-        // From 0 all others lie to the right, and each has a link to the next: one link is enough.
+        // All nodes lie to the right of 0 and each links to the next, so one link is enough.
         assert_eq!(choose(&BestResponse::default(), 0, &[], 1), [1]);
-        // From 4, the way back to 0 is long.
+        // From 4, the path around the ring to 0 is long.
         assert_eq!(choose(&BestResponse::default(), 4, &[], 2), [0, 5]);
         let lazy = BestResponse { epsilon: 0.9, ..BestResponse::default() };
         assert_eq!(choose(&lazy, 4, &[1, 5], 2), [1, 5]);

@@ -9,8 +9,8 @@ use super::graph::UNREACHABLE;
 use super::k_median::{LEAST_GAIN, Objective};
 use super::view::View;
 
-/// Those candidates that could be part of a choice which saves more than this share of the cost. The first `present` candidates
-/// are the links now, of which the last `free` can be replaced. When none is left, no search finds anything.
+/// Returns the candidates that could be part of a wiring that saves more than `epsilon` of the cost. The first `present`
+/// candidates are the current links, of which the last `free` can be replaced. An empty result makes a search futile.
 pub(super) fn promising(
     view: &View<'_>,
     candidates: &[usize],
@@ -26,9 +26,9 @@ pub(super) fn promising(
         costs
     };
     let now = cheapened(&vec![f64::INFINITY; view.graph.count()], present);
-    // Nothing is better than links to all at once.
+    // Linking to all candidates at once gives a lower bound on the cost.
     let with_all = cheapened(&now, others);
-    // Whom nobody reaches costs the same whatever is chosen.
+    // An unreachable destination costs the same for every choice, so it is left out.
     let counts = |to: &usize| *to != view.me && with_all[*to] < UNREACHABLE;
     let counted: Vec<usize> = (0..now.len()).filter(counts).collect();
     let total =
@@ -39,14 +39,14 @@ pub(super) fn promising(
         return Vec::new();
     }
     if objective == Objective::Worst {
-        return others.to_vec(); // the farthest may need several links to get nearer
+        return others.to_vec(); // lowering the maximum may take several links together
     }
     let gains: Vec<f64> = others.iter().map(|&to| cost - total(&cheapened(&now, &[to]))).collect();
     let mut greatest = gains.clone();
     greatest.sort_by(|one, other| other.total_cmp(one));
     greatest.truncate(free);
     let (all, least) = (greatest.iter().sum::<f64>(), greatest.last().copied().unwrap_or(0.0));
-    // One that is not among the greatest takes the place of the least of those.
+    // Upper bound with this candidate: it displaces the smallest of the top gains, unless it is among them.
     let best_with = |gain: f64| all - (least - gain).max(0.0);
     others.iter().zip(gains).filter(|(_, gain)| best_with(*gain) > wanted).map(|(&to, _)| to).collect()
 }

@@ -5,28 +5,28 @@ use serde::{Deserialize, Serialize};
 
 use super::view::View;
 
-/// Whom a node looks at when it chooses its links.
+/// The candidates that a node considers when it rewires.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Sample {
-    /// Everybody.
+    /// All live nodes.
     #[default]
     All,
-    /// So many, drawn at random.
+    /// A random sample of this size.
     Random(usize),
-    /// Of more that are drawn, those with many others near them (BRtp).
+    /// Topology-biased sampling (BRtp): from a larger random sample, the nodes with many others near them.
     Biased {
-        /// How many are drawn.
+        /// The size of the random sample.
         drawn: usize,
-        /// How many of them are looked at.
+        /// Number of its nodes that are kept.
         kept: usize,
-        /// How many hops away somebody is still near.
+        /// The radius of a node's neighborhood, in hops.
         radius: usize,
     },
 }
 
 impl Sample {
-    /// Whom a node looks at now.
+    /// Draws the candidates.
     #[must_use]
     pub fn of(self, view: &View<'_>, rng: &mut Rng) -> Vec<usize> {
         let up = view.up();

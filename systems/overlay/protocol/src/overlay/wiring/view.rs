@@ -2,39 +2,39 @@
 
 use super::graph::{Graph, Metric};
 
-/// What a node knows when it chooses its links. Nodes are numbered from 0.
+/// A node's view of the overlay when it rewires. Nodes are numbered from 0.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// The node that chooses.
+    /// The node that rewires.
     pub me: usize,
-    /// The links of all nodes, with the costs that they say; those of the node itself are passed over.
+    /// All links with their announced costs. Those of `me` are ignored.
     pub graph: &'a Graph,
-    /// What a link to each node costs; infinity to itself, and to those that are down or were not measured.
+    /// The cost of a direct link to each node. It is infinite for `me`, and for nodes that are down or unmeasured.
     pub direct: &'a [f64],
-    /// How important each node is to it, 0 or more.
+    /// The weight of each destination, at least 0.
     pub weights: &'a [f64],
-    /// Whom it has links to now.
+    /// The node's current links.
     pub links: &'a [usize],
-    /// How many links it may have.
+    /// Its maximum number of links.
     pub degree: usize,
-    /// What links cost.
+    /// The cost metric.
     pub metric: Metric,
 }
 
 impl View<'_> {
-    /// To whom it could have a link, in the order of their numbers.
+    /// Returns the nodes that this one can link to, in ascending order.
     #[must_use]
     pub fn up(&self) -> Vec<usize> {
         (0..self.direct.len()).filter(|&node| self.is_up(node)).collect()
     }
 
-    /// Could it have a link to this node?
+    /// Returns whether this node can link to `node`.
     #[must_use]
     pub fn is_up(&self, node: usize) -> bool {
         node != self.me && self.direct[node].is_finite()
     }
 
-    /// Who is within so many hops of a node, and the node itself; without the one that chooses.
+    /// Returns `node` and the nodes within `hops` of it, excluding `me`.
     pub(super) fn within(&self, node: usize, hops: usize) -> Vec<usize> {
         let (mut near, mut seen, mut from) = (vec![node], vec![false; self.graph.count()], 0);
         (seen[node], seen[self.me]) = (true, true);
@@ -49,21 +49,21 @@ impl View<'_> {
         near
     }
 
-    /// The node so many places after it in the circle of all that are up.
+    /// Returns the node that is `places` steps ahead on the ring of live nodes.
     pub(super) fn after(&self, places: usize) -> Option<usize> {
         let up = self.up();
         let next = up.partition_point(|&node| node < self.me);
         (!up.is_empty()).then(|| up[(next + places.saturating_sub(1)) % up.len()])
     }
 
-    /// The node so many places before it in that circle.
+    /// Returns the node that is `places` steps behind on that ring.
     pub(super) fn before(&self, places: usize) -> Option<usize> {
         let up = self.up().len();
         self.after(up + 1 - places.min(up))
     }
 
-    /// Would all that are up reach each other if it had links to these, and nobody had one for the circle's sake? So all
-    /// nodes find the same, whether or not some have closed the circle already.
+    /// Whether the live nodes would be strongly connected with these links. Other nodes' links to their ring successors
+    /// are ignored, so that all nodes get the same result even if some have already closed the ring.
     pub(super) fn connects(&self, links: &[usize]) -> bool {
         let mut nodes = self.up();
         nodes.insert(nodes.partition_point(|&node| node < self.me), self.me);

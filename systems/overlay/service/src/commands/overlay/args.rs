@@ -137,13 +137,13 @@ pub(crate) struct UnforwardArgs {
     pub(super) ask: AskArgs,
 }
 
-/// A port of this machine, or of another address.
+/// Parses a port on loopback, or a full address.
 fn place(text: &str) -> Result<SocketAddr, String> {
     let port = text.parse().map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
     port.or_else(|_| text.parse()).map_err(|_| "write a port such as 8080, or ADDRESS:PORT".into())
 }
 
-/// A node, and a port of it.
+/// Parses `NODE:PORT`.
 fn target(text: &str) -> Result<(String, u16), String> {
     let (node, port) = text.rsplit_once(':').filter(|(node, _)| !node.is_empty()).ok_or("write NODE:PORT")?;
     let port = port.parse().map_err(|_| format!("\"{port}\" is not a port: write NODE:PORT"))?;

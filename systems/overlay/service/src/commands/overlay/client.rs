@@ -9,43 +9,42 @@ use rumormill_cli::Failure;
 use rumormill_cli::client::escaped;
 use rumormill_cli::client::{ClientError, Server};
 
-/// Where nodes listen that are told nothing else: the first port that is free, and the one above it.
+/// The default ports. A node takes the first free one, and the one above it.
 pub(super) const PORTS: std::ops::Range<u16> = 7400..7464;
 
-/// The longest that a node may take to answer: it gives up before, and says why.
+/// The response timeout. It exceeds the node's own timeouts, so that the node's error message arrives first.
 const ANSWER_WITHIN: Duration = Duration::from_secs(40);
 
-/// A node.
 pub(super) struct Client(Server);
 
 impl Client {
-    /// The node at this address. Nothing is asked yet.
+    /// Returns a client for the node at this address, without connecting.
     pub(super) fn at(address: &str) -> Result<Self, Failure> {
         Server::at(address, ANSWER_WITHIN).map(Self)
     }
 
-    /// The node that is named; without a name, the first one on this machine that listens where nodes usually do.
+    /// Returns a client for `server`, or by default for the first local node on a default port.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
         let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
         Server::find(server, PORTS, ANSWER_WITHIN, "rumormill overlay node", is_node).map(Self)
     }
 
-    /// The node, and all that it knows.
+    /// Fetches the node's status and its view of the overlay.
     pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/overlay")
     }
 
-    /// Why a node has its links.
+    /// Fetches the utility of a node's links.
     pub(super) fn explain(&self, node: &str) -> Result<Reasons, ClientError> {
         self.0.json(&format!("/v1/explain/{}", escaped(node)))
     }
 
-    /// Has a port lead to another node.
+    /// Forwards a local port to another node.
     pub(super) fn forward(&self, wanted: &Forward) -> Result<Forward, ClientError> {
         self.0.parsed(self.0.tell("/v1/forwards", wanted)?)
     }
 
-    /// Closes such a port.
+    /// Closes a forwarded port.
     pub(super) fn unforward(&self, listen: SocketAddr) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/forwards/{listen}"))
     }

@@ -15,7 +15,7 @@ use route::Route;
 
 use rumormill_cli::{CommandResult, Exit, output};
 
-/// Does what an `overlay` command says.
+/// Runs an `overlay` subcommand.
 pub(super) fn overlay(command: &OverlayCommand) -> CommandResult {
     match command {
         OverlayCommand::Node(args) => node::node(args),
@@ -27,7 +27,6 @@ pub(super) fn overlay(command: &OverlayCommand) -> CommandResult {
     }
 }
 
-/// `rumormill overlay nodes`.
 fn nodes(args: &AskArgs) -> CommandResult {
     let about = Client::find(args.server.as_deref())?.about()?;
     if args.json.json {
@@ -52,7 +51,6 @@ fn nodes(args: &AskArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill overlay explain`.
 fn explain(args: &ExplainArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     let node = match &args.node {
@@ -84,7 +82,6 @@ fn explain(args: &ExplainArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill overlay forward`.
 fn forward(args: &ForwardArgs) -> CommandResult {
     let (node, port) = args.target.clone();
     let client = Client::find(args.ask.server.as_deref())?;
@@ -101,7 +98,6 @@ fn forward(args: &ForwardArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill overlay forwards`.
 fn forwards(args: &AskArgs) -> CommandResult {
     let about = Client::find(args.server.as_deref())?.about()?;
     let forwards = &about.forwards;
@@ -115,7 +111,6 @@ fn forwards(args: &AskArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill overlay unforward`.
 fn unforward(args: &UnforwardArgs) -> CommandResult {
     Client::find(args.ask.server.as_deref())?.unforward(args.listen)?;
     if args.ask.json.json {
@@ -134,7 +129,7 @@ fn led(forward: &Forward, route: &Route) -> String {
     format!("{} forwards to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
 }
 
-/// As much of a name as tells nodes apart.
+/// Abbreviates a node's name.
 fn short(name: &str) -> &str {
     name.get(..6).unwrap_or(name)
 }

@@ -13,7 +13,7 @@ use super::client::{Client, PORTS};
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
-/// What `--json` says, on one line, when the node is up.
+/// The line that `--json` prints once the node is up.
 #[derive(Serialize)]
 struct Ready {
     pid: u32,
@@ -22,7 +22,7 @@ struct Ready {
     http: String,
 }
 
-/// Is one node until a person stops it.
+/// Runs a node until it is interrupted.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "overlay")?;
     token::protect(folder.path())?;
@@ -36,7 +36,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     runtime()?.block_on(run(args, settings))
 }
 
-/// Whom to join by: a contact as it is, or the address of a node on this machine, which is asked for its own.
+/// Parses a `--join` value: a contact, or the address of a local node, which is then asked for its contact.
 fn contact(text: &str) -> Result<Contact, Failure> {
     match text.parse() {
         Ok(contact) => Ok(contact),
@@ -58,8 +58,8 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the same
-/// number: one by UDP, the others by TCP and from this machine only.
+/// Starts the node on the given address or the first free default port. Other nodes reach that port by UDP, and local
+/// programs reach the HTTP API on the same port number by TCP.
 async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
     let places = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
     let mut last = None;
@@ -87,7 +87,7 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
     Err(Failure::Input(anyhow!("cannot listen: {}", last.unwrap_or_else(|| "no port is free".into()))))
 }
 
-/// Says how to reach the node.
+/// Prints how to reach the node.
 fn tell(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
     let listen = args.listen.unwrap_or(contact.address);

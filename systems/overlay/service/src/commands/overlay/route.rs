@@ -7,16 +7,16 @@ use serde::Serialize;
 /// The route from one node to another, with one-way delays in milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Route {
-    /// Over the best path; none when there is none.
+    /// The delay of the best overlay path, if there is one.
     pub overlay_ms: Option<f64>,
-    /// Whom that leads by.
+    /// The intermediate nodes of that path.
     pub by: Vec<String>,
-    /// Without the overlay; none when the other one does not answer.
+    /// The direct delay, or `None` if the destination does not respond.
     pub straight_ms: Option<f64>,
 }
 
 impl Route {
-    /// The way from the node that told this to the one of this name.
+    /// Returns the route from the node that `about` describes to the node named `to`.
     pub fn of(about: &About, to: &str) -> Self {
         let place = |name: &str| about.nodes.iter().position(|node| node.name == name);
         let is_own = |key| key == about.contact.key;
@@ -24,7 +24,7 @@ impl Route {
         let (Some(from), Some(to)) = (own, place(to)) else { return Self::default() };
         let mut graph = Graph::new(about.nodes.len());
         for (node, told) in about.nodes.iter().enumerate() {
-            // What its own links cost, a node has just measured; what it told others may be an epoch old.
+            // For the source's own links, prefer its latest measurements: its announcement may be an epoch old.
             let cost = |to: usize, said| if node == from { about.nodes[to].delay_ms.unwrap_or(said) } else { said };
             let links = told.links.iter().filter_map(|link| Some((place(&link.to)?, link.cost_ms)));
             graph.set(node, links.map(|(to, said)| (to, cost(to, said))));
