@@ -16,18 +16,18 @@ use serde_json::{Value, json};
 
 const ROOMS: [&str; 2] = ["kitchen", "study"];
 
-/// It begins to heat below the first, and ends above the second; in degrees Celsius.
+/// Heating starts below the first temperature and stops above the second, in degrees Celsius.
 const WANTED: [f64; 2] = [19.0, 21.0];
 
-/// How often sensors measure.
+/// Interval between measurements.
 const TICK: Duration = Duration::from_millis(100);
 
-/// Who says nothing for so long is gone.
+/// A sensor that is silent for this long counts as failed.
 const SILENCE: Duration = Duration::from_secs(2);
 
 type Outcome = Result<(), Box<dyn Error>>;
 
-/// What the thermostat knows: how warm each room was, and when.
+/// The thermostat's data: each room's last temperature and when it arrived.
 type Rooms = BTreeMap<String, (f64, Instant)>;
 
 fn thermostat() -> Result<Chart<Rooms, Value>, Box<dyn Error>> {
@@ -59,7 +59,7 @@ fn thermostat() -> Result<Chart<Rooms, Value>, Box<dyn Error>> {
 struct Room {
     name: String,
     degrees: f64,
-    /// From one tick to the next.
+    /// The temperature change per tick.
     change: f64,
 }
 
@@ -78,14 +78,14 @@ fn sensor() -> Result<Chart<Room, Value>, Box<dyn Error>> {
     Ok(Chart::build("sensor").state(room).state(cooling).state(warming).begin("room")?)
 }
 
-/// How a chart is on the networks: it tells all that it does.
+/// Returns the settings for a chart that publishes on both snoop networks.
 fn settings(name: &str, links: Links, hears: &str, key: &str) -> Result<Settings, Box<dyn Error>> {
     let mut settings = Settings::new(name, links, hears, key.parse()?);
     (settings.trace, settings.spy) = (Some(key.parse()?), Some(key.parse()?));
     Ok(settings)
 }
 
-/// Starts a sensor as a program of its own. It ends when this one does.
+/// Starts a sensor as a child process, which exits when this one does.
 fn start(room: &str, key: &str, join: &str) -> std::io::Result<Child> {
     Command::new(std::env::current_exe()?).args([room, key, join]).stdin(Stdio::piped()).spawn()
 }
@@ -108,7 +108,7 @@ async fn run_thermostat() -> Outcome {
         }
     }
     for sensor in sensors {
-        // Its input is closed first.
+        // `wait` first closes the sensor's standard input, which makes it exit.
         sensor?.wait()?;
     }
     Ok(())

@@ -11,7 +11,7 @@ use rumormill_charts::{Chart, Event, State};
 use rumormill_mesh::{Broker, Brokers, Links, NetworkedChart, Settings, Transport};
 use serde_json::Value;
 
-/// Its data is the name of the other light.
+/// Returns the chart of one light. Its data is the name of the other light.
 fn light(begins: &'static str) -> Result<Chart<&'static str, Value>, Box<dyn Error>> {
     let green = State::new("green").enter(|cx| _ = cx.after(Duration::from_secs(2), "TIME")).on("TIME").go("yellow");
     let yellow = State::new("yellow").enter(|cx| _ = cx.after(Duration::from_secs(1), "TIME"));
@@ -39,7 +39,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         }
     };
     let mut lights = Vec::new();
-    // The first one begins with red: it is there when the other tells it to go.
+    // The red light starts first, so that it has subscribed when the other one signals it.
     for (name, other, begins) in [("north", "east", "red"), ("east", "north", "green")] {
         let mut settings = Settings::new(name, carrier.clone(), format!("light.{name}"), key.parse()?);
         (settings.trace, settings.spy) = (Some(key.parse()?), Some(key.parse()?));

@@ -13,16 +13,16 @@ use tokio::sync::mpsc::Receiver;
 use crate::publisher::Outgoing;
 use crate::{Keys, Links, ListenerEvent, Message, Network, Stamp, envelope};
 
-/// Messages that travel together, at most.
+/// Maximum number of messages in a batch.
 pub(crate) const MESSAGES_MAX: usize = 64;
 
-/// So many bytes are enough: more of them would not make it cheaper.
+/// Target size of a batch in bytes. Larger ones are no cheaper per message.
 const FULL: usize = 32 << 10;
 
-/// Room for a message of the usual length.
+/// Bytes reserved for a typical message.
 const EACH: usize = 384;
 
-/// What somebody said, as it lies in a parcel; a stamp follows it.
+/// A message as it is encoded in a batch, where its stamp follows it.
 #[derive(Serialize, Deserialize)]
 enum Form<'a> {
     Text(&'a str),
@@ -35,18 +35,18 @@ enum Form<'a> {
     },
 }
 
-/// The bytes of a message. Those of several, one after the other, are a parcel.
+/// Encodes a message. A batch is a concatenation of encoded messages.
 pub(crate) fn write(said: &Message, stamp: Option<&Stamp>) -> Vec<u8> {
     let mut json = Vec::with_capacity(EACH);
     let form = match said {
         Message::Text(text) => Form::Text(text),
         Message::Event { from, signal, payload } => {
-            // A value of JSON is always JSON.
+            // Serializing a JSON value cannot fail.
             let _ = serde_json::to_writer(&mut json, payload);
             Form::Event { from, signal, payload: &json }
         }
     };
-    // What is in memory can be written there.
+    // Encoding into a vector cannot fail.
     postcard::to_extend(&(form, stamp), Vec::with_capacity(EACH)).unwrap_or_default()
 }
 
@@ -72,7 +72,7 @@ pub(crate) async fn run_publisher(links: Links, network: Network, keys: Keys, mu
     }
 }
 
-/// All that was said in a parcel, or why nobody can tell.
+/// Decrypts and decodes a batch. A failure is reported once, as the last event.
 pub(crate) fn open(keys: &Keys, sealed: Vec<u8>) -> Vec<ListenerEvent> {
     envelope::open(keys, sealed).map_or_else(|| vec![ListenerEvent::Refused(keys.refusal())], |opened| read(&opened))
 }

@@ -9,20 +9,20 @@ use crate::{ChartDescriptor, Keys};
 /// A message published on a network.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Message {
-    /// An event, on the mesh.
+    /// An event on the mesh.
     Event {
-        /// The address of its broker or machine, as the sender says. Nodes in Python must know a broker there, or they fall silent.
+        /// The address of the sender's broker or machine. Python nodes stop communicating unless they know a broker there.
         from: String,
         /// The signal.
         signal: String,
-        /// What comes with it: anything that JSON has.
+        /// The event's payload.
         payload: Value,
     },
-    /// A line of a trace or a spy; on the mesh, somebody who looks whether a broker is there.
+    /// A trace or spy line. On the mesh, a Python node's probe for a broker.
     Text(String),
 }
 
-/// An event as it lies in the message.
+/// The JSON form of an event.
 #[derive(Serialize, Deserialize)]
 struct Event {
     signal_name: String,
@@ -31,20 +31,20 @@ struct Event {
 }
 
 impl Message {
-    /// The bytes of the message.
+    /// Encodes and encrypts the message.
     pub(crate) fn seal(&self, keys: &Keys) -> Vec<u8> {
         let pickled = match self {
             Self::Text(text) => Pickled::Text(text.clone()),
             Self::Event { from, signal, payload } => {
                 let event = Event { signal_name: signal.clone(), payload: payload.clone() };
-                // A name and a value of JSON are always JSON.
+                // Serializing a string and a JSON value cannot fail.
                 Pickled::Pair(from.clone(), serde_json::to_string(&event).unwrap_or_default())
             }
         };
         keys.seal(&pickle::write(&pickled)).into_bytes()
     }
 
-    /// What the bytes of a message say, or why nobody can tell.
+    /// Decrypts and decodes a message, or returns the reason for rejecting it.
     pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Self, &'static str> {
         let opened = keys.open(bytes).ok_or(keys.refusal())?;
         match pickle::read(&opened).ok_or("the message has neither an event nor text")? {
@@ -58,7 +58,7 @@ impl Message {
     }
 }
 
-/// For the fuzzer: a body whose key is known, as that of everybody who is on the network.
+/// Fuzzes the decoder of a decrypted body, which any holder of the network key can send.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Some(Pickled::Text(text)) = pickle::read(bytes) {
@@ -72,7 +72,7 @@ mod tests {
 
     use super::*;
 
-    /// Of Python nodes with miros-rabbitmq 0.2.0.
+    /// A key and tokens captured from Python nodes with miros-rabbitmq 0.2.0.
     const KEY: &str = "u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=";
     const EVENT: &str = "gAAAAABq_7eDh9Rk9DqJ-FSaeHrn1KVejffRvRnanRhd2zDefy4gwDZylFsD0JDEg7z4HMFrU24ESW2YTuFcqORAba2YFUgHGxaofw0bNkecbON9cHGN62hdGuFcGsjQkgYuKSgRLi-Dat6V7LTUc6Pty0_Hy0B104RDtd7QH43tiv3idvmh6fI32HFEh65v86n6Kn5rdu6L";
     const SPY: &str = "gAAAAABq_7h9N3EUCG59pBgCJQCPJKhd305JQyio52YAj0eoDFjlMKNoVr1GUmBxSnRLRylGeFsEiyn58nHw5lylfQ_yfzPsZ7uz-ZCm8f51LePFAgVGG78=";

@@ -14,10 +14,10 @@ use rustls::pki_types::ServerName;
 /// The shortest heartbeat timeout, in seconds. amqprs sends at half of it, rounded down.
 const HEARTBEAT_MIN: u16 = 2;
 
-/// The header in which a message's stamp travels.
+/// The name of the AMQP header that carries a message's stamp.
 const STAMP: &str = "stamp";
 
-/// The headers of a message with this stamp.
+/// Returns the AMQP headers that carry this stamp.
 pub(crate) fn headers(stamp: &str) -> FieldTable {
     let mut headers = FieldTable::new();
     if let (Ok(name), Ok(stamp)) = (STAMP.try_into(), stamp.try_into()) {
@@ -26,7 +26,7 @@ pub(crate) fn headers(stamp: &str) -> FieldTable {
     headers
 }
 
-/// The stamp of a message with such headers.
+/// Returns the stamp in a message's headers.
 pub(crate) fn stamp(properties: &BasicProperties) -> Option<&str> {
     match properties.headers()?.get(&STAMP.try_into().ok()?)? {
         FieldValue::S(stamp) => Some(stamp.as_ref()),
@@ -37,16 +37,16 @@ pub(crate) fn stamp(properties: &BasicProperties) -> Option<&str> {
 /// One of the three networks of miros-rabbitmq.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Network {
-    /// Events from chart to chart.
+    /// Events between charts.
     Mesh,
-    /// What led from state to state.
+    /// Each transition, with its event.
     Trace,
-    /// Everything that states were asked.
+    /// Every call of a state handler.
     Spy,
 }
 
 impl Network {
-    /// The exchange that it goes through.
+    /// Returns the name of the network's AMQP exchange.
     pub(crate) const fn exchange(self) -> &'static str {
         match self {
             Self::Mesh => "miros.mesh.exchange",
@@ -55,7 +55,7 @@ impl Network {
         }
     }
 
-    /// The key that all messages have; on the mesh, each sender has one of its own.
+    /// Returns the routing key of a snoop network. On the mesh each sender has its own, and this pattern matches all.
     #[must_use]
     pub const fn key(self) -> &'static str {
         match self {
@@ -66,28 +66,28 @@ impl Network {
     }
 }
 
-/// Why there is no connection to a broker.
+/// An error in connecting to a broker.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BrokerError {
-    /// The address cannot be read.
+    /// The address is invalid.
     #[error("{0}; an address looks like amqp://user:password@127.0.0.1:5672")]
     Address(String),
-    /// Nobody answers there, or does not let one in.
+    /// The broker is unreachable, or refused or closed the connection.
     #[error("no connection to {broker}: {why}")]
     Connection {
         /// The broker.
         broker: String,
-        /// Why not.
+        /// The cause.
         why: String,
     },
 }
 
-/// Where a broker is, and as whom to go there.
+/// A broker's address and credentials.
 #[derive(Clone)]
 pub struct Broker {
     open: Box<OpenConnectionArguments>,
-    /// User and password as they stand in an address.
+    /// The user and password, as written in the URL.
     who: String,
     is_tls: bool,
     /// The certificates to trust instead of the public authorities.
@@ -95,33 +95,33 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Its host, as other nodes know it.
+    /// Returns the host.
     #[must_use]
     pub fn host(&self) -> &str {
         self.open.get_host()
     }
 
-    /// The page from which RabbitMQ is managed, where it has one: at the port that it takes unless told otherwise.
+    /// Returns the URL of RabbitMQ's management page at its default port. The broker may not serve one.
     #[must_use]
     pub fn management(&self) -> String {
         let host = self.host();
         if host.contains(':') { format!("http://[{host}]:15672") } else { format!("http://{host}:15672") }
     }
 
-    /// The port on which it listens.
+    /// Returns the port.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.open.get_port()
     }
 
-    /// One like this on another host.
+    /// Returns a broker with the same settings on another host.
     pub(crate) fn at(&self, host: impl fmt::Display) -> Self {
         let mut other = self.clone();
         other.open.host(&host.to_string());
         other
     }
 
-    /// Where one like this is on another host, as miros-rabbitmq writes it.
+    /// Returns the URL of a broker with the same settings on `host`, in miros-rabbitmq's format.
     pub(crate) fn url(&self, host: impl fmt::Display) -> String {
         let (who, port) = (&self.who, self.port());
         let inner = utf8_percent_encode(self.open.get_virtual_host(), NON_ALPHANUMERIC);
@@ -162,7 +162,7 @@ impl FromStr for Broker {
         }
         let (address, query) = text.split_once('?').unwrap_or((text, ""));
         let mut open = OpenConnectionArguments::try_from(address).map_err(|error| wrong(error.to_string()))?;
-        // What stands for itself elsewhere, as in the host `/`, is written with its number here (RFC 3986, section 2.1).
+        // Reserved characters are percent-encoded, as in the virtual host `/` (RFC 3986, section 2.1).
         let plain = |part: &str| {
             percent_decode_str(part).decode_utf8().map(Into::into).map_err(|error| wrong(error.to_string()))
         };
@@ -196,7 +196,7 @@ impl FromStr for Broker {
     }
 }
 
-/// Without the password.
+/// Omits the credentials.
 impl fmt::Display for Broker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.host(), self.port())

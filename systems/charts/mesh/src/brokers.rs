@@ -18,7 +18,7 @@ use crate::{Broker, Network, WAITING_MAX, descriptor};
 /// How long the other brokers wait for a connected broker whose queue is full.
 const FULL_QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The brokers of a node.
+/// The brokers that a node uses.
 #[derive(Clone, Debug)]
 pub struct Brokers {
     own: Broker,
@@ -26,8 +26,8 @@ pub struct Brokers {
 }
 
 impl Brokers {
-    /// A node's own broker, at which it listens, and others to which it says everything, too, for those who listen there. A broker
-    /// that is named twice counts once.
+    /// Combines the node's own broker, from which it consumes, with others to which it also publishes. Duplicates are
+    /// ignored.
     #[must_use]
     pub fn new(own: Broker, others: impl IntoIterator<Item = Broker>) -> Self {
         let mut brokers = Self { own, others: Vec::new() };
@@ -39,13 +39,13 @@ impl Brokers {
         brokers
     }
 
-    /// The one at which a node listens.
+    /// Returns the broker from which the node consumes.
     #[must_use]
     pub const fn own(&self) -> &Broker {
         &self.own
     }
 
-    /// All of them, its own first.
+    /// Returns all brokers, the node's own first.
     pub fn all(&self) -> impl Iterator<Item = &Broker> {
         std::iter::once(&self.own).chain(&self.others)
     }
@@ -64,7 +64,7 @@ pub(crate) async fn run_publisher(brokers: Brokers, network: Network, mut next: 
     }
     let mut ways: Vec<BrokerQueue> = brokers.all().map(|broker| BrokerQueue::open(broker.clone(), network)).collect();
     while let Some(letter) = next.recv().await {
-        // With no room anywhere, whoever speaks waits, as with a single broker.
+        // If every queue is full, apply backpressure, as with a single broker.
         if ways.iter().all(|way| way.letters.capacity() == 0) {
             let _ = select_all(ways.iter().map(|way| Box::pin(way.letters.reserve()))).await;
         }
@@ -80,28 +80,28 @@ struct BrokerQueue {
     broker: String,
     letters: Sender<Outgoing>,
     is_here: Arc<AtomicBool>,
-    /// What it has missed since it had no more room.
+    /// Number of messages dropped since the queue became full.
     missed: u64,
 }
 
 impl BrokerQueue {
     fn open(broker: Broker, network: Network) -> Self {
-        // Before it is known to be away, it is waited for: there may be much to say at the beginning.
+        // Assume that the broker is connected until it fails, so that an initial burst is not dropped.
         let ((letters, next), is_here) = (channel(WAITING_MAX), Arc::new(AtomicBool::new(true)));
         let name = broker.to_string();
         tokio::spawn(publisher::run_publisher(broker, network, next, Arc::clone(&is_here)));
         Self { broker: name, letters, is_here, missed: 0 }
     }
 
-    /// Takes a letter, if there is room until then.
+    /// Queues a message, or drops it if the queue is still full at `until`.
     async fn take(&mut self, letter: Outgoing, until: Instant) {
-        // A portrait is soon followed by another one: it makes way for everything else.
+        // Descriptors are repeated periodically, so one is dropped if anything else is queued.
         if letter.key == descriptor::KEY && self.letters.capacity() < WAITING_MAX {
             return;
         }
         let is_taken = match self.letters.try_send(letter) {
             Ok(()) => true,
-            // Who was late once is not waited for again before there is room.
+            // After one timeout, do not wait for this broker again until its queue has room.
             Err(TrySendError::Full(letter)) if self.missed == 0 && self.is_here.load(Ordering::Relaxed) => {
                 timeout_at(until, self.letters.send(letter)).await.is_ok_and(|sent| sent.is_ok())
             }
@@ -145,7 +145,7 @@ mod tests {
             (BrokerQueue { broker: String::new(), letters, is_here: Arc::new(is_here.into()), missed: 0 }, next)
         };
         let letter = || Outgoing::new("key".into());
-        // Nobody waits for one that is away, or this would take for ever.
+        // A disconnected broker is not waited for. Otherwise this test would hang.
         let never = Instant::now() + Duration::from_secs(3_600);
         let (mut away, mut next) = way(2, false);
         for _ in 0..5 {

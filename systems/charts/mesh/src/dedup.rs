@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use crate::{Stamp, WAITING_MAX};
 
-/// Messages that are remembered: what 16 speakers may say again when a broker comes back.
+/// Number of messages remembered: as many as 16 publishers can resend when a broker returns.
 const KNOWN_MAX: usize = 16 * WAITING_MAX;
 
 /// The most recently received messages, identified by sender and time.
@@ -14,12 +14,12 @@ const KNOWN_MAX: usize = 16 * WAITING_MAX;
 pub(crate) struct Deduplicator {
     hasher: RandomState,
     all: HashSet<(u64, u64)>,
-    /// First heard first.
+    /// The same messages, oldest first.
     order: VecDeque<(u64, u64)>,
 }
 
 impl Deduplicator {
-    /// Whether a message is heard for the first time.
+    /// Records a message, and returns whether it is not a duplicate.
     pub(crate) fn is_new(&mut self, stamp: &Stamp) -> bool {
         let message = (self.hasher.hash_one(&stamp.by), stamp.time);
         let is_new = self.all.insert(message);

@@ -7,34 +7,34 @@ use std::time::Duration;
 use rumormill_core::chart::Chart;
 use serde::{Deserialize, Serialize};
 
-/// The key under which portraits are said.
+/// The routing key of descriptors.
 pub(crate) const KEY: &str = "rumormill.portrait";
 
-/// When a chart shows itself first, and how often from then on.
+/// The delay of a chart's first descriptor. `EVERY` is the interval between later ones.
 pub(crate) const FIRST: Duration = Duration::from_millis(250);
 pub(crate) const EVERY: Duration = Duration::from_secs(3);
 
-/// Bytes of a portrait, at most: charts that are larger show themselves to nobody, and are drawn of what they do.
+/// Maximum size of a descriptor. A larger chart publishes none, and is drawn from its observed transitions.
 const BYTES_MAX: usize = 64 << 10;
 
 /// The structure and current state that a chart publishes about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChartDescriptor {
-    /// Its structure.
+    /// The chart's structure.
     pub chart: Chart,
-    /// The innermost state in which it is.
+    /// The innermost active state.
     pub state: String,
 }
 
 impl ChartDescriptor {
-    /// The text that travels; none when it is too long.
+    /// Encodes the descriptor, or returns `None` if it is too large.
     pub(crate) fn write(&self) -> Option<String> {
         serde_json::to_string(self).ok().filter(|text| text.len() <= BYTES_MAX)
     }
 
-    /// What such a text shows; none when it is a line, or anything else.
+    /// Decodes a descriptor, or returns `None` for any other text.
     pub(crate) fn read(text: &str) -> Option<Self> {
-        // Lines of traces and spies begin otherwise: most are not looked at further.
+        // Trace and spy lines rarely start with a brace, so most skip the parser.
         (text.starts_with('{') && text.len() <= BYTES_MAX).then(|| serde_json::from_str(text).ok())?
     }
 }

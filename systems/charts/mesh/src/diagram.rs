@@ -9,15 +9,15 @@ use rumormill_core::{Instant, PeerId};
 
 use crate::trace_adapter::LABEL;
 
-/// Messages and states that are drawn: more, and no browser draws it.
+/// Maximum number of messages and states drawn. Browsers cannot render larger diagrams.
 const STEPS_MAX: usize = 400;
 
-/// A sequence diagram of events that are put into it: who sent what to whom, and the states that this led to. The earliest are
-/// on top, in whatever order they come.
+/// A sequence diagram of the messages between charts and the states that they caused. Events are drawn in time order,
+/// regardless of the order in which they are added.
 #[derive(Clone, Debug, Default)]
 pub struct Diagram {
     names: BTreeMap<PeerId, String>,
-    /// By time; of one moment, in the order in which they came.
+    /// Ordered by time, then by arrival.
     steps: BTreeMap<(Instant, usize), Step>,
     left_out: usize,
 }
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
     use crate::{Cause, Line, Network, Stamp, TraceAdapter};
 
-    /// A line that a chart tells after something that it heard, seconds after the beginning.
+    /// Returns a trace line stamped at `seconds`, with an optional cause as (sender, second, signal).
     fn told(seconds: u64, text: &str, cause: Option<(&str, u64, &str)>) -> (Line, Option<Stamp>) {
         let line = Line::read(Network::Trace, text);
         let cause =
@@ -90,7 +90,7 @@ mod tests {
         let (mut adapter, mut events) = (TraceAdapter::new(begun), Vec::new());
         let python = Line::read(Network::Trace, "[now] [a;b] e->WAKE() up->top");
         let lines = [
-            // Lines of different charts come in any order.
+            // Lines of different charts can arrive in any order.
             told(5, "[now] [east] e->GO() red->green", Some(("north", 4, "GO"))),
             told(1, "[now] [north] e->start_at() top->green", None),
             told(3, "[now] [north] e->TIME() green->red", None),

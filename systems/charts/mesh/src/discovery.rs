@@ -14,46 +14,46 @@ use tokio::time::timeout;
 
 use crate::{Broker, Contact, Links};
 
-/// How programs that have links to each other announce themselves, and how brokers are by those who look after them.
+/// The mDNS service types of programs with direct links, and of brokers that an operator announces.
 const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
 const BROKERS: &str = "_amqp._tcp.local.";
 
-/// Hosts that are asked, at most, and so many at a time: it takes four seconds at the very most.
+/// Maximum numbers of hosts probed in total and concurrently, which limit a search to four seconds.
 const ASKED_MAX: usize = 512;
 const AT_ONCE: usize = 128;
 
-/// Who does not answer in this time has no broker. An address takes less than a name, which somebody else must know.
+/// Probe timeouts for a configured host, whose name may need resolving, and for an address on the local network.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
 const NEAR_WITHIN: Duration = Duration::from_millis(500);
 
-/// The largest subnet of which everybody is asked, as the length of its prefix: 254 hosts.
+/// The prefix length of the largest subnet that is scanned, which has 254 hosts.
 const PREFIX_MIN: u8 = 24;
 
-/// A way to look for brokers on a local network.
+/// A method for discovering brokers on a local network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Search {
-    /// Asks the machines with which this one has talked lately (on Linux).
+    /// Probes the hosts in this machine's ARP cache (Linux only).
     Neighbors,
-    /// Asks every machine of the subnet, or of the 256 addresses around this machine's own where it is larger: whether somebody
-    /// listens on the broker's port. It takes a second. Who watches a network may not like it.
+    /// Probes the broker's port on every host of the subnet, or of this machine's /24 if the subnet is larger. It takes
+    /// a second, and network monitoring may flag it as a port scan.
     Subnet,
-    /// Asks by multicast DNS who announces a broker (`_amqp._tcp`). It takes up to three seconds.
+    /// Queries multicast DNS for announced brokers (`_amqp._tcp`). It takes up to three seconds.
     Mdns,
 }
 
 impl Search {
-    /// Brokers like this one: on its port, with its user and password. They are looked for on the network in which this machine has
-    /// the address `at`, mostly [`this_address`](crate::this_address), and come in the order of theirs.
+    /// Finds brokers with the port and credentials of `like`, ordered by address. It searches the network on which this
+    /// machine has the address `at`, usually [`this_address`](crate::this_address).
     ///
     /// # Errors
-    /// When the network takes no multicast, and that is needed.
+    /// If the method needs multicast and the network does not support it.
     pub async fn brokers(self, at: Ipv4Addr, like: &Broker) -> Result<Vec<Broker>, NoMulticast> {
         let found = self.addresses(at, like.port()).await?;
         Ok(found.into_iter().map(|address| like.at(address)).collect())
     }
 
-    /// Where brokers are.
+    /// Returns the addresses at which this method finds a listener on `port`.
     pub(crate) async fn addresses(self, at: Ipv4Addr, port: u16) -> Result<BTreeSet<Ipv4Addr>, NoMulticast> {
         let hosts = match self {
             Self::Neighbors => neighbors(&fs::read_to_string("/proc/net/arp").unwrap_or_default()),
@@ -68,32 +68,32 @@ impl Search {
 }
 
 impl Links {
-    /// Tells the local network that programs may join by this one, for as long as what it returns lives.
+    /// Announces this program on the local network, until the result is dropped.
     ///
     /// # Errors
-    /// When the network takes no multicast.
+    /// If the network does not support multicast.
     pub fn announce(&self) -> Result<Presence, NoMulticast> {
         Presence::announce(PROGRAMS, &self.contact())
     }
 
-    /// Programs that [announce](Self::announce) themselves on the network in which this machine has the address `at`: for
-    /// [`Links::open`]. It takes up to three seconds.
+    /// Finds the programs that [announce](Self::announce) themselves on the network on which this machine has the address
+    /// `at`. Pass the result to [`Links::open`]. It takes up to three seconds.
     ///
     /// # Errors
-    /// When the network takes no multicast.
+    /// If the network does not support multicast.
     pub async fn find(at: IpAddr) -> Result<Vec<Contact>, NoMulticast> {
         lan::nodes(PROGRAMS, at).await
     }
 }
 
-/// Whom a table of Linux's neighbours names (proc_net(5), `arp`): those that have answered.
+/// Returns the resolved entries of Linux's ARP table (proc_net(5), `arp`).
 fn neighbors(table: &str) -> Vec<String> {
     let lines = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let is_there = |line: &Vec<&str>| line.get(2).is_some_and(|flags| *flags != "0x0");
     lines.filter(is_there).map(|line| line[0].to_string()).collect()
 }
 
-/// How large the subnet of an address of this machine is, as the length of its prefix.
+/// Returns the prefix length of the subnet of a local address.
 fn prefix_of(here: Ipv4Addr) -> u8 {
     let of = |address: &IfAddr| match address {
         IfAddr::V4(address) if address.ip == here => Some(address.prefixlen),
@@ -102,16 +102,16 @@ fn prefix_of(here: Ipv4Addr) -> u8 {
     get_if_addrs().unwrap_or_default().iter().find_map(|interface| of(&interface.addr)).unwrap_or(PREFIX_MIN)
 }
 
-/// The hosts around an address, itself included.
+/// Returns the hosts of an address's subnet, including that address.
 fn subnet(here: Ipv4Addr, prefix: u8) -> impl Iterator<Item = Ipv4Addr> {
     let others = u32::MAX.checked_shr(prefix.max(PREFIX_MIN).into()).unwrap_or(0);
     let (first, last) = (u32::from(here) & !others, u32::from(here) | others);
-    // The first address means the subnet itself and the last one everybody, but for the smallest ones (RFC 3021).
+    // Exclude the network and broadcast addresses, except in the smallest subnets (RFC 3021).
     let is_host = move |address: &u32| others < 2 || (*address != first && *address != last);
     (first..=last).filter(is_host).map(Ipv4Addr::from)
 }
 
-/// The hosts, by names or addresses, where somebody listens on this port.
+/// Returns the addresses of the hosts that accept a connection on this port.
 async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<Ipv4Addr> {
     let mut found = BTreeSet::new();
     for some in hosts[..hosts.len().min(ASKED_MAX)].chunks(AT_ONCE) {
@@ -131,7 +131,7 @@ async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<
     found
 }
 
-/// Which of the hosts that a person named have a broker.
+/// Returns the addresses of the configured hosts that have a broker.
 pub(crate) async fn named(hosts: Vec<String>, port: u16) -> BTreeSet<Ipv4Addr> {
     answering(hosts, port, ANSWERS_WITHIN).await
 }

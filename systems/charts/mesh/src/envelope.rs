@@ -8,13 +8,13 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 
 use crate::Keys;
 
-/// Bytes of the token, which stands at the end.
+/// The length of the Fernet token, which ends the envelope.
 const TOKEN: usize = 140;
 
-/// What is encrypted is longer by so many bytes.
+/// The size overhead of an envelope: the token and the GCM tag.
 pub(crate) const MORE: usize = TOKEN + 16;
 
-/// Encrypts bytes; none when the system has no randomness.
+/// Encrypts bytes, or returns `None` if the system provides no randomness.
 pub(crate) fn seal(keys: &Keys, mut bytes: Vec<u8>) -> Option<Vec<u8>> {
     let mut key = [0; 32];
     getrandom::fill(&mut key).ok()?;
@@ -24,7 +24,7 @@ pub(crate) fn seal(keys: &Keys, mut bytes: Vec<u8>) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// What was encrypted with one of the keys, under the terms of [`Keys::open`].
+/// Decrypts an envelope whose token [`Keys::open`] accepts.
 pub(crate) fn open(keys: &Keys, mut sealed: Vec<u8>) -> Option<Vec<u8>> {
     let token = sealed.split_off(sealed.len().checked_sub(TOKEN)?);
     let length = cipher(&keys.open(&token)?)?.open_in_place(nonce(), Aad::empty(), &mut sealed).ok()?.len();
@@ -36,7 +36,7 @@ fn cipher(key: &[u8]) -> Option<LessSafeKey> {
     UnboundKey::new(&AES_256_GCM, key).ok().map(LessSafeKey::new)
 }
 
-/// Always the same: no key is used twice.
+/// A constant nonce is safe because each key is used only once.
 fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; 12])
 }

@@ -19,60 +19,60 @@ use serde::{Deserialize, Serialize};
 
 use rumormill_charts::topic_matches;
 
-/// Peers that one knows, at most.
+/// Maximum number of known peers.
 pub const PEERS_MAX: usize = 1_024;
 
-/// Topics that a peer hears, at most.
+/// Maximum number of subscriptions per peer.
 pub const TOPICS_MAX: usize = 256;
 
-/// Bytes that are said at once, at most.
+/// Maximum size of a message body, in bytes.
 pub const BODY_MAX: usize = 1 << 20;
 
-/// Bytes of a key or a pattern, at most.
+/// Maximum length of a routing key or pattern, in bytes.
 pub const KEY_MAX: usize = 255;
 
-/// Letters that may be on their way to somebody.
+/// The flow-control window: the maximum number of unacknowledged messages.
 pub const WINDOW: u64 = 512;
 
-/// After so many, a peer says that it has taken them, and the layer above hears that others have.
+/// Number of messages per acknowledgement, both between peers and to the layer above.
 const TAKEN_EVERY: u64 = 64;
 
-/// Keys of which a peer remembers who hears them, at most.
+/// Maximum number of routing keys whose subscribers are cached.
 const ROUTES_MAX: usize = 1_024;
 
-/// How often those are greeted who may not know what this peer hears.
+/// Interval between hellos to peers that have not confirmed this peer's subscriptions.
 const GREET_EVERY: Duration = Duration::from_secs(1);
 
 /// The number of peers that receive membership updates per round; a few rounds reach all peers.
 const GOSSIP_FANOUT: usize = 4;
 
-/// Who has not answered for so long is forgotten. When it comes back, it says so.
+/// An unresponsive peer is forgotten after this time. It sends a hello when it returns.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
 
-/// What a peer hears: on one of several networks, keys like this.
+/// A subscription: a pattern of routing keys on one network.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Topic {
-    /// Which network: keys of different ones have nothing to do with each other.
+    /// The network. Each has its own namespace of routing keys.
     pub network: u8,
     /// The pattern: see [`topic_matches`].
     pub pattern: String,
 }
 
-/// What peers say to each other.
+/// A message between peers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Message {
-    /// What the sender hears.
+    /// Announces the sender's subscriptions.
     Hello {
-        /// Another number whenever that changes, also from one life to the next.
+        /// The version of the subscriptions, which changes with them and at each restart.
         version: u64,
-        /// All of it.
+        /// All subscriptions.
         topics: Vec<Topic>,
-        /// The receiver's version, as far as the sender has heard.
+        /// The latest version of the receiver's subscriptions that the sender knows.
         seen: u64,
-        /// Is an answer wanted? It is, until the sender knows that the receiver has heard this.
+        /// Whether a reply is requested, which it is until the receiver has confirmed `version`.
         asks: bool,
     },
-    /// These are there, too.
+    /// Peer list: other peers that the sender knows.
     Others(Vec<PeerId>),
     /// Publish: a message for the subscribers of its routing key, with the sender's sequence number.
     #[doc(alias = "Publish")]
@@ -86,16 +86,16 @@ pub enum Message {
 #[doc(alias = "Publication")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Letter {
-    /// On which network.
+    /// The network.
     pub network: u8,
-    /// Under which key: words with dots between them.
+    /// The routing key: words separated by dots.
     pub key: String,
-    /// What.
+    /// The message body.
     #[serde(with = "serde_bytes")]
     pub body: Vec<u8>,
 }
 
-/// What the layer above asks for.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
     /// Subscribe to a topic.
@@ -109,28 +109,28 @@ pub enum Request {
     Say(Letter),
 }
 
-/// What the layer above hears.
+/// An event that a peer reports to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
     /// Delivery of a published message, possibly this peer's own.
     #[doc(alias = "Deliver")]
     Heard {
-        /// Who.
+        /// The publisher.
         from: PeerId,
-        /// What.
+        /// The message.
         letter: Letter,
     },
     /// Acknowledged: all subscribers have received this many of the messages published here. At most [`WINDOW`] more
     /// may be published, or link buffers could overflow.
     #[doc(alias = "Acknowledged")]
     Through(u64),
-    /// So many others are there that know what this peer hears.
+    /// Peer count: the number of other peers that know this peer's subscriptions has changed to this value.
     Others(usize),
-    /// A peer sent what no correct one would.
+    /// A peer sent a message that violates the protocol.
     Misbehaved {
-        /// Who.
+        /// The sender.
         peer: PeerId,
-        /// What it did.
+        /// A description of the violation.
         why: &'static str,
     },
 }
@@ -140,43 +140,43 @@ pub enum Indication {
 struct PeerState {
     version: u64,
     topics: Vec<Topic>,
-    /// The version of this peer's own topics that it has heard.
+    /// The version of the local subscriptions that the peer has confirmed.
     seen: u64,
     heard: Instant,
-    /// How many peers this one had met when it last told it of them.
+    /// The value of `Exchange::met` when the peer was last sent a peer list.
     told: u64,
-    /// Letters that are on their way to it.
+    /// The sequence numbers of the messages in flight to the peer.
     due: VecDeque<u64>,
-    /// How many it has sent since this one last said that it has taken them, and the number of the last.
+    /// Messages received from the peer since the last acknowledgement. `last` is the latest one's sequence number.
     taken: u64,
     last: u64,
 }
 
-/// A peer.
+/// A publish/subscribe peer.
 #[derive(Clone, Debug, Serialize)]
 pub struct Exchange {
     topics: Vec<Topic>,
     version: u64,
     peers: BTreeMap<PeerId, PeerState>,
-    /// How many peers it has met.
+    /// Total number of peers discovered.
     met: u64,
-    /// Who hears which key, as it came up.
+    /// A cache of the subscribers of each routing key.
     routes: BTreeMap<(u8, String), Vec<PeerId>>,
-    /// So many others knew what it hears, as last said.
+    /// The peer count last reported to the layer above.
     told: usize,
-    /// Letters that it has said, and how many of them are with all who hear them, as last told.
+    /// Number of messages published. `through` is the number last reported as acknowledged by all subscribers.
     said: u64,
     through: u64,
 }
 
 impl Exchange {
-    /// What it hears.
+    /// Returns this peer's subscriptions.
     #[must_use]
     pub fn topics(&self) -> &[Topic] {
         &self.topics
     }
 
-    /// How many others know what it hears.
+    /// Returns the number of other peers that know this peer's current subscriptions.
     #[must_use]
     pub fn others(&self) -> usize {
         self.peers.values().filter(|known| known.seen == self.version).count()
@@ -188,7 +188,7 @@ impl Exchange {
         cx.send(peer, Message::Hello { version: self.version, topics: self.topics.clone(), seen, asks });
     }
 
-    /// Greets all who may not know what it hears.
+    /// Sends a hello to every peer that has not confirmed the current subscriptions.
     fn greet_all(&mut self, cx: &mut Context<'_, Self>) {
         let unsure: Vec<PeerId> =
             self.peers.iter().filter(|(_, known)| known.seen != self.version).map(|(peer, _)| *peer).collect();
@@ -196,7 +196,7 @@ impl Exchange {
         self.report(cx);
     }
 
-    /// Others are there, or are gone.
+    /// Reports the peer count if it has changed.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let others = self.others();
         if std::mem::replace(&mut self.told, others) != others {
@@ -204,7 +204,7 @@ impl Exchange {
         }
     }
 
-    /// It hears something else than before.
+    /// Announces a change of the subscriptions.
     fn changed(&mut self, cx: &mut Context<'_, Self>) {
         self.version = self.version.wrapping_add(1).max(1);
         self.routes.clear();
@@ -220,7 +220,7 @@ impl Exchange {
         is_new
     }
 
-    /// Tells a peer who else is there.
+    /// Sends a peer the list of all other known peers.
     fn name_others(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
         if let Some(known) = self.peers.get_mut(&peer) {
             known.told = self.met;
@@ -231,7 +231,7 @@ impl Exchange {
         }
     }
 
-    /// Tells some of those who may not know all that it has met.
+    /// Gossips the peer list to a few peers that may have an outdated one.
     fn name_all(&mut self, cx: &mut Context<'_, Self>) {
         let unsure = self.peers.iter().filter(|(_, known)| known.told != self.met);
         let unsure: Vec<PeerId> = unsure.map(|(peer, _)| *peer).collect();
@@ -254,7 +254,7 @@ impl Exchange {
         if known.version != version {
             self.routes.clear();
         }
-        // Who has not heard of this one is in another life, and may know nobody.
+        // A peer that knows no version of ours has restarted, and needs the peer list again.
         let told = if seen == 0 { 0 } else { known.told };
         (known.version, known.topics, known.seen, known.heard, known.told) = (version, topics, seen, cx.now, told);
         if asks {
@@ -263,7 +263,7 @@ impl Exchange {
         self.report(cx);
     }
 
-    /// Tells the layer above how many letters are with all who hear them, when those are some more.
+    /// Reports how many messages all subscribers have acknowledged, once that has advanced enough.
     fn tell_through(&mut self, cx: &mut Context<'_, Self>) {
         let first = self.peers.values().filter_map(|known| known.due.front()).min();
         let through = first.map_or(self.said, |first| first - 1);
@@ -273,7 +273,7 @@ impl Exchange {
         }
     }
 
-    /// Takes a letter.
+    /// Delivers a message, and acknowledges periodically.
     fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
         if let Some(known) = self.peers.get_mut(&from) {
             (known.taken, known.last) = (known.taken + 1, number);
@@ -294,7 +294,7 @@ impl Exchange {
         }
     }
 
-    /// Has all hear something who want to.
+    /// Sends a message to all its subscribers.
     fn say(&mut self, cx: &mut Context<'_, Self>, letter: Letter) {
         let route = (letter.network, letter.key);
         if !self.routes.contains_key(&route) {
@@ -311,7 +311,7 @@ impl Exchange {
         }
         let hearers = self.routes.get(&route).map_or(&[][..], Vec::as_slice);
         let letter = Letter { network: route.0, key: route.1, body: letter.body };
-        // The last one, mostly the only one, needs no copy.
+        // `repeat_n` moves the message to the last subscriber, usually the only one, without a copy.
         for (&peer, letter) in hearers.iter().zip(repeat_n(letter, hearers.len())) {
             match self.peers.get_mut(&peer) {
                 Some(known) => {
@@ -325,7 +325,7 @@ impl Exchange {
 }
 
 impl Message {
-    /// Why no correct peer could have sent it, if that is so.
+    /// Returns the reason, if any, why no correct peer could have sent this message.
     fn wrong(&self) -> Option<&'static str> {
         match self {
             Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
@@ -340,7 +340,7 @@ impl Message {
 }
 
 impl Letter {
-    /// Can it be said?
+    /// Returns whether the key and the body are within their size limits.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.key.len() <= KEY_MAX && self.body.len() <= BODY_MAX
@@ -403,7 +403,7 @@ impl Launch for Exchange {
 impl Protocol for Exchange {
     type Config = ();
     type Message = Message;
-    /// To greet those who may not know it.
+    /// The only timer triggers periodic hellos, gossip and acknowledgements.
     type Timer = ();
     type Request = Request;
     type Indication = Indication;
@@ -483,10 +483,10 @@ impl Protocol for Exchange {
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
-        // It may have been in another life since, and know nothing of this one.
+        // The peer may restart while it is disconnected, and forget this one.
         if let Some(known) = self.peers.get_mut(&peer).filter(|_| link == Link::Down) {
             (known.seen, known.version, known.heard) = (0, 0, cx.now);
-            // What was on its way may be lost, and is not waited for. Nor is anything more, until it says again what it hears.
+            // Stop waiting for messages that may be lost, and send no more until the peer announces its subscriptions again.
             known.due.clear();
             known.topics.clear();
             self.routes.clear();

@@ -7,13 +7,12 @@ use std::time::Duration;
 
 use fernet::Fernet;
 
-/// This is no key.
+/// The text is not a valid key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a key is 44 letters, digits, - and _, ending in =; `rumormill keygen` generates one")]
 pub struct KeyError;
 
-/// The keys of a network. The first one encrypts; all of them are accepted, so that a new key can come while some still have the
-/// old one.
+/// The keys of a network. The first encrypts and all decrypt, which allows key rotation.
 #[derive(Clone)]
 pub struct Keys {
     all: Arc<[Fernet]>,
@@ -21,40 +20,40 @@ pub struct Keys {
 }
 
 impl Keys {
-    /// A new key of random bytes.
+    /// Generates a random key.
     #[must_use]
     pub fn generate() -> String {
         Fernet::generate_key()
     }
 
-    /// The same keys, for what was encrypted no longer ago than this, in whole seconds: so nobody can say again what he heard long
-    /// ago. What waited for a broker must not have waited for longer.
+    /// Rejects tokens older than `age`, in whole seconds, which limits replays. Time spent waiting for a broker counts
+    /// towards the age.
     #[must_use]
     pub fn max_age(self, age: Duration) -> Self {
         Self { max_age: Some(age), ..self }
     }
 
-    /// Encrypts bytes: the text that travels.
+    /// Encrypts bytes into a Fernet token.
     #[must_use]
     pub fn seal(&self, bytes: &[u8]) -> String {
-        // There is at least one: no text is a list of none.
+        // Parsing always yields at least one key.
         self.all.first().map(|key| key.encrypt(bytes)).unwrap_or_default()
     }
 
-    /// What was encrypted with one of the keys; none when it was not, or too long ago, or by a clock that is more than a minute
-    /// ahead of this one.
+    /// Decrypts a token. Returns `None` if no key fits, the token has expired, or its timestamp is more than a minute
+    /// ahead of the local clock.
     #[must_use]
     pub fn open(&self, token: &[u8]) -> Option<Vec<u8>> {
         let token = std::str::from_utf8(token).ok()?;
         self.all.iter().find_map(|key| {
-            // First without an age: that refuses times from the future, to which the library would add.
+            // Decrypt without a TTL first. That rejects far-future timestamps, to which the library would add the TTL.
             let opened = key.decrypt(token).ok()?;
             let is_young = |age: Duration| key.decrypt_with_ttl(token, age.as_secs().min(u32::MAX.into())).is_ok();
             self.max_age.is_none_or(is_young).then_some(opened)
         })
     }
 
-    /// Why something cannot be opened.
+    /// Returns the reason to report for a token that cannot be decrypted.
     pub(crate) const fn refusal(&self) -> &'static str {
         match self.max_age {
             None => "it was encrypted with another key, or its timestamp is far in the future",
@@ -63,7 +62,7 @@ impl Keys {
     }
 }
 
-/// One key, or several with commas between them.
+/// Parses one key, or several separated by commas.
 impl FromStr for Keys {
     type Err = KeyError;
 
@@ -73,7 +72,7 @@ impl FromStr for Keys {
     }
 }
 
-/// Keys are shown to nobody.
+/// Never prints the keys.
 impl fmt::Debug for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} keys", self.all.len())

@@ -13,24 +13,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Broker, Brokers, Search, discovery};
 
-/// The brokers that were found lately: see [`Cache`].
+/// The file of recently found brokers: see [`Cache`].
 const CACHE: &str = ".miros_rabbitmq_lan_cache.json";
 
-/// Hosts that a person named: see [`Hosts`].
+/// The file of configured hosts: see [`Hosts`].
 const HOSTS: &str = ".miros_rabbitmq_hosts.json";
 
-/// Bytes that are read of a file, at most.
+/// Maximum number of bytes read from a file.
 const BYTES_MAX: u64 = 1 << 20;
 
-/// For how long brokers are remembered, in minutes.
+/// The lifetime of the cache, in minutes.
 const KEPT_FOR: u64 = 30;
 
-/// This machine, and others that have a broker, by the names that miros-rabbitmq has for them.
+/// This machine and the other machines that have a broker, with miros-rabbitmq's field names.
 #[derive(Clone, Debug)]
 pub struct Lan {
     /// This machine.
     pub this: This,
-    /// The others.
+    /// The other machines.
     pub other: Other,
     broker: Broker,
 }
@@ -38,57 +38,57 @@ pub struct Lan {
 /// This machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct This {
-    /// As others on its network know it; 127.0.0.1 when it has none.
+    /// Its address on the local network, or 127.0.0.1 if it has none.
     pub address: Ipv4Addr,
 }
 
 /// Other machines with a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Other {
-    /// In order.
+    /// Their addresses, in ascending order.
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// Nobody can be looked for.
+/// An error in discovering brokers.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LanError {
-    /// A file that Python's nodes share cannot be used.
+    /// A file that is shared with Python nodes cannot be read or written.
     #[error("{}: {why}", path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The cause.
         why: String,
     },
-    /// The network takes no multicast, which was asked for.
+    /// The search needs multicast, which the network does not support.
     #[error(transparent)]
     Multicast(#[from] NoMulticast),
 }
 
-/// What the cache has.
+/// The content of the cache file.
 #[derive(Debug, Serialize, Deserialize)]
 struct Cache {
     addresses: Vec<Ipv4Addr>,
     #[serde(default)]
     amqp_urls: Vec<String>,
-    /// Since the file was written; 0: it holds for nobody.
+    /// The lifetime, counted from the file's modification time. 0 means expired.
     time_out_in_minutes: u64,
 }
 
-/// What a person wrote: names or addresses.
+/// The content of the hosts file: names or addresses.
 #[derive(Debug, Default, Deserialize)]
 struct Hosts {
     hosts: Vec<String>,
 }
 
 impl Lan {
-    /// Finds brokers like this one: on its port, with its user and password. Those that any node, also one in Python, has found within
-    /// the last half hour stand in a file in this folder. Otherwise this machine's [neighbours](Search::Neighbors) are asked, and the
-    /// file is written. Hosts that a person named in the folder's other file are asked each time.
+    /// Finds brokers with the port and credentials of `broker`. It uses the cache file in `folder` if any node, Rust or
+    /// Python, wrote that in the last half hour. Otherwise it probes this machine's [neighbors](Search::Neighbors) and
+    /// writes the cache. The hosts in the folder's hosts file are always probed.
     ///
     /// # Errors
-    /// When a file cannot be read or written.
+    /// If a file cannot be read or written.
     pub async fn find(broker: &Broker, folder: &Path) -> Result<Self, LanError> {
         match remembered(folder) {
             Some(found) => Self::with(broker, folder, this_address(), found.into_iter().collect()).await,
@@ -96,10 +96,10 @@ impl Lan {
         }
     }
 
-    /// The same, and whatever is remembered, brokers are looked for in all these ways.
+    /// Like `find`, but ignores the cache and searches with all of these methods.
     ///
     /// # Errors
-    /// When a file cannot be read or written, or the network takes no multicast and that is needed.
+    /// If a file cannot be read or written, or a method needs multicast and the network does not support it.
     pub async fn search(broker: &Broker, folder: &Path, ways: &[Search]) -> Result<Self, LanError> {
         Self::search_at(broker, folder, this_address(), ways).await
     }
@@ -109,14 +109,14 @@ impl Lan {
         for way in ways {
             found.extend(way.addresses(this, broker.port()).await?);
         }
-        // That nobody is there may change at any moment.
+        // An empty result is not cached, because a broker may start at any moment.
         if !found.is_empty() {
             remember(folder, broker, &found)?;
         }
         Self::with(broker, folder, this, found).await
     }
 
-    /// What was found, and what a person named.
+    /// Combines the discovered addresses with the configured hosts that respond.
     async fn with(
         broker: &Broker,
         folder: &Path,
@@ -129,26 +129,26 @@ impl Lan {
         Ok(Self { this: This { address: this }, other: Other { addresses }, broker: broker.clone() })
     }
 
-    /// This machine's broker, at which a node listens, and all others.
+    /// Returns this machine's broker, from which a node consumes, and all others.
     #[must_use]
     pub fn brokers(&self) -> Brokers {
         Brokers::new(self.broker.clone(), self.other.addresses.iter().map(|address| self.broker.at(address)))
     }
 
-    /// Where this machine's broker is. The password is in it.
+    /// Returns the URL of this machine's broker, including the password.
     #[must_use]
     pub fn this_url(&self) -> String {
         self.broker.url(self.this.address)
     }
 
-    /// Where the others are.
+    /// Returns the URLs of the other brokers, including the password.
     #[must_use]
     pub fn other_urls(&self) -> Vec<String> {
         self.other.addresses.iter().map(|address| self.broker.url(*address)).collect()
     }
 }
 
-/// This machine's address, as Python's nodes find it: on the way to others; 127.0.0.1 when there is no way.
+/// Returns this machine's outbound address, found as Python nodes find it, or 127.0.0.1 if there is no route.
 #[must_use]
 pub fn this_address() -> Ipv4Addr {
     match own_address(([10, 255, 255, 255], 1).into()) {
@@ -157,16 +157,16 @@ pub fn this_address() -> Ipv4Addr {
     }
 }
 
-/// This machine's own address, as somebody there sees it; 127.0.0.1 when there is no way.
+/// Returns this machine's address on the route to `there`, or 127.0.0.1 if there is no route.
 #[must_use]
 pub fn own_address(there: SocketAddr) -> IpAddr {
     let any = if there.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
-    // Nothing is sent: the system only looks up the way.
+    // Connecting a UDP socket only looks up the route, and sends nothing.
     let socket = UdpSocket::bind(any).and_then(|socket| socket.connect(there).and_then(|()| socket.local_addr()));
     socket.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |here| here.ip())
 }
 
-/// The brokers in the cache, if it is not too old. Whatever else is wrong with it, a new one puts right.
+/// Returns the cached addresses. An expired or damaged cache is ignored, and a later search replaces it.
 fn remembered(folder: &Path) -> Option<Vec<Ipv4Addr>> {
     let path = folder.join(CACHE);
     let cache: Cache = serde_json::from_slice(&read(&path).ok()?).ok()?;
@@ -175,19 +175,19 @@ fn remembered(folder: &Path) -> Option<Vec<Ipv4Addr>> {
     (age < Duration::from_secs(cache.time_out_in_minutes.saturating_mul(60))).then_some(cache.addresses)
 }
 
-/// Writes the cache. Whoever reads it meanwhile has the old one or the new one.
+/// Replaces the cache atomically.
 fn remember(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Result<(), LanError> {
     let amqp_urls = found.iter().map(|address| broker.url(*address)).collect();
     let cache = Cache { addresses: found.iter().copied().collect(), amqp_urls, time_out_in_minutes: KEPT_FOR };
     let path = folder.join(CACHE);
-    // Only its owner reads it, for the password is in it.
+    // The file is private because it contains the password.
     rumormill_fs::replace_with(&path, rumormill_fs::Access::Private, |file| {
         Ok(serde_json::to_writer_pretty(file, &cache)?)
     })
     .map_err(|error| LanError::File { path: path.clone(), why: format!("cannot write: {error}") })
 }
 
-/// The hosts that a person named; none when there is no such file.
+/// Returns the configured hosts, of which there are none if the file is missing.
 fn named(folder: &Path) -> Result<Vec<String>, LanError> {
     let path = folder.join(HOSTS);
     let hosts = match read(&path) {
@@ -232,14 +232,14 @@ mod tests {
         let all: Vec<String> = lan.brokers().all().map(ToString::to_string).collect();
         assert_eq!(all, [format!("{here}:{port}"), format!("{there}:{port}")]);
 
-        // What Python reads.
+        // The format that Python reads.
         let cache = folder.path().join(CACHE);
         let written: Value = serde_json::from_slice(&fs::read(&cache).unwrap()).unwrap();
         let right =
             json!({"addresses": [here, there], "amqp_urls": [url(here), url(there)], "time_out_in_minutes": 30});
         assert_eq!(written, right);
 
-        // Nobody is asked again for a while, but for those that somebody named.
+        // While the cache is valid, only the configured hosts are probed.
         drop(other);
         let _named = TcpListener::bind((named, port)).unwrap();
         let hosts = folder.path().join(HOSTS);

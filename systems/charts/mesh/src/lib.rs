@@ -71,8 +71,8 @@ pub use stamp::{Cause, Stamp};
 pub use trace_adapter::TraceAdapter;
 pub use transport::Transport;
 
-/// Messages that wait to be sent, or that a broker has on their way to one who listens, at most.
+/// Maximum number of messages queued for sending, or in flight from a broker to a listener.
 pub const WAITING_MAX: usize = 500;
 
-/// Bytes of one message, at most.
+/// Maximum size of a message, in bytes.
 pub const BODY_MAX: usize = 1 << 20;

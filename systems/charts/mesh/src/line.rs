@@ -7,28 +7,28 @@ use rumormill_charts::Step;
 
 use crate::Network;
 
-/// Whether a line is coloured.
+/// Whether lines are colored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Colors {
-    /// Names are blue and purple.
+    /// Chart names are blue or purple.
     On,
-    /// For files, and for other programs.
+    /// Plain text, for files and other programs.
     Off,
 }
 
-/// A line that somebody told a snoop network.
+/// A line that a chart published on a snoop network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// The network that it was heard on.
+    /// The network.
     pub network: Network,
-    /// Who says so.
+    /// The chart's name.
     pub name: String,
-    /// The line, without line breaks and whatever else a terminal would obey.
+    /// The text, without line breaks and terminal control sequences.
     pub text: String,
 }
 
 impl Line {
-    /// Reads a line: in a trace, the name stands in the second brackets; in a spy, it is the first word.
+    /// Parses a line. The chart's name is in the second brackets of a trace line, and is the first word of a spy line.
     #[must_use]
     pub fn read(network: Network, text: &str) -> Self {
         let text = plain(text);
@@ -39,7 +39,7 @@ impl Line {
         Self { network, name: name.unwrap_or_default().to_string(), text }
     }
 
-    /// The signal of a trace's line, such as `GO` of `e->GO() here->there`; of a spy's, that of `GO:here`.
+    /// Returns the signal: `GO` for the trace line `e->GO() here->there` and for the spy line `GO:here`.
     #[must_use]
     pub fn signal(&self) -> Option<&str> {
         if self.network == Network::Spy {
@@ -48,14 +48,14 @@ impl Line {
         self.text.split_once("e->")?.1.split_once('(').map(|(signal, _)| signal)
     }
 
-    /// The states of a trace's line: that before, and that after.
+    /// Returns the source and target states of a trace line.
     #[must_use]
     pub fn states(&self) -> Option<(&str, &str)> {
         let step = self.text.split_once("e->").filter(|_| self.network == Network::Trace)?.1;
         step.split_once("() ")?.1.split_once("->")
     }
 
-    /// What it says, without who says so, and when.
+    /// Returns the text without the timestamp and the chart's name.
     #[must_use]
     pub fn words(&self) -> &str {
         let name = &*self.name;
@@ -66,7 +66,7 @@ impl Line {
         words.map_or(&*self.text, str::trim_start)
     }
 
-    /// The line as miros-rabbitmq prints it. The name of the one who reads it is blue, all others are purple.
+    /// Formats the line as miros-rabbitmq prints it. The name `own` is blue, and all others are purple.
     #[must_use]
     pub fn show(&self, own: Option<&str>, colors: Colors) -> impl fmt::Display {
         let mark = if self.network == Network::Spy { "[+s]" } else { "[+t]" };
@@ -81,13 +81,13 @@ impl Line {
     }
 }
 
-/// A text without line breaks, colours and other controls (ECMA-48).
+/// Strips line breaks, colors and other control sequences (ECMA-48).
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut rest = text.chars();
     while let Some(next) = rest.next() {
         if next == '\x1b' && rest.as_str().starts_with('[') {
-            // Parameters, up to the letter that says what they are for.
+            // Skip a CSI sequence up to its final byte.
             rest.by_ref().skip(1).find(|letter| ('@'..='~').contains(letter));
         } else if !next.is_control() {
             plain.push(next);
@@ -96,10 +96,10 @@ fn plain(text: &str) -> String {
     plain
 }
 
-/// The line of a trace that tells of a step, at this time.
+/// Formats a step as a trace line with this timestamp.
 pub(crate) fn trace(step: &Step, at: DateTime<Local>) -> String {
     let line = format!("[{}] {step}\n", at.format("%Y-%m-%d %H:%M:%S%.6f"));
-    // That is how they come from Python: all but the first begin with a line break, too.
+    // As in Python, every line but the initial one also starts with a line break.
     if step.signal.is_some() { format!("\n{line}") } else { line }
 }
 

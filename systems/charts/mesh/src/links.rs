@@ -17,17 +17,16 @@ use tokio::sync::{mpsc, watch};
 use crate::Network;
 use crate::exchange::{Exchange, Indication, Letter, Request, Topic, WINDOW};
 
-/// The name by which programs know each other's protocol. The number is of the wire.
+/// The protocol's name in the handshake, with the version of its wire format.
 const PROTOCOL: &str = "mesh 3";
 
-/// Parcels that have come and that nobody has heard yet, at most. With more, whoever says too much would notice late, and its messages
-/// would be old when they are heard.
+/// Maximum number of received batches awaiting dispatch. A longer queue would delay both backpressure and messages.
 const UNHEARD_MAX: usize = 256;
 
 /// The maximum number of batches queued for one subscriber.
 const SUBSCRIPTION_QUEUE_MAX: usize = 16;
 
-/// This program's links to others.
+/// This program's direct links to other programs.
 #[derive(Clone)]
 pub struct Links(Arc<Inner>);
 
@@ -35,7 +34,7 @@ struct Inner {
     net: NodeHandle<Exchange>,
     subscriptions: Mutex<Subscriptions>,
     others: watch::Receiver<usize>,
-    /// Letters that were said, and how many of them are with all who hear them.
+    /// Number of batches published. `through` is the number that all subscribers have acknowledged.
     said: AtomicU64,
     through: watch::Receiver<u64>,
 }
@@ -54,10 +53,10 @@ impl Inner {
 }
 
 impl Links {
-    /// Listens at an address (port 0 for any), and joins the others by those that are known. The folder has this program's key.
+    /// Listens on an address (port 0 picks a free port) and joins through `others`. The folder holds this program's key.
     ///
     /// # Errors
-    /// When it cannot listen, or the folder is in use.
+    /// If the address cannot be bound, or the folder is in use.
     pub async fn open(folder: impl Into<PathBuf>, listen: SocketAddr, others: &[Contact]) -> Result<Self, NodeError> {
         let mut settings = NodeSettings::new(PROTOCOL, folder, 1, listen);
         (settings.open, settings.indications) = (true, UNHEARD_MAX);
@@ -72,19 +71,19 @@ impl Links {
         Ok(links)
     }
 
-    /// What others need to join by this program.
+    /// Returns the contact through which other programs can join.
     #[must_use]
     pub fn contact(&self) -> Contact {
         Contact { key: self.0.net.key(), address: self.0.net.address() }
     }
 
-    /// How many other programs know what is heard here, now and from now on.
+    /// Returns a watch of the number of other programs that know this one's subscriptions.
     #[must_use]
     pub fn others(&self) -> watch::Receiver<usize> {
         self.0.others.clone()
     }
 
-    /// Says something; waits while too much is on its way. False when this end has stopped.
+    /// Publishes a batch, waiting while the window is full. Returns false if the links have stopped.
     pub(crate) async fn say(&self, network: Network, key: String, body: Vec<u8>) -> bool {
         let number = self.0.said.fetch_add(1, Ordering::Relaxed) + 1;
         if self.0.through.clone().wait_for(|through| number <= through + WINDOW).await.is_err() {
@@ -94,7 +93,7 @@ impl Links {
         self.0.net.request(Request::Say(letter)).await.is_ok()
     }
 
-    /// Hears what is said on a network under keys like this, until it is dropped.
+    /// Subscribes to a pattern of routing keys, until the result is dropped.
     pub(crate) async fn hear(&self, network: Network, pattern: &str) -> Subscription {
         let topic = Topic { network: network as u8, pattern: pattern.into() };
         let (tell, heard) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
@@ -105,7 +104,7 @@ impl Links {
             subscriptions.all.insert(number, (topic.clone(), tell));
             number
         };
-        // Of one that has stopped, nothing is heard.
+        // If the links have stopped, the subscription receives nothing.
         let _ = self.0.net.request(Request::Hear(topic)).await;
         Subscription { links: self.clone(), number, heard }
     }
@@ -130,13 +129,13 @@ impl Drop for Subscription {
         let mut subscriptions = self.links.0.subscriptions();
         let Some((topic, _)) = subscriptions.all.remove(&self.number) else { return };
         if subscriptions.all.values().all(|(other, _)| *other != topic) {
-            // With too much to do, it goes on to hear what nobody listens to.
+            // If the request queue is full, the topic stays subscribed and its messages are discarded.
             let _ = self.links.0.net.try_request(Request::Ignore(topic));
         }
     }
 }
 
-/// Gives everybody who listens what comes for them. Whoever is slow holds up the others: nothing is lost for want of room.
+/// Dispatches messages to local subscribers. A slow subscriber blocks the others, so that no message is dropped.
 async fn hear(
     links: Weak<Inner>,
     mut indications: Indications<Exchange>,
@@ -159,7 +158,7 @@ async fn hear(
                 drop(links);
                 let body = Bytes::from(letter.body);
                 for subscription in subscriptions {
-                    // Who is gone meanwhile does not mind.
+                    // Sending fails only if the subscription was dropped meanwhile.
                     let _ = subscription.send((letter.key.clone(), body.clone())).await;
                 }
             }

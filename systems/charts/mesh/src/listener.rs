@@ -15,16 +15,16 @@ use crate::{
     BODY_MAX, Broker, BrokerError, Keys, Links, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker,
 };
 
-/// The pause before a broker is tried again: at first, and at most.
+/// The initial and the maximum backoff before reconnecting to a broker.
 pub(crate) const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(4)];
 
 /// How often the exchange and the binding are declared again, in case they were deleted.
 const REDECLARE_EVERY: Duration = Duration::from_secs(2);
 
-/// Messages of a broker that are read before whoever listens is told, at most.
+/// Maximum number of a broker's messages passed to the listener together.
 const AT_ONCE: usize = 16;
 
-/// Parcels that are opened before whoever listens has read them, at most.
+/// Maximum number of decrypted batches that the listener has not yet read.
 const OPENED_MAX: usize = 8;
 
 /// An event received by a [`Listener`].
@@ -40,7 +40,7 @@ pub enum ListenerEvent {
     /// A message was received. Python charts send no stamp.
     #[doc(alias = "Message")]
     Said(Message, Option<Stamp>),
-    /// Somebody said what cannot be understood. It is refused, and does not come again.
+    /// A message could not be decrypted or decoded. It is rejected and not redelivered.
     Refused(&'static str),
 }
 
@@ -58,9 +58,9 @@ impl From<ListenerEvent> for Received {
     }
 }
 
-/// Hears a network until it is dropped.
+/// A subscription to a network, which ends when this is dropped.
 pub struct Listener {
-    /// What came together, so that whoever listens is woken once for all of it.
+    /// Events arrive in groups, so that the reader is woken once per group.
     heard: Receiver<Received>,
     next: IntoIter<ListenerEvent>,
     refused_keys: IntoIter<String>,
@@ -69,13 +69,13 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// Begins to hear what is said under keys like `pattern`; [`Network::key`] on the snoop networks.
+    /// Subscribes to the routing keys that match `pattern`. On the snoop networks, use [`Network::key`].
     #[must_use]
     pub fn start(transport: impl Into<Transport>, network: Network, pattern: impl Into<String>, keys: Keys) -> Self {
         let pattern = pattern.into();
         let (heard, task) = match transport.into() {
             Transport::Brokers(brokers) => {
-                // The broker keeps nothing for long: so what it has brought is taken, whether somebody reads it yet or not.
+                // Messages expire at the broker, so buffer them here even if the reader is behind.
                 let (tell, heard) = channel(WAITING_MAX);
                 (heard, tokio::spawn(through(brokers.own().clone(), network, pattern, keys, tell)))
             }
@@ -87,7 +87,7 @@ impl Listener {
         Self { heard, next: IntoIter::default(), refused_keys: IntoIter::default(), refused_key: String::new(), task }
     }
 
-    /// What comes next; none once the listener has ended, which it never does by itself.
+    /// Returns the next event, or `None` if the listener's task has ended, which it does not do by itself.
     pub async fn next(&mut self) -> Option<ListenerEvent> {
         loop {
             if let Some(heard) = self.next.next() {
@@ -109,7 +109,7 @@ impl Listener {
 }
 
 impl ListenerEvent {
-    /// What somebody said, or that it cannot be understood.
+    /// Decrypts and decodes a message from a broker.
     fn read(keys: &Keys, body: &[u8], stamp: Option<&[u8]>) -> Self {
         if body.len() > BODY_MAX {
             return Self::Refused("the message is too long");
@@ -127,7 +127,7 @@ impl Drop for Listener {
     }
 }
 
-/// Hears a network through a broker, which may come and go.
+/// Receives through a broker, reconnecting with exponential backoff.
 async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
     let mut pause = PAUSES[0];
     while !tell.is_closed() {
@@ -140,7 +140,7 @@ async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, 
     }
 }
 
-/// Hears a network over links to others.
+/// Receives over direct links.
 async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
     let mut subscription = links.hear(network, &pattern).await;
     let mut next = Some(ListenerEvent::Here.into());
@@ -194,8 +194,8 @@ async fn consume_until_lost(
     (session.failure(CLOSED), true)
 }
 
-/// Reads what a broker has brought, and tells it so, of all together. What cannot be understood is refused, and not put back into the
-/// queue: it would come again at once, and for ever.
+/// Decodes a broker's messages and acknowledges them together. An undecodable one is rejected without requeueing,
+/// because it would be redelivered forever.
 async fn take(
     channel: &Channel,
     keys: &Keys,

@@ -22,34 +22,34 @@ use crate::{
     WAITING_MAX, descriptor, line, printer,
 };
 
-/// How a chart is on the networks.
+/// The network settings of a chart.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
-    /// What it is called on the snoop networks.
+    /// The chart's name on the snoop networks.
     pub name: String,
     /// The transport of the networks.
     #[doc(alias = "transport")]
     pub carrier: Transport,
-    /// The key under which it says events that have none of their own.
+    /// Default routing key, for events that the chart transmits without one.
     pub says: String,
-    /// The pattern of the keys that it hears.
+    /// Subscription pattern: the routing keys that the chart receives.
     pub hears: String,
     /// The keys of the mesh.
     pub mesh: Keys,
-    /// The keys of the trace, if it tells what it does there.
+    /// The keys of the trace network, if the chart publishes there.
     pub trace: Option<Keys>,
-    /// The keys of the spy, if it tells there, too.
+    /// The keys of the spy network, if the chart publishes there.
     pub spy: Option<Keys>,
-    /// The snoop networks of which it prints what everybody tells, and how.
+    /// The snoop networks whose lines the chart prints, and whether in color.
     pub prints: BTreeMap<Network, Colors>,
-    /// Where this program is, as it tells others; none: that of its broker's machine. Nodes in Python must know a broker there.
+    /// The sender address in events, by default that of the broker's machine. Python nodes must know a broker there.
     pub address: Option<IpAddr>,
     live: BTreeMap<Network, LiveCallback>,
 }
 
 impl Settings {
-    /// A chart that hears and says events under this key, and tells nobody what it does.
+    /// Returns the settings for a chart that publishes and subscribes under this routing key, without snoop networks.
     #[must_use]
     pub fn new(name: impl Into<String>, carrier: impl Into<Transport>, key: impl Into<String>, mesh: Keys) -> Self {
         let (says, carrier) = (key.into(), carrier.into());
@@ -67,26 +67,26 @@ impl Settings {
         }
     }
 
-    /// Tells the trace what it does, and prints what everybody tells there: its own name in blue, those of others in purple. The trace
-    /// has the mesh's keys when it was given none of its own. This and what follows is called as in miros-rabbitmq.
+    /// Publishes this chart's trace and prints that of all charts, with its own name in blue and others in purple. The
+    /// trace uses the mesh's keys unless it has its own. This and the following methods are named as in miros-rabbitmq.
     #[must_use]
     pub fn enable_snoop_trace(self) -> Self {
         self.enable(Network::Trace, Colors::On)
     }
 
-    /// The same without colours, for files.
+    /// Like `enable_snoop_trace`, without colors.
     #[must_use]
     pub fn enable_snoop_trace_no_color(self) -> Self {
         self.enable(Network::Trace, Colors::Off)
     }
 
-    /// Tells the spy everything that its states are asked, and prints what everybody tells there.
+    /// Publishes this chart's handler calls on the spy network, and prints those of all charts.
     #[must_use]
     pub fn enable_snoop_spy(self) -> Self {
         self.enable(Network::Spy, Colors::On)
     }
 
-    /// The same without colours, for files.
+    /// Like `enable_snoop_spy`, without colors.
     #[must_use]
     pub fn enable_snoop_spy_no_color(self) -> Self {
         self.enable(Network::Spy, Colors::Off)
@@ -132,7 +132,7 @@ enum Command {
     Scribble(String),
 }
 
-/// A statechart on the networks, until it is dropped. It begins at once, whether others are there or not.
+/// A networked statechart, which runs until it is dropped. It starts immediately, even without a connection.
 pub struct NetworkedChart {
     orders: mpsc::Sender<Command>,
     state: watch::Receiver<&'static str>,
@@ -141,7 +141,7 @@ pub struct NetworkedChart {
 }
 
 impl NetworkedChart {
-    /// Starts it. What a chart [transmits](rumormill_charts::Cx::transmit) under no key goes out under that of the settings.
+    /// Starts the chart. Events that it [transmits](rumormill_charts::Cx::transmit) with an empty key use the default one.
     #[must_use]
     pub fn start<D: Send + 'static>(chart: &Chart<D, Value>, data: D, settings: Settings) -> Self {
         let (orders, next) = mpsc::channel(WAITING_MAX);
@@ -153,7 +153,7 @@ impl NetworkedChart {
         Self { orders, state, task, _printing: printing }
     }
 
-    /// An event for the chart itself.
+    /// Posts an event to this chart.
     pub async fn post(&self, signal: impl Into<String>, payload: Value) {
         let _ = self.orders.send(Command::Post(Event::new(signal.into(), payload))).await;
     }
@@ -163,7 +163,7 @@ impl NetworkedChart {
         let _ = self.orders.send(Command::Scribble(line.into())).await;
     }
 
-    /// The state in which it is, now and from now on.
+    /// Returns a watch of the chart's current state.
     #[must_use]
     pub fn state(&self) -> watch::Receiver<&'static str> {
         self.state.clone()
@@ -176,7 +176,7 @@ impl Drop for NetworkedChart {
     }
 }
 
-/// A node's machine with its connections.
+/// A running machine with its publishers.
 struct Running<D> {
     machine: Machine<D, Value>,
     settings: Settings,
@@ -189,7 +189,7 @@ struct Running<D> {
     spy: Option<Publisher>,
 }
 
-/// An event for the machine, and the message that it came with, if it did.
+/// An event for the machine, with the message that carried it, if any.
 type Taken = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
@@ -216,14 +216,14 @@ impl<D: Send + 'static> Running<D> {
             None => carrier.address().await,
         });
         self.tell(None).await;
-        // A moment after its first lines, which go first.
+        // The first descriptor is delayed so that the chart's first lines precede it.
         let mut show = tokio::time::interval_at(tokio::time::Instant::now() + descriptor::FIRST, descriptor::EVERY);
         show.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             state.send_if_modified(|told| std::mem::replace(told, self.machine.state()) != self.machine.state());
             let due = self.machine.due().unwrap_or(Instant::MAX).since(self.now());
             let taken = tokio::select! {
-                // A year from now, somebody else will have woken it.
+                // The sleep is capped at about a year. Waking early is harmless.
                 () = tokio::time::sleep(due.min(Duration::from_secs(1 << 25))) => None,
                 order = orders.recv() => match order {
                     Some(Command::Post(event)) => Some((event, None)),
@@ -242,12 +242,12 @@ impl<D: Send + 'static> Running<D> {
                     None
                 }
             };
-            // Timers that ran out before are not what the event led to.
+            // Fire expired timers first, so that their effects are not attributed to this event.
             let now = self.now();
             self.machine.advance(now);
             self.tell(None).await;
             if let Some((event, cause)) = taken {
-                // All events before this one were taken, so there is room.
+                // The machine has run to completion, so its queue has room.
                 let _ = self.machine.post(event);
                 self.machine.run();
                 self.tell(cause.as_ref()).await;
@@ -259,7 +259,7 @@ impl<D: Send + 'static> Running<D> {
         Instant::ZERO + self.begun.elapsed()
     }
 
-    /// What comes from the mesh: maybe an event for the machine.
+    /// Converts a listener event to an event for the machine, if it is one.
     fn hear(&mut self, heard: ListenerEvent, routing_key: &str) -> Option<Taken> {
         if let ListenerEvent::Said(_, Some(stamp)) = &heard
             && !self.is_new(stamp)
@@ -268,7 +268,7 @@ impl<D: Send + 'static> Running<D> {
         }
         let name = &self.settings.name;
         match heard {
-            // That is how nodes know what they said themselves.
+            // By miros-rabbitmq's convention, a payload with the node's name marks its own message.
             ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
             ListenerEvent::Said(Message::Event { from, signal, payload }, stamp) => {
                 let now = SystemTime::now();
@@ -287,12 +287,12 @@ impl<D: Send + 'static> Running<D> {
                 tracing::warn!(name, %error, "disconnected from the mesh");
                 None
             }
-            // Python looks in this way whether a broker is there.
+            // Text on the mesh is a Python node's probe for a broker.
             ListenerEvent::Said(Message::Text(_), _) | ListenerEvent::Here => None,
         }
     }
 
-    /// Brokers may bring a message twice; links never do.
+    /// Deduplicates messages from brokers. Links never duplicate one.
     fn is_new(&mut self, stamp: &Stamp) -> bool {
         matches!(self.settings.carrier, Transport::Links(_)) || self.known.is_new(stamp)
     }
@@ -303,7 +303,7 @@ impl<D: Send + 'static> Running<D> {
         Stamp { by: self.settings.name.clone(), time, cause: cause.cloned(), chart }
     }
 
-    /// Shows itself to whoever looks. That makes way for everything else: with lines waiting, nothing is shown.
+    /// Publishes the chart's descriptor, unless lines are queued, which take priority.
     fn show(&mut self) {
         if self.trace.is_none() && self.spy.is_none() {
             return;
@@ -316,8 +316,8 @@ impl<D: Send + 'static> Running<D> {
         }
     }
 
-    /// Says to others what the machine wants to say, and what it did. Nobody who looks holds it up: what they cannot be told in
-    /// time, as when the broker is away for long, they are not told.
+    /// Publishes the machine's outgoing events and its trace and spy lines. Lines that do not fit in the queue, as during
+    /// a long broker outage, are dropped so that observers never block the chart.
     async fn tell(&mut self, cause: Option<&Cause>) {
         for (key, Event { signal, payload }) in self.machine.take_sent() {
             let from = self.settings.address.map(|address| address.to_string()).unwrap_or_default();

@@ -4,17 +4,17 @@
 //! Python a pickle can execute code. Values of other types are not inspected (Python, Lib/pickletools.py, protocols 2
 //! to 5).
 
-/// What is in a pickle.
+/// A supported pickled value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Pickled {
     Text(String),
     Pair(String, String),
 }
 
-/// Texts of more bytes have four bytes for their length.
+/// Longer strings have a four-byte length.
 const SHORT_MAX: usize = 255;
 
-/// Reads a pickle; none when there is anything else in it.
+/// Decodes a pickle, or returns `None` if it contains anything else.
 pub(crate) fn read(bytes: &[u8]) -> Option<Pickled> {
     let [0x80, 2..=5, rest @ ..] = bytes else { return None };
     let (mut rest, mut texts, mut is_pair) = (rest, Vec::new(), false);
@@ -22,7 +22,7 @@ pub(crate) fn read(bytes: &[u8]) -> Option<Pickled> {
         let (&code, after) = rest.split_first()?;
         rest = after;
         match code {
-            // A frame's length, which says nothing new.
+            // FRAME, whose length is redundant.
             0x95 => rest = rest.get(8..)?,
             0x8c => {
                 let (&length, after) = rest.split_first()?;
@@ -32,7 +32,7 @@ pub(crate) fn read(bytes: &[u8]) -> Option<Pickled> {
                 let (length, after) = rest.split_first_chunk::<4>()?;
                 texts.push(text(after, u32::from_le_bytes(*length).try_into().ok()?, &mut rest)?);
             }
-            // What is remembered is not referred to again.
+            // Memo opcodes, which are skipped because no supported value refers back to the memo.
             0x94 => {}
             b'q' => rest = rest.get(1..)?,
             b'r' => rest = rest.get(4..)?,
@@ -56,7 +56,7 @@ fn text<'a>(bytes: &'a [u8], length: usize, rest: &mut &'a [u8]) -> Option<Strin
     String::from_utf8(text.to_vec()).ok()
 }
 
-/// Writes a pickle that every Python 3 reads.
+/// Encodes a pickle in protocol 4.
 pub(crate) fn write(pickled: &Pickled) -> Vec<u8> {
     let mut bytes = vec![0x80, 4];
     let mut put = |text: &str| {

@@ -23,7 +23,7 @@ pub(crate) fn print_live(line: &str) {
     let _ = writeln!(stdout(), "{}", rumormill_core::escape::terminal(line));
 }
 
-/// Prints what everybody tells, as the settings of a chart have it, for as long as what it returns lives.
+/// Prints the snoop networks that the settings select, until the result is dropped.
 pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
     let mut printing = JoinSet::new();
     for (&network, &colors) in &settings.prints {
@@ -33,7 +33,7 @@ pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
         printing.spawn(async move {
             while let Some(told) = snoop.next().await {
                 match told {
-                    // Who closes the output wants no more.
+                    // Stop once the output is closed.
                     SnoopEvent::Line(line, _) if writeln!(stdout(), "{}", line.show(Some(&own), colors)).is_err() => {
                         return;
                     }

@@ -20,11 +20,10 @@ use crate::{
     envelope,
 };
 
-/// Bytes of a stamp, at most: a broker takes headers in one frame only, of 128 KiB as a rule. A longer one is left out.
+/// Maximum size of a stamp. Headers must fit in one AMQP frame, usually 128 KiB, so a longer stamp is omitted.
 const STAMP_MAX: usize = 64 << 10;
 
-/// So long after a broker has come back, whoever was there before is there again: the longest pause before they try, and some time
-/// to join.
+/// The time that listeners need to resubscribe after a broker returns: their maximum backoff, plus time to connect.
 const REJOINED: Duration = PAUSES[1].saturating_add(Duration::from_secs(1));
 
 /// After this long without a confirm, the broker is reported as blocking.
@@ -55,7 +54,7 @@ pub struct Publisher {
 }
 
 impl Publisher {
-    /// Begins to speak.
+    /// Starts a publisher, which connects in the background.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, network: Network, keys: Keys) -> Self {
         let (letters, next) = channel(WAITING_MAX);
@@ -76,23 +75,23 @@ impl Publisher {
     /// Like [`Publisher::publish`], with a stamp that gives the sender, time and cause.
     pub async fn publish_stamped(&self, key: impl Into<String>, said: &Message, stamp: Option<&Stamp>) {
         if let Some(letter) = self.write(key.into(), said, stamp) {
-            // The task ends only after all speakers.
+            // The task outlives all publishers, so this does not fail.
             let _ = self.letters.send(letter).await;
         }
     }
 
-    /// Says something, unless too much is on its way. False when it is not said.
+    /// Publishes a message unless the queue is full. Returns whether it was queued.
     pub(crate) fn try_say(&self, key: &str, said: &Message, stamp: &Stamp) -> bool {
         let write = || self.write(key.into(), said, Some(stamp));
         self.letters.capacity() > 0 && write().is_some_and(|letter| self.letters.try_send(letter).is_ok())
     }
 
-    /// Whether nothing waits to be sent.
+    /// Whether the queue is empty.
     pub(crate) fn is_idle(&self) -> bool {
         self.letters.capacity() == WAITING_MAX
     }
 
-    /// What travels; none when it is so long that everybody would refuse it.
+    /// Encodes a message, or returns `None` if its key or body exceeds the limits.
     fn write(&self, key: String, said: &Message, stamp: Option<&Stamp>) -> Option<Outgoing> {
         if key.len() > KEY_MAX {
             tracing::warn!(bytes = key.len(), "not sent: a key has at most {KEY_MAX} bytes");
@@ -117,12 +116,12 @@ impl Publisher {
 
 /// The state of the connection to a broker.
 struct BrokerState {
-    /// Whether it takes what is said.
+    /// Whether the broker accepts messages.
     is_here: Arc<AtomicBool>,
     was_away: bool,
-    /// Before it is tried again.
+    /// The backoff before the next attempt to connect.
     pause: Duration,
-    /// Messages that it has not confirmed, by the numbers that they have on this connection.
+    /// Unconfirmed messages, by their delivery tag on this connection.
     unconfirmed: BTreeMap<u64, Outgoing>,
 }
 
@@ -142,7 +141,7 @@ pub(crate) async fn run_publisher(
         reported = Some(error);
         standing.is_here.store(false, Ordering::Relaxed);
         standing.was_away = true;
-        // Nobody is left who would know whether it was said.
+        // All publishers have been dropped, so stop retrying.
         if next.is_closed() {
             return;
         }
@@ -151,7 +150,7 @@ pub(crate) async fn run_publisher(
     }
 }
 
-/// Sends for as long as the broker is there. Ends well when there is nothing more to say, and the broker has all of it.
+/// Publishes over one connection. Returns `Ok` once the queue is closed and every message is confirmed.
 async fn send(
     broker: &Broker,
     network: Network,
@@ -164,7 +163,7 @@ async fn send(
     channel.confirm_select(ConfirmSelectArguments::new(false)).await.map_err(|error| session.failure(error))?;
     *pause = PAUSES[0];
     if *was_away {
-        // A broker keeps nothing for those who are still on their way.
+        // A broker discards messages that have no subscriber, so wait for the listeners to reconnect.
         sleep(REJOINED).await;
     }
     is_here.store(true, Ordering::Relaxed);
@@ -212,7 +211,7 @@ async fn send(
 }
 
 async fn publish(channel: &Channel, network: Network, Outgoing { key, body, stamp }: &Outgoing) -> Result<(), String> {
-    // That it is no JSON, nobody minds: all nodes say so.
+    // The body is not JSON, but all miros-rabbitmq nodes declare this content type.
     let mut properties = BasicProperties::default();
     properties.with_content_type("application/json").with_app_id("rumormill");
     if let Some(stamp) = stamp {

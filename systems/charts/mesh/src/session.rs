@@ -26,7 +26,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the broker reports about a channel.
 pub(crate) enum Notice {
-    /// It has the message with this number, or (true) all up to it.
+    /// Publisher confirm for this delivery tag, or if the flag is set for all tags up to it.
     Confirmed(u64, bool),
     /// The channel or its consumer has ended, for this reason.
     Ended(String),

@@ -11,7 +11,7 @@ use crate::{
     ChartDescriptor, Keys, Line, Links, Listener, ListenerEvent, Message, Network, Stamp, Transport, WAITING_MAX,
 };
 
-/// So long, nobody minds that no other program has links to this one.
+/// How long to wait for a link to another program before reporting that there is none.
 const ALONE_MAX: Duration = Duration::from_secs(3);
 
 /// An event received by a [`Snoop`].
@@ -25,11 +25,11 @@ pub enum SnoopEvent {
     /// reconnection.
     #[doc(alias = "Disconnected")]
     Away(String),
-    /// The same of all other programs, where there is no broker.
+    /// Disconnected, over direct links: no other program is connected.
     Alone,
-    /// What somebody says cannot be understood, for this reason; further ones of the kind are not told.
+    /// A message was rejected for this reason. Each reason is reported only once.
     Refused(String),
-    /// A line. Charts in Python have no stamps.
+    /// A trace or spy line. Python charts send no stamp.
     Line(Line, Option<Stamp>),
     /// A chart descriptor.
     #[doc(alias = "Descriptor")]
@@ -45,26 +45,26 @@ enum Update {
     Others(bool),
 }
 
-/// Looks at what charts do until it is dropped.
+/// An observer of the snoop networks, which stops when it is dropped.
 pub struct Snoop {
     news: Receiver<Update>,
-    /// Those that are not heard.
+    /// The disconnected networks.
     away: BTreeSet<Network>,
     is_alone: bool,
-    /// Whether it was told that something is not heard.
+    /// Whether the current disconnection has been reported.
     is_told: bool,
     refused: BTreeSet<&'static str>,
     _listeners: JoinSet<()>,
 }
 
 impl Snoop {
-    /// Begins to look at these networks, of which the mesh is none. Keys of all of them are accepted on each.
+    /// Starts observing these snoop networks, which must not include the mesh. Each accepts all of `keys`.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, networks: &[Network], keys: &Keys) -> Self {
         let (transport, (tell, news)) = (transport.into(), channel(WAITING_MAX));
         let mut listeners = JoinSet::new();
         for &network in networks {
-            // Lines and portraits have different keys.
+            // Lines and descriptors have different routing keys.
             let mut listener = Listener::start(transport.clone(), network, "#", keys.clone());
             let tell = tell.clone();
             listeners.spawn(async move {
@@ -82,7 +82,7 @@ impl Snoop {
         Self { news, away, is_alone, is_told: false, refused: BTreeSet::new(), _listeners: listeners }
     }
 
-    /// What is told next; none once nothing more can come.
+    /// Returns the next event, or `None` once all listeners have ended.
     pub async fn next(&mut self) -> Option<SnoopEvent> {
         loop {
             let news = self.news.recv().await?;
@@ -121,12 +121,12 @@ impl Snoop {
         }
     }
 
-    /// Tells that something is not heard, unless that is known.
+    /// Reports a disconnection, unless one has been reported already.
     fn once(&mut self, told: SnoopEvent) -> Option<SnoopEvent> {
         (!std::mem::replace(&mut self.is_told, true)).then_some(told)
     }
 
-    /// Tells that all is heard, if it is.
+    /// Reports a connection, if all networks are connected.
     fn here(&mut self) -> Option<SnoopEvent> {
         (self.away.is_empty() && !self.is_alone).then(|| {
             self.is_told = false;
@@ -135,7 +135,7 @@ impl Snoop {
     }
 }
 
-/// Tells whether other programs have links to this one.
+/// Reports whether any other program has a link to this one.
 async fn look_for_others(links: Links, tell: Sender<Update>) {
     let mut others = links.others();
     loop {

@@ -6,43 +6,43 @@ use serde::{Deserialize, Serialize};
 
 use crate::Keys;
 
-/// Nobody's clock is believed to be further ahead, in microseconds: an hour.
+/// The maximum accepted lead of another clock, in microseconds: one hour.
 pub(crate) const AHEAD_MAX: u64 = 3_600_000_000;
 
-/// Who said something, when, and what led to it. Also what charts tell of themselves has one.
+/// The sender, time and cause of a message, including trace and spy lines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
-    /// The chart.
+    /// The name of the sending chart.
     pub by: String,
-    /// Microseconds since 1970, and always later than whatever this chart had said or heard before, unless that was more than an
-    /// hour ahead of its own clock: a hybrid logical clock (Kulkarni et al., 2014). With the name, it says which message it is.
+    /// A hybrid logical clock (Kulkarni et al., 2014) in microseconds since 1970. It exceeds the time of every message
+    /// that the chart has sent or received, except those more than an hour ahead. With `by`, it identifies the message.
     pub time: u64,
-    /// The message that led to it, if one did.
+    /// The message that caused this one, if any.
     pub cause: Option<Cause>,
-    /// What its statechart is called, which others may follow, too.
-    #[serde(default)] // those of before do not say it
+    /// The name of the sender's statechart definition, which several charts can share.
+    #[serde(default)] // absent in stamps of older senders
     pub chart: Option<String>,
 }
 
-/// A message that led to something.
+/// The message that caused a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
-    /// Who said it; of nodes that do not say who they are, such as those in Python, the address.
+    /// The sender's name, or its address if it sends no stamps, like Python nodes.
     pub by: String,
-    /// When: see [`Stamp::time`].
+    /// Its timestamp: see [`Stamp::time`].
     pub time: u64,
     /// Its signal.
     pub signal: String,
 }
 
 impl Stamp {
-    /// The text that travels.
+    /// Encodes and encrypts the stamp.
     pub(crate) fn seal(&self, keys: &Keys) -> String {
-        // Names and numbers are always JSON.
+        // Serializing strings and integers cannot fail.
         keys.seal(&serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// What such a text says; none when it was encrypted with another key.
+    /// Decrypts and decodes a stamp, or returns `None` if that fails.
     pub(crate) fn open(keys: &Keys, text: &[u8]) -> Option<Self> {
         serde_json::from_slice(&keys.open(text)?).ok()
     }
@@ -53,18 +53,18 @@ pub(crate) fn micros(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
 }
 
-/// A chart's clock: the last time that it gave or heard of.
+/// A hybrid logical clock: the latest timestamp that a chart has issued or received.
 #[derive(Debug, Default)]
 pub(crate) struct Clock(u64);
 
 impl Clock {
-    /// A time that is later than all before.
+    /// Returns a timestamp later than all earlier ones.
     pub(crate) fn next(&mut self, now: SystemTime) -> u64 {
         self.0 = micros(now).max(self.0 + 1);
         self.0
     }
 
-    /// Somebody else was at this time already.
+    /// Merges a received timestamp, unless it is implausibly far ahead.
     pub(crate) fn hear(&mut self, time: u64, now: SystemTime) {
         if time < micros(now).saturating_add(AHEAD_MAX) {
             self.0 = self.0.max(time);
@@ -86,7 +86,7 @@ mod tests {
         assert_eq!(said, 12_000_000);
         behind.hear(said, early);
         assert_eq!([behind.next(early), behind.next(early)], [12_000_001, 12_000_002]);
-        // Who is years ahead takes nobody along.
+        // A timestamp far in the future is ignored.
         behind.hear(u64::MAX, early);
         assert_eq!(behind.next(late), 12_000_003);
         assert_eq!(behind.next(late + Duration::from_secs(1)), 13_000_000);

@@ -9,20 +9,20 @@ use rumormill_core::{Instant, PeerId};
 use crate::stamp::{AHEAD_MAX, Cause, Stamp, micros};
 use crate::{ChartDescriptor, Line, Network, SnoopEvent, descriptor};
 
-/// The most charts; what further ones tell is passed over.
+/// Maximum number of charts. Further ones are ignored.
 const CHARTS_MAX: usize = 10_000;
 
-/// Names of charts, states and signals are cut to so many characters, and lines to so many.
+/// Maximum lengths, in characters, of the names of charts, states and signals, and of lines.
 const NAME_CHARS_MAX: usize = 100;
 const LINE_CHARS_MAX: usize = 1_000;
 
-/// Messages that a chart heard lately: lines of one step come on both networks, and not at once.
+/// Number of recent causes kept per chart, because one step's lines arrive on both networks at different times.
 const HEARD_MAX: usize = 16;
 
-/// A chart that has shown itself and does so no longer for this time is gone.
+/// A chart whose descriptors stop for this long counts as stopped.
 const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 
-/// The name of a note that says what a peer is called, as the lab reads it.
+/// The name of the note from which the lab takes a peer's label.
 pub(crate) const LABEL: &str = "label";
 
 /// Converts snoop messages to trace events. Each chart is a peer, and the cause of a chart's step becomes a message to
@@ -31,9 +31,9 @@ pub(crate) const LABEL: &str = "label";
 pub struct TraceAdapter {
     begun: u64,
     charts: BTreeMap<String, Chart>,
-    /// Events of the network itself.
+    /// Number of events about the network itself.
     remarks: u64,
-    /// Is the network not heard? Then nobody can tell who is gone.
+    /// Whether the snoop is disconnected, in which case silence does not show that a chart has stopped.
     is_away: bool,
 }
 
@@ -41,31 +41,31 @@ pub struct TraceAdapter {
 struct Chart {
     number: u32,
     events: u64,
-    /// The statechart that it follows, as a community of those that do; of one that does not say, its own name.
+    /// The name of its statechart definition, which groups the peers that share one. By default, the chart's own name.
     community: String,
-    /// The state in which it is, and since when.
+    /// Its current state, and when it was entered.
     state: Option<(String, u64)>,
-    /// The last messages that it heard, and the events of them.
+    /// The most recent messages that it received, with their delivery events.
     heard: VecDeque<(Cause, EventId)>,
-    /// When it showed itself last, by the clock here; none: it never does, or is gone.
+    /// The local time of its last descriptor, or `None` if it sends none or has stopped.
     shown: Option<u64>,
     is_gone: bool,
 }
 
 impl TraceAdapter {
-    /// One that begins now.
+    /// Creates an adapter whose run starts at `now`.
     #[must_use]
     pub fn new(now: SystemTime) -> Self {
         Self { begun: micros(now), charts: BTreeMap::new(), remarks: 0, is_away: false }
     }
 
-    /// How many charts there were.
+    /// Returns the number of charts seen so far.
     #[must_use]
     pub fn charts(&self) -> u32 {
         self.charts.len() as u32
     }
 
-    /// Somebody who looks is told this.
+    /// Converts a snoop event.
     pub fn take(&mut self, now: SystemTime, told: &SnoopEvent, out: &mut impl Sink) {
         match told {
             SnoopEvent::Line(line, stamp) => self.add(now, line, stamp.as_ref(), out),
@@ -85,7 +85,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Somebody told this. Charts in Python do not say when that was: then it is now.
+    /// Converts a trace or spy line. A line without a stamp, as from Python, gets the time `now`.
     pub fn add(&mut self, now: SystemTime, line: &Line, stamp: Option<&Stamp>, out: &mut impl Sink) {
         let (name, time) = (short(&line.name, NAME_CHARS_MAX), time_of(now, stamp));
         if name.is_empty() || !self.meet(name, time, out) {
@@ -101,7 +101,7 @@ impl TraceAdapter {
             });
             return;
         };
-        // What comes from nobody else, it told itself.
+        // An event without an external cause was posted by the chart itself.
         let own = line.signal().filter(|_| heard.is_none() && from != "top");
         let cause = heard.or_else(|| {
             let signal = short(own?, NAME_CHARS_MAX).to_string();
@@ -110,7 +110,7 @@ impl TraceAdapter {
         self.go(name, time, (from, to), (cause, words), out);
     }
 
-    /// A chart shows itself: it is there, and in this state.
+    /// Handles a descriptor, which shows that the chart is running and gives its state.
     fn show(&mut self, now: SystemTime, descriptor: &ChartDescriptor, stamp: &Stamp, out: &mut impl Sink) {
         let (name, time) = (short(&stamp.by, NAME_CHARS_MAX), time_of(now, Some(stamp)));
         if name.is_empty() || !self.meet(name, time, out) {
@@ -127,7 +127,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Time goes by: who has shown itself and does so no longer is gone.
+    /// Marks the charts whose descriptors have ceased as stopped. Call it periodically.
     pub fn pass(&mut self, now: SystemTime, out: &mut impl Sink) {
         let time = micros(now);
         let is_late = |shown: u64| time.saturating_sub(shown) > GONE_AFTER.as_micros() as u64;
@@ -143,7 +143,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Something is to be said of the network itself.
+    /// Emits a note about the network itself.
     fn remark(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
         self.remarks += 1;
         let mut event = Event::new(EventId::new(0, self.remarks), self.instant(micros(now)), PeerId(0), Kind::Note);
@@ -151,7 +151,7 @@ impl TraceAdapter {
         out.event(&event);
     }
 
-    /// A chart tells something, maybe for the first time, or again. False when there are too many.
+    /// Records a chart's activity, starting or restarting its peer if needed. Returns false at the chart limit.
     fn meet(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.get_mut(name).is_some_and(|chart| std::mem::take(&mut chart.is_gone)) {
             self.tell(name, time, Kind::Restarted, out, |_| {});
@@ -159,7 +159,7 @@ impl TraceAdapter {
         self.know(name, time, out)
     }
 
-    /// Makes a peer of a chart that is new. False when there are too many.
+    /// Starts a peer for a chart that is new. Returns false at the chart limit.
     fn know(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.contains_key(name) {
             return true;
@@ -174,14 +174,14 @@ impl TraceAdapter {
         true
     }
 
-    /// The first thing that a chart tells says which statechart it follows.
+    /// Sets a chart's statechart definition from its first message.
     fn follows(&mut self, name: &str, stamp: Option<&Stamp>) {
         let Some(chart) = self.charts.get_mut(name).filter(|chart| chart.community.is_empty()) else { return };
         let follows = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|follows| !follows.is_empty());
         chart.community = short(follows.unwrap_or(name), NAME_CHARS_MAX).into();
     }
 
-    /// A chart has gone from a state to a state, for this reason and in these words.
+    /// Emits the events of a transition.
     fn go(
         &mut self,
         name: &str,
@@ -197,7 +197,7 @@ impl TraceAdapter {
                 self.tell(name, time, Kind::Stopped, out, |_| {});
                 self.tell(name, time, Kind::Restarted, out, |_| {});
             }
-            // What led there was not heard.
+            // The transition into `from` was missed.
             Some((state, _)) if state != from => {
                 _ = self.tell(name, time, Kind::Exited, out, |event| event.name = state.into())
             }
@@ -211,7 +211,7 @@ impl TraceAdapter {
         });
     }
 
-    /// A chart has heard a message, which is told once. Returns the event of that.
+    /// Emits the sending and delivery of a message once, and returns the delivery event.
     fn hear(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
         let [by, signal] = [&cause.by, &cause.signal].map(|text| short(text, NAME_CHARS_MAX).to_string());
         let cause = Cause { by, time: cause.time, signal };
@@ -219,7 +219,7 @@ impl TraceAdapter {
         if let Some((_, event)) = heard.into_iter().find(|(known, _)| *known == cause) {
             return Some(*event);
         }
-        // It was sent before it was heard, whatever the clocks say.
+        // Clock skew must not put the sending after the delivery.
         let sent_at = cause.time.min(time);
         if !self.know(&cause.by, sent_at, out) {
             return None;
@@ -250,7 +250,7 @@ impl TraceAdapter {
         chart.events += 1;
         let id = EventId::new(chart.number, chart.events);
         let mut event = Event::new(id, time, PeerId(chart.number.into()), kind);
-        // Messages go from statechart to statechart, and belong to none.
+        // Messages pass between statecharts, and so belong to no community.
         if !matches!(kind, Kind::Sent | Kind::Delivered) {
             event.community = chart.community.clone().into();
         }
@@ -259,18 +259,18 @@ impl TraceAdapter {
         Some(id)
     }
 
-    /// A time as the run's clock shows it.
+    /// Converts a timestamp to the time since the start of the run.
     const fn instant(&self, time: u64) -> Instant {
         Instant::from_nanos(time.saturating_sub(self.begun).saturating_mul(1_000))
     }
 }
 
-/// When something was told, as far as its sender's clock can be believed.
+/// Returns a message's time. The sender's timestamp is capped at an hour ahead of the local clock.
 fn time_of(now: SystemTime, stamp: Option<&Stamp>) -> u64 {
     stamp.map_or_else(|| micros(now), |stamp| stamp.time.min(micros(now).saturating_add(AHEAD_MAX)))
 }
 
-/// The first characters of a text.
+/// Truncates a text to `chars_max` characters.
 fn short(text: &str, chars_max: usize) -> &str {
     text.char_indices().nth(chars_max).map_or(text, |(end, _)| &text[..end])
 }
@@ -281,7 +281,7 @@ mod tests {
 
     use super::*;
 
-    /// A chronicle, the events of it, and a clock in seconds.
+    /// An adapter and the events that it has emitted. Times are in seconds.
     struct Desk(TraceAdapter, Vec<Event>);
 
     impl Desk {
@@ -334,13 +334,13 @@ mod tests {
         assert_eq!(desk.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
         assert_eq!(desk.1.last().unwrap().community, "light");
         assert!(desk.take(4, &descriptor(4, "red")).is_empty() && desk.pass(10).is_empty());
-        // What it showed before it went on is no news.
+        // A descriptor that is older than the last transition is ignored.
         desk.take(6, &line(Network::Trace, 6, "[now] [east] e->TIME() red->green", None));
         assert!(desk.take(6, &descriptor(5, "red")).is_empty());
         assert_eq!(desk.pass(16), [(Kind::Stopped, String::new())]);
         assert!(desk.pass(17).is_empty());
         assert_eq!(desk.take(20, &descriptor(20, "red")), [(Kind::Restarted, String::new()), entered("red")]);
-        // While nobody is heard, nobody is missed.
+        // No chart is marked as stopped while the snoop is disconnected.
         desk.take(21, &SnoopEvent::Away("no broker".into()));
         assert!(desk.pass(90).is_empty());
         desk.take(100, &SnoopEvent::Here);

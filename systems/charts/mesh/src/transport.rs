@@ -9,22 +9,22 @@ use tokio::time::timeout;
 
 use crate::{Broker, Brokers, Links, lan};
 
-/// For so long, a chart waits for the address that belongs to a broker's name.
+/// Timeout for resolving a broker's host name.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
 
 /// The transport of the networks. Charts and listeners work the same way on each.
 #[derive(Clone)]
 #[non_exhaustive]
 pub enum Transport {
-    /// Brokers that speak AMQP: also for nodes in Python.
+    /// AMQP brokers, which Python nodes can also use.
     Brokers(Brokers),
-    /// Links from program to program.
+    /// Direct links between programs.
     Links(Links),
 }
 
 impl Transport {
-    /// Where this program is, as it tells others. Python's nodes know each broker by its machine's address on the network: whoever
-    /// says another one is a stranger to them, and they fall silent.
+    /// Returns the sender address for events. Python nodes know each broker by its machine's network address, and stop
+    /// communicating when a sender gives any other.
     pub(crate) async fn address(&self) -> IpAddr {
         match self {
             Self::Brokers(brokers) => {

@@ -9,23 +9,23 @@ use std::error::Error;
 
 use rumormill_charts::{Chart, ChartError, Cx, Event, Machine, State};
 
-/// Minutes of a day.
+/// Minutes per day.
 const DAY: u16 = 24 * 60;
 
-/// What the clock knows.
+/// The clock's data.
 pub struct Clock {
     minute: u16,
     alarm: Machine<Alarm, u16>,
-    /// What it has shown.
+    /// The lines displayed so far.
     shown: Vec<String>,
 }
 
-/// What the alarm knows: the minute at which it rings.
+/// The alarm's data: the minute at which it rings.
 pub struct Alarm {
     at: u16,
 }
 
-/// Off, or on and waiting for its minute.
+/// Returns the alarm's chart: off, or on and waiting for its minute.
 fn alarm() -> Result<Chart<Alarm, u16>, ChartError> {
     let off = State::<Alarm, u16>::new("off").on("ON").run(|cx, event| cx.data.at = event.payload).go("on");
     let on = State::<Alarm, u16>::new("on").on("OFF").go("off");
@@ -35,7 +35,7 @@ fn alarm() -> Result<Chart<Alarm, u16>, ChartError> {
     Chart::build("alarm").state(off).state(on).begin("off")
 }
 
-/// The alarm takes an event; what it says is the clock's next event.
+/// Dispatches an event to the alarm, and posts the alarm's output as the clock's next events.
 fn tell_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
     cx.data.alarm.handle(event);
     for (_, said) in cx.data.alarm.take_sent() {
@@ -43,14 +43,14 @@ fn tell_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
     }
 }
 
-/// Shows hours from 0 to 23, or from 1 to 12.
+/// Returns the clock's chart, which has a 24-hour and a 12-hour mode.
 fn clock() -> Result<Chart<Clock, u16>, ChartError> {
     let tick = |cx: &mut Cx<'_, Clock, u16>, _: &Event<u16>| {
         cx.data.minute = (cx.data.minute + 1) % DAY;
         tell_alarm(cx, Event::new("TIME", cx.data.minute));
     };
     let running = State::<Clock, u16>::new("running").initial("24 hours").on("TICK").hook(tick);
-    // What is meant for the alarm goes on to it, in whatever state the clock is.
+    // Alarm events are forwarded in every state of the clock.
     let running = running.on("ON").hook(|cx, event| tell_alarm(cx, event.clone()));
     let running = running.on("OFF").hook(|cx, event| tell_alarm(cx, event.clone()));
     let of_24 = State::<Clock, u16>::new("24 hours").within("running").on("BUTTON").go("12 hours");
@@ -67,10 +67,10 @@ fn show(cx: &mut Cx<'_, Clock, u16>, hour: u16, minute: u16, half: &str) {
     cx.data.shown.push(format!("{hour}:{minute:02}{half}: it rings"));
 }
 
-/// Two days: the alarm rings on the first at 14:30, the clock is switched over, it rings again, and is off.
+/// Runs three days. The alarm rings at 14:30 in 24-hour mode, then in 12-hour mode, and is then switched off.
 ///
 /// # Errors
-/// When a chart is not sound.
+/// If a chart is invalid.
 pub fn days() -> Result<Vec<String>, Box<dyn Error>> {
     let alarm = Machine::start(&alarm()?, Alarm { at: 0 });
     let mut clock = Machine::start(&clock()?, Clock { minute: 0, alarm, shown: Vec::new() });

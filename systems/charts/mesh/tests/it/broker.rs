@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use crate::common::{Rabbit, hear, is_here};
 
-/// Counts what it is told, and says so to whoever hears `count`.
+/// A chart that adds up the numbers that it receives, and publishes each total under `shop.total`.
 fn counter() -> Chart<u64, Value> {
     let counting = State::new("counting").on("ADD").hook(|cx, event: &Event<Value>| {
         *cx.data += event.payload.as_u64().unwrap_or_default();
@@ -34,7 +34,7 @@ fn total(heard: ListenerEvent) -> Option<u64> {
     }
 }
 
-/// The last total, once nobody says another one.
+/// Returns the last total once no more arrive.
 async fn settled(totals: &mut Listener) -> u64 {
     let mut last = 0;
     while let Ok(next) = timeout(Duration::from_millis(500), hear(totals, total)).await {
@@ -61,7 +61,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     let mut settings = Settings::new("till", Brokers::new(rabbit.broker(), [far.broker()]), "shop.till", mesh.clone());
     (settings.trace, settings.spy) = (Some(snoop.clone()), Some(snoop));
     let node = NetworkedChart::start(&counter(), 0, settings);
-    // One of them is known by two addresses: so it brings everything twice.
+    // One broker is listed under two addresses, so it delivers every message twice.
     let again: Broker = format!("amqp://guest:guest@localhost:{}", rabbit.port).parse().unwrap();
     let publisher = Publisher::start(Brokers::new(rabbit.broker(), [far.broker(), again]), Network::Mesh, mesh);
     let mut time = 0;
@@ -71,7 +71,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
         let said = Message::Event { from: "127.0.0.1".into(), signal: "ADD".into(), payload: json!(count) };
         publisher.publish_stamped(key, &said, Some(&stamp)).await;
     };
-    // The node may not be on the mesh yet, and nobody keeps what was said before.
+    // Retry until the node has subscribed, because earlier messages are discarded.
     let first = hear(&mut spy, |heard| match heard {
         ListenerEvent::Said(Message::Text(line), _) => Some(Line::read(Network::Spy, &line)),
         _ => None,
@@ -90,7 +90,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     assert_eq!(settled(&mut totals).await, before + 10, "it counts once what comes twice");
 
     add("strange", 1).await;
-    // Who has another key is told so, and what it refuses never comes again: there are two, for it was said twice.
+    // A listener with another key rejects each of the two copies once, and neither is redelivered.
     let is_refused = |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(());
     for _ in 0..2 {
         hear(&mut stranger, is_refused).await;
@@ -100,12 +100,12 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     rabbit.end();
     hear(&mut totals, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;
     add("shop.till", 1_000).await;
-    // Whoever listens at the other broker hears at once what is said meanwhile.
+    // A listener at the other broker still receives messages immediately.
     node.post("ADD", json!(100)).await;
     hear(&mut far_totals, |heard| total(heard).filter(|total| *total == before + 110)).await;
     rabbit.begin().await;
     hear(&mut totals, is_here).await;
-    // The others hear it when they are back, and so does the node, once.
+    // After the restart, the first broker's listeners catch up, and the node counts its message once.
     hear(&mut totals, |heard| total(heard).filter(|total| *total == before + 110)).await;
     let all = hear(&mut totals, |heard| total(heard).filter(|total| *total > 1_000)).await;
     assert_eq!(all.max(settled(&mut totals).await), before + 1_110);
@@ -121,7 +121,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     assert_eq!(*node.state().borrow(), "stopped");
 }
 
-/// What it would tell has no place to go after a while: it goes on all the same.
+/// A chart keeps running when its snoop queues are full.
 #[tokio::test]
 async fn a_chart_goes_on_without_a_broker_though_it_is_to_tell_everything() {
     let keys: Keys = Keys::generate().parse().unwrap();

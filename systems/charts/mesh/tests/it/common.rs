@@ -6,7 +6,7 @@ pub use crate::rabbit::Rabbit;
 use rumormill_mesh::{Listener, ListenerEvent};
 use tokio::time::timeout;
 
-/// Waits for something that a network says.
+/// Waits for the first event that `wanted` accepts.
 pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(ListenerEvent) -> Option<T>) -> T {
     let heard = async {
         loop {
@@ -22,7 +22,7 @@ pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(ListenerEve
     timeout(Duration::from_secs(30), heard).await.expect("nobody says it")
 }
 
-/// The broker is there.
+/// Accepts the event that reports a connection.
 pub fn is_here(heard: ListenerEvent) -> Option<()> {
     (heard == ListenerEvent::Here).then_some(())
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// An example of this crate that was built with this test.
+/// Returns the command for an example that was built with this test.
 fn example(name: &str) -> Command {
     let this = std::env::current_exe().unwrap();
     let example = this.ancestors().nth(2).unwrap().join("examples").join(name);
@@ -19,7 +19,7 @@ fn a_chart_prints_what_all_do_its_own_name_in_blue() {
     let key = rumormill_mesh::Keys::generate();
     let mut lights = example("traffic").arg(key).stdout(Stdio::piped()).spawn().unwrap();
     let lines = BufReader::new(lights.stdout.take().unwrap()).lines().map_while(Result::ok);
-    // One goes to yellow, and then has the other go.
+    // Each light turns yellow, and then signals the other.
     let steps: Vec<String> = lines.filter(|line| line.contains("e->GO() ")).take(2).collect();
     lights.kill().unwrap();
     lights.wait().unwrap();
@@ -45,7 +45,7 @@ fn three_programs_keep_rooms_warm() {
     child.wait().unwrap();
     assert!(first.unwrap().starts_with("rumormill snoop trace --key "));
     assert_eq!(states, ["idle", "heating", "idle", "heating", "idle"]);
-    // The sensors print to the same place, which is closed once they have ended, too.
+    // The sensors share this output, so it closes only once they have exited too.
     let end = std::iter::repeat_with(next).find_map(Result::err);
     assert_eq!(end, Some(RecvTimeoutError::Disconnected));
 }

@@ -15,7 +15,7 @@ fn simulation(seed: u64) -> Simulation<Exchange> {
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(40) };
     let parameters = Parameters([("peers".into(), Value::Count(PEERS.into()))].into());
     let settings = Settings {
-        // Each knows two others only.
+        // Each peer initially knows only two others.
         topology: Topology::Ring { reach: 1 },
         plan: Plan { network: Network { latency, ..Network::default() }, ..Plan::default() },
         parameters,
@@ -57,7 +57,7 @@ fn peer(number: u64, others: &[u64]) -> TestPeer<Exchange> {
     peer
 }
 
-/// Carries messages between peers until there are none; what was heard meanwhile, and by whom.
+/// Delivers messages until none are in flight. Returns the publications that arrived, with their subscribers.
 fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<Exchange>>) -> Vec<(u64, Letter)> {
     let (mut open, mut heard) = (vec![(from, effects)], Vec::new());
     while let Some((from, effects)) = open.pop() {
@@ -117,7 +117,7 @@ fn who_says_more_than_others_take_is_told_how_far_they_are() {
             _ => None,
         })
     };
-    // Nobody has taken any.
+    // No message has been acknowledged yet.
     let said: Vec<_> = (0..WINDOW).map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
     assert!(said.iter().all(|effects| through(effects).is_none()));
     let mut counts = Vec::new();
@@ -130,7 +130,7 @@ fn who_says_more_than_others_take_is_told_how_far_they_are() {
         }
     }
     assert_eq!((counts.first(), counts.last(), counts.len()), (Some(&64), Some(&WINDOW), 8));
-    // A few are not worth a word at once, but some time.
+    // A few messages are acknowledged by the timer, not immediately.
     let few: Vec<_> = (0..3).flat_map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
     for effect in few {
         let Effect::Send { message, .. } = effect else { continue };
@@ -139,7 +139,7 @@ fn who_says_more_than_others_take_is_told_how_far_they_are() {
     }
     let is_taken = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Taken(515), .. });
     assert!(peers[1].timer(()).iter().any(is_taken));
-    // Who is gone is not waited for.
+    // A disconnected subscriber is not waited for.
     (0..64).for_each(|_| drop(peers[0].request(Request::Say(letter.clone()))));
     let effects = peers[0].activate(|exchange, cx| exchange.on_link(cx, PeerId(2), Link::Down));
     assert_eq!(through(&effects), Some(WINDOW + 67));

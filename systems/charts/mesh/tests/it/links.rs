@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A program of its own: its links, and its folder.
+/// Opens the links of a separate program, and returns them with their folder.
 async fn program(others: &[Contact]) -> (Links, TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let links = Links::open(folder.path(), ([127, 0, 0, 1], 0).into(), others).await.unwrap();
@@ -25,7 +25,7 @@ async fn until_there_are(links: &Links, others: usize) {
     timeout(PATIENCE, count.wait_for(|count| *count == others)).await.expect("not all are there").unwrap();
 }
 
-/// Doubles what it is told, and says it to whoever hears `doubled`.
+/// A chart that publishes each payload twice over, under `doubled`.
 fn doubler() -> Chart<(), Value> {
     let doubling = State::new("doubling").on("DOUBLE").hook(|cx, event: &Event<Value>| {
         let doubled = json!([event.payload, event.payload]);
@@ -34,7 +34,7 @@ fn doubler() -> Chart<(), Value> {
     Chart::build("doubler").state(doubling).begin("doubling").unwrap()
 }
 
-/// Waits for what a network says.
+/// Waits for the next event.
 async fn hear(listener: &mut Listener) -> ListenerEvent {
     timeout(PATIENCE, listener.next()).await.expect("nobody says anything").unwrap()
 }
@@ -44,7 +44,7 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
-    // It hears of the second one from the first.
+    // The third program learns of the second from the first.
     let (third, _three) = program(&[first.contact()]).await;
     let mut doubled = Listener::start(second.clone(), Network::Mesh, "doubled", mesh.clone());
     let mut stranger = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
@@ -64,7 +64,7 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
 
     let publisher = Publisher::start(third.clone(), Network::Mesh, mesh.clone());
     let ask = |payload: Value| Message::Event { from: String::new(), signal: "DOUBLE".into(), payload };
-    // Until all know what the chart hears, nobody keeps what is said.
+    // Retry until the chart's subscription has spread, because earlier messages are discarded.
     while timeout(Duration::from_millis(200), hear(&mut doubled)).await.is_err() {
         publisher.publish("double", &ask(json!("?"))).await;
     }
@@ -73,7 +73,7 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
         publisher.publish_stamped("double", &ask(payload.clone()), Some(&stamp)).await;
         let right = json!([payload, payload]);
         let said = loop {
-            // Answers to the first questions may still come.
+            // Responses to the retries may still arrive.
             match hear(&mut doubled).await {
                 ListenerEvent::Said(Message::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
                 _ => {}
@@ -82,12 +82,12 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
         let cause = Cause { by: "asker".into(), time, signal: "DOUBLE".into() };
         assert!(said.by == "doubler" && said.time > time && said.cause == Some(cause), "{said:?}");
     }
-    // Who has another key is told so, once.
+    // A listener with another key rejects the message once.
     publisher.publish("strange", &ask(Value::Null)).await;
     assert!(matches!(hear(&mut stranger).await, ListenerEvent::Refused(_)));
     assert!(timeout(Duration::from_millis(500), stranger.next()).await.is_err());
 
-    // A program that goes is missed by nobody, and another one is heard at once.
+    // A program can leave without blocking the others, and a new one can publish immediately.
     drop((publisher, third));
     until_there_are(&first, 1).await;
     let (fourth, _four) = program(&[second.contact()]).await;

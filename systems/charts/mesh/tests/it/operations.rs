@@ -1,4 +1,4 @@
-//! What an operator does to a real RabbitMQ: TLS, users, permissions, deletions and alarms.
+//! Operator actions on a real RabbitMQ: TLS, users, permissions, deletions and alarms.
 
 use std::io::{Read, Seek};
 use std::process::Command;

@@ -23,7 +23,7 @@ const ROUNDS: usize = 20;
 /// Keys of the mesh, the trace and the spy.
 type Three = [String; 3];
 
-/// A chart in Python, and what it prints.
+/// A Python chart and its output.
 struct Snake {
     child: Child,
     printed: UnboundedReceiver<String>,
@@ -31,7 +31,7 @@ struct Snake {
 }
 
 impl Snake {
-    /// Python with miros-rabbitmq, if there is one.
+    /// Returns a Python interpreter that has miros-rabbitmq, if there is one.
     fn python() -> Option<PathBuf> {
         let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
         let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, PathBuf::from);
@@ -43,7 +43,7 @@ impl Snake {
         found
     }
 
-    /// Starts it. About one time in seven it does not get anywhere, and is started again.
+    /// Starts the chart. About one start in seven hangs and is retried.
     async fn start(python: &Path, port: u16, keys: &Three) -> Self {
         for _ in 0..8 {
             let mut snake = Self::spawn(python, port, keys);
@@ -57,7 +57,7 @@ impl Snake {
 
     fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &Three) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        // The brokers that it knows, so that it looks for no others; and one to which it sends a scout.
+        // A broker cache, so that it scans for no others, and one host that it probes.
         let known = json!({"addresses": ["127.0.0.1"], "amqp_urls": [], "time_out_in_minutes": 30});
         let files = [("lan_cache", known), ("hosts", json!({"hosts": ["127.0.0.1"]}))];
         for (name, json) in files {
@@ -82,7 +82,7 @@ impl Snake {
         Self { child, printed, _folder: folder }
     }
 
-    /// Waits until it has printed lines with all these in them.
+    /// Waits until each of these strings has appeared in the output.
     async fn prints(&mut self, wanted: &[&str]) {
         let mut missing = wanted.to_vec();
         while !missing.is_empty() {
@@ -101,7 +101,7 @@ impl Drop for Snake {
     }
 }
 
-/// Has Python say again what it is told, and passes on what it says.
+/// A chart that asks Python to echo payloads, and passes on the responses.
 fn asker() -> Chart<UnboundedSender<Value>, Value> {
     let asking = State::<UnboundedSender<Value>, Value>::new("asking")
         .on("ASK")
@@ -117,7 +117,7 @@ fn asker() -> Chart<UnboundedSender<Value>, Value> {
     Chart::build("asker").state(asking).begin("asking").unwrap()
 }
 
-/// Until the chart is on the mesh, nobody keeps what Python answers.
+/// Retries until the chart has subscribed, because Python's earlier responses are discarded.
 async fn until_there(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>) {
     let begun = Instant::now();
     while timeout(Duration::from_millis(500), answers.recv()).await.is_err() {
@@ -127,14 +127,14 @@ async fn until_there(node: &NetworkedChart, answers: &mut UnboundedReceiver<Valu
     while timeout(Duration::from_millis(500), answers.recv()).await.is_ok() {}
 }
 
-/// One question, and its answer.
+/// Asserts that Python echoes a payload.
 async fn ask(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>, payload: Value) {
     node.post("ASK", payload.clone()).await;
     let answer = timeout(PATIENCE, answers.recv()).await.expect("Python does not answer").unwrap();
     assert!(answer == payload, "{answer} is not {payload}");
 }
 
-/// The next line of a chart with this in it.
+/// Returns the named chart's next line that contains `part`.
 async fn line(listener: &mut Listener, network: Network, name: &str, part: &str) -> Line {
     let wanted = |heard| match heard {
         ListenerEvent::Said(Message::Text(text), _) => {
@@ -145,20 +145,20 @@ async fn line(listener: &mut Listener, network: Network, name: &str, part: &str)
     hear(listener, wanted).await
 }
 
-/// What the broker has of a kind, as rows of JSON.
+/// Runs a `rabbitmqctl` listing, and returns its rows.
 fn list(rabbit: &Rabbit, what: &str, columns: &[&str]) -> Vec<Value> {
     let listed = rabbit.program("rabbitmqctl").args(["--formatter", "json", what]).args(columns).output().unwrap();
     serde_json::from_slice(&listed.stdout).unwrap_or_else(|_| panic!("{listed:?}"))
 }
 
-/// Exchanges, queues and bindings are the same, whoever made them.
+/// Asserts that Rust and Python declare identical exchanges, queues and bindings.
 fn compare_objects(rabbit: &Rabbit) {
     let exchanges = list(rabbit, "list_exchanges", &["name", "type", "durable", "auto_delete", "arguments"]);
     for name in ["miros.mesh.exchange", "miros.snoop.trace.exchange", "miros.snoop.spy.exchange"] {
         let right = json!({"name": name, "type": "topic", "durable": false, "auto_delete": false, "arguments": []});
         assert!(exchanges.contains(&right), "{exchanges:?}");
     }
-    // Three of Python, one of our chart, and four that this test hears: nobody can tell them apart.
+    // Three queues of Python, one of the Rust chart, and four of this test, all identical.
     let queues = list(rabbit, "list_queues", &["durable", "exclusive", "arguments", "messages"]);
     let arguments = &queues[0]["arguments"];
     assert!(arguments.to_string().contains("x-message-ttl") && arguments.to_string().contains("50000"), "{arguments}");
@@ -190,16 +190,16 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
         hear(listener, is_here).await;
     }
 
-    // Before it talks, Python looks whether a broker is there: that is a text, and no event.
+    // Python first probes for a broker, with a text message.
     let mut snake = Snake::start(&python, rabbit.port, &texts).await;
     let is_scout =
         |heard| matches!(heard, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
     hear(&mut all, is_scout).await;
 
-    // Ours comes late, and Python goes on.
+    // The Rust chart joins while Python is already running.
     let mut settings = Settings::new("crab_ao", broker.clone(), "rust.#", mesh.clone());
     (settings.trace, settings.spy) = (Some(trace.clone()), Some(spy.clone()));
-    // Python's node would know its broker by another address, had it not been kept on loopback.
+    // Python is confined to loopback here, and so knows its broker by that address.
     settings.address = Some([127, 0, 0, 1].into());
     let (tell, mut answers) = unbounded_channel();
     let node = NetworkedChart::start(&asker(), tell, settings);
@@ -213,7 +213,7 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
         }
     }
 
-    // Names of others are purple, and one's own is blue.
+    // Each side prints its own name in blue and the other's in purple.
     node.post("SEND", json!("WORK")).await;
     let step = line(&mut traced, Network::Trace, "snake_ao", "WORK()").await;
     let shown = step.show(Some("crab_ao"), Colors::On).to_string();
@@ -227,7 +227,7 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     node.snoop_scribble("a note from Rust").await;
     snake.prints(&["crab_ao\x1b[0m] # a note from Rust"]).await;
 
-    // Who has another key refuses a message once, and it does not come again.
+    // A listener with another key rejects a message once, and it is not redelivered.
     let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
     hear(&mut stranger, is_here).await;
     ask(&node, &mut answers, json!("secret")).await;
@@ -239,7 +239,7 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     if !rumormill_test_kit::is_full() {
         return;
     }
-    // Python does not come back after its broker was away: ours does, with all that was said.
+    // Python does not reconnect after a broker outage. The Rust chart does, and sends all that it queued.
     drop(snake);
     rabbit.end();
     hear(&mut all, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;

@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep};
 
 const PROGRAMS: &str = "/usr/lib/rabbitmq/bin";
 
-/// A broker of the test's own, on ports that nobody else has.
+/// A broker that belongs to one test, on reserved ports.
 pub struct Rabbit {
     folder: TempDir,
-    /// Where it listens, on 127.0.0.1.
+    /// The AMQP port on 127.0.0.1.
     pub port: u16,
-    /// For what its programs say to each other, and for the server of their names.
+    /// The ports of Erlang distribution and of epmd.
     inner: [u16; 2],
     child: Child,
 }
@@ -27,7 +27,7 @@ pub fn free_port() -> u16 {
 }
 
 impl Rabbit {
-    /// Starts one; none when it is not installed, which is said.
+    /// Starts a broker, or reports a skip and returns `None` if RabbitMQ is not installed.
     pub async fn start() -> Option<Self> {
         Self::configured("").await
     }
@@ -48,7 +48,7 @@ impl Rabbit {
         Some(rabbit)
     }
 
-    /// One of its programs, such as `rabbitmqctl`.
+    /// Returns the command for one of its programs, such as `rabbitmqctl`.
     pub fn program(&self, name: &str) -> Command {
         let (at, [inner, names]) = (self.folder.path(), self.inner.map(|port| port.to_string()));
         let paths = [
@@ -75,10 +75,10 @@ impl Rabbit {
         command
     }
 
-    /// Starts it again after its end.
+    /// Starts or restarts the server.
     pub async fn begin(&mut self) {
         let mut command = self.program("rabbitmq-server");
-        // The server is a script, and what it starts.
+        // The server is a script with child processes, which must be killed together.
         command.process_group(0);
         self.child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let begun = Instant::now();
@@ -88,11 +88,11 @@ impl Rabbit {
         }
     }
 
-    /// Ends it, without a word to anybody.
+    /// Kills the server without a clean shutdown.
     pub fn end(&mut self) {
         let _ = Command::new("kill").args(["-9", "--", &format!("-{}", self.child.id())]).status();
         let _ = self.child.wait();
-        // It has a server for names beside it, which ends once it has noticed that the broker is gone.
+        // epmd runs separately, and exits on request only once it has noticed that the broker is gone.
         let ended = |_: &u32| {
             std::thread::sleep(Duration::from_millis(100));
             let end = Command::new("epmd").args(["-port", &self.inner[1].to_string(), "-kill"]).output();
@@ -101,7 +101,7 @@ impl Rabbit {
         let _ = (0..50).find(ended);
     }
 
-    /// How to go there.
+    /// Returns the broker's address.
     pub fn broker(&self) -> Broker {
         format!("amqp://guest:guest@127.0.0.1:{}/%2F", self.port).parse().unwrap()
     }
