@@ -98,7 +98,8 @@ async fn run_thermostat() -> Outcome {
     let node = NetworkedChart::start(&thermostat()?, Rooms::new(), settings("thermostat", links, "thermostat", &key)?);
     let sensors = ROOMS.map(|room| start(room, &key, &join));
     let mut state = node.state();
-    // One listener for the whole loop: a new one for each iteration would miss a signal that arrives with a change of state.
+    // One listener for the whole loop: a new one for each iteration would miss a signal that arrives with a change of
+    // state.
     let mut interrupted = pin!(tokio::signal::ctrl_c());
     loop {
         println!("{}", *state.borrow_and_update());

@@ -76,8 +76,8 @@ impl Links {
         Presence::announce(PROGRAMS, &self.contact())
     }
 
-    /// Finds the programs that [announce](Self::announce) themselves on the network on which this machine has the address
-    /// `at`. Pass the result to [`Links::open`]. It takes up to three seconds.
+    /// Finds the programs that [announce](Self::announce) themselves on the network on which this machine has the
+    /// address `at`. Pass the result to [`Links::open`]. It takes up to three seconds.
     ///
     /// # Errors
     /// If the network does not support multicast.

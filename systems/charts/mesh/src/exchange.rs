@@ -486,7 +486,7 @@ impl Protocol for Exchange {
         // The peer may restart while it is disconnected, and forget this one.
         if let Some(known) = self.peers.get_mut(&peer).filter(|_| link == Link::Down) {
             (known.seen, known.version, known.heard) = (0, 0, cx.now);
-            // Stop waiting for messages that may be lost, and send no more until the peer announces its subscriptions again.
+            // Stop waiting for messages that may be lost, and send no more until the peer subscribes again.
             known.due.clear();
             known.topics.clear();
             self.routes.clear();

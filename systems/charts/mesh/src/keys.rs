@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn what_is_too_old_is_refused_where_that_is_wanted() {
         let keys: Keys = "u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=".parse().unwrap();
-        // Of the 20th of November 2026.
+        // A token from 20 November 2026.
         let old = b"gAAAAABq_7h9N3EUCG59pBgCJQCPJKhd305JQyio52YAj0eoDFjlMKNoVr1GUmBxSnRLRylGeFsEiyn58nHw5lylfQ_yfzPsZ7uz-ZCm8f51LePFAgVGG78=";
         assert!(keys.open(old).is_some());
         let strict = keys.clone().max_age(Duration::from_secs(3_600));

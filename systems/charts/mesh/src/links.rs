@@ -53,7 +53,7 @@ impl Inner {
 }
 
 impl Links {
-    /// Listens on an address (port 0 picks a free port) and joins through `others`. The folder holds this program's key.
+    /// Listens on an address (port 0 for any) and joins through `others`. The folder holds this program's key.
     ///
     /// # Errors
     /// If the address cannot be bound, or the folder is in use.

@@ -141,7 +141,8 @@ pub struct NetworkedChart {
 }
 
 impl NetworkedChart {
-    /// Starts the chart. Events that it [transmits](rumormill_charts::Cx::transmit) with an empty key use the default one.
+    /// Starts the chart. Events that it [transmits](rumormill_charts::Cx::transmit) with an empty key use the default
+    /// one.
     #[must_use]
     pub fn start<D: Send + 'static>(chart: &Chart<D, Value>, data: D, settings: Settings) -> Self {
         let (orders, next) = mpsc::channel(WAITING_MAX);
@@ -316,8 +317,8 @@ impl<D: Send + 'static> Running<D> {
         }
     }
 
-    /// Publishes the machine's outgoing events and its trace and spy lines. Lines that do not fit in the queue, as during
-    /// a long broker outage, are dropped so that observers never block the chart.
+    /// Publishes the machine's outgoing events and its trace and spy lines. Lines that do not fit in the queue, as
+    /// during a long broker outage, are dropped so that observers never block the chart.
     async fn tell(&mut self, cause: Option<&Cause>) {
         for (key, Event { signal, payload }) in self.machine.take_sent() {
             let from = self.settings.address.map(|address| address.to_string()).unwrap_or_default();

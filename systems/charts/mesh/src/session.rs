@@ -108,7 +108,8 @@ async fn connect(broker: &Broker, mut arguments: OpenConnectionArguments) -> Res
         let (user, host) = (broker.user(), arguments.get_virtual_host());
         return Err(format!("the virtual host {host:?} does not exist, or the user {user:?} has no permission for it"));
     }
-    // A broker refuses a login by closing the socket. A handshake that offers no password shows whether it gets that far.
+    // A broker refuses a login by closing the socket. A handshake that offers no password shows whether it gets that
+    // far.
     match open(arguments.credentials(SecurityCredentials::new_external())).await {
         Ok(Err(Error::ConnectionOpenError(why))) if why.contains("authentication") && !error.contains("refused") => {
             Err(format!("the broker refused the login; check the password of the user {:?}", broker.user()))

@@ -15,10 +15,10 @@ use rumormill_core::{Launch, Parameters, Rng, Seat, Topology, Value};
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
-/// Members of each network.
+/// Number of members in each network.
 pub const PEERS: u32 = 5;
 
-/// What comes with each event: the term, who says so, and in a vote for whom.
+/// The payload of every event: the term, the sender, and for a vote its recipient.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Ballot {
     term: u64,
@@ -30,7 +30,7 @@ struct Ballot {
 struct Member {
     me: u32,
     term: u64,
-    /// Has it voted in this term?
+    /// Whether it has voted in this term.
     voted: bool,
     votes: BTreeSet<u32>,
     /// The terms in which it led.
@@ -49,7 +49,7 @@ impl Member {
     }
 }
 
-/// Waits for a leader; everybody has another patience, so that seldom two lose it at once.
+/// Restarts the election timeout, which varies by member and term to make split votes rare.
 fn wait(cx: &mut Here<'_>) {
     cx.cancel_all("PATIENCE");
     let patience = 150 + 53 * (u64::from(cx.data.me) + cx.data.term) % 250;
@@ -70,7 +70,7 @@ fn begin(cx: &mut Here<'_>) {
 
 fn follow(cx: &mut Here<'_>, event: &Event<Ballot>) {
     (cx.data.term, cx.data.voted) = (event.payload.term, false);
-    // What led here is answered in the state in which it is to be answered.
+    // Repost the event, so that the follower state handles it in the new term.
     cx.post_first(event.clone()).unwrap();
 }
 
@@ -116,7 +116,7 @@ impl Actor for Member {
     }
 }
 
-/// Losses, and members that are cut off or stand still; at last, quiet.
+/// Generates message loss, partitions and pauses, followed by a period without faults.
 fn trouble(rng: &mut Rng) -> Plan {
     let conditions = Conditions { loss: rng.unit() * 0.2, duplication: 0.1, ..Conditions::default() };
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(30) };
@@ -135,7 +135,7 @@ fn trouble(rng: &mut Rng) -> Plan {
     plan
 }
 
-/// A member in the end.
+/// A member's final state.
 pub struct Fate {
     /// Its state: `leader`, `follower` or `candidate`.
     pub state: &'static str,
@@ -143,14 +143,14 @@ pub struct Fate {
     pub term: u64,
     /// The terms in which it led.
     pub led: Vec<u64>,
-    /// The way there, a line for each step from a state to another.
+    /// Its trace, with one line per transition.
     pub steps: Vec<String>,
 }
 
-/// 20 seconds in a network whose troubles follow from the seed; what came of each member.
+/// Simulates 20 seconds with faults generated from the seed, and returns each member's final state.
 ///
 /// # Errors
-/// When the chart is not sound, or the simulation cannot start.
+/// If the chart is invalid, or the simulation cannot start.
 pub fn elect(seed: u64) -> Result<Vec<Fate>, Box<dyn Error>> {
     let parameters = Parameters([("peers".into(), Value::Count(PEERS.into()))].into());
     let settings = Settings {

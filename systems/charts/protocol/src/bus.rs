@@ -9,10 +9,10 @@ use rumormill_core::Instant;
 
 use crate::{Event, Full, Machine, topic_matches};
 
-/// Machines over different data, whose events carry the same.
+/// An event bus for machines that share a payload type. Their data types may differ.
 ///
-/// An event that one [transmits](crate::Cx::transmit) goes to all others whose topic [matches](topic_matches) its key, as
-/// between programs.
+/// An event that one [transmits](crate::Cx::transmit) goes to all others whose topic [matches](topic_matches) its key,
+/// as between programs.
 ///
 /// ```
 /// use rumormill_charts::{Bus, Chart, Event, Machine, State};
@@ -30,7 +30,7 @@ use crate::{Event, Full, Machine, topic_matches};
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct Bus<P = ()> {
-    /// Those of a higher priority first, and of two with the same the one that joined first.
+    /// Ordered by descending priority, then by the order of joining.
     members: Vec<Member<P>>,
     lost: u64,
 }
@@ -41,33 +41,33 @@ struct Member<P> {
     machine: Box<dyn Active<P>>,
 }
 
-/// Why a machine cannot join, or an event does not reach one.
+/// An error in adding a machine or posting an event.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BusError {
-    /// Another has its name.
+    /// Duplicate name: another machine has this name.
     #[error("a machine \"{0}\" already exists; give this one another name with Machine::named")]
     Twice(String),
-    /// There is none of this name.
+    /// No machine has this name.
     #[error("unknown machine \"{0}\"")]
     Missing(String),
-    /// It has too many events.
+    /// The machine's queue is full.
     #[error(transparent)]
     Full(#[from] Full),
 }
 
 impl<P: Clone + Send + 'static> Bus<P> {
-    /// Without any machine.
+    /// Creates an empty bus.
     #[must_use]
     pub const fn new() -> Self {
         Self { members: Vec::new(), lost: 0 }
     }
 
-    /// Adds a machine. A higher priority comes first; of events that others transmit, it hears those whose keys this topic holds
-    /// for. One that joins later is started with [`Machine::named_at`], at the time that it is then.
+    /// Adds a machine that subscribes to the pattern `topic`. Higher priorities run first. Start a machine that joins
+    /// later with [`Machine::named_at`] at the current time.
     ///
     /// # Errors
-    /// When there is one of its name.
+    /// If a machine with its name exists.
     pub fn join<D: Send + 'static>(
         &mut self,
         priority: u32,
@@ -82,7 +82,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
         Ok(())
     }
 
-    /// The machine of this name, when its data is of this type.
+    /// Returns the machine with this name, if its data has the type `D`.
     #[must_use]
     pub fn machine<D: 'static>(&self, name: &str) -> Option<&Machine<D, P>> {
         let member = self.members.iter().find(|member| member.machine.name() == name)?;
@@ -90,22 +90,22 @@ impl<P: Clone + Send + 'static> Bus<P> {
         machine.downcast_ref()
     }
 
-    /// An event for one machine, after all that wait there.
+    /// Appends an event to one machine's queue.
     ///
     /// # Errors
-    /// When there is no such machine, or too many events wait there.
+    /// If there is no such machine, or its queue is full.
     pub fn post(&mut self, machine: &str, event: impl Into<Event<P>>) -> Result<(), BusError> {
         let member = self.members.iter_mut().find(|member| member.machine.name() == machine);
         let member = member.ok_or_else(|| BusError::Missing(machine.into()))?;
         Ok(member.machine.take(event.into())?)
     }
 
-    /// An event for all machines whose topic holds for this key; how many took it. One in whose queue there is no room loses it.
+    /// Posts an event to all machines whose topic matches `key`, and returns how many had room for it.
     pub fn publish(&mut self, key: &str, event: impl Into<Event<P>>) -> usize {
         self.tell(None, key, &event.into())
     }
 
-    /// How many times a machine lost an event, for there was no room in its queue.
+    /// Returns the number of events dropped because a queue was full.
     #[must_use]
     pub const fn lost(&self) -> u64 {
         self.lost
@@ -124,34 +124,34 @@ impl<P: Clone + Send + 'static> Bus<P> {
         taken
     }
 
-    /// What a machine has sent comes to the others.
+    /// Delivers a machine's outgoing events to the others.
     fn pass_on(&mut self, nth: usize) {
         for (key, event) in self.members[nth].machine.sent() {
             self.tell(Some(nth), &key, &event);
         }
     }
 
-    /// One event of the machine whose turn it is. False when none waits.
+    /// Processes one event of the highest-priority machine that has any. Returns false if none has.
     pub fn step(&mut self) -> bool {
-        // What they said when they began: all may have joined by now.
+        // Events transmitted at startup are delivered only here, when all machines have had a chance to join.
         (0..self.members.len()).for_each(|nth| self.pass_on(nth));
         let Some(nth) = self.members.iter_mut().position(|member| member.machine.step()) else { return false };
         self.pass_on(nth);
         true
     }
 
-    /// Takes events until none waits anywhere. Machines that always have something to say to each other never end.
+    /// Processes events until all queues are empty. It never returns if machines keep sending each other events.
     pub fn run(&mut self) {
         while self.step() {}
     }
 
-    /// When the next timer of any machine is due.
+    /// Returns when the next timer of any machine is due.
     #[must_use]
     pub fn due(&self) -> Option<Instant> {
         self.members.iter().filter_map(|member| member.machine.next_due()).min()
     }
 
-    /// It is this late now, for all machines: the events of all timers come in their order, whosever they are.
+    /// Advances the time of all machines to `now`, firing their timers in one global order.
     pub fn advance(&mut self, now: Instant) {
         self.run();
         while let Some(due) = self.due().filter(|due| *due <= now) {
@@ -175,7 +175,7 @@ impl<P: 'static> fmt::Debug for Bus<P> {
     }
 }
 
-/// A machine over any data.
+/// A machine with its data type erased.
 trait Active<P>: Any + Send {
     fn name(&self) -> &str;
     fn take(&mut self, event: Event<P>) -> Result<(), Full>;
@@ -220,7 +220,7 @@ mod tests {
 
     type Log = Vec<String>;
 
-    /// Writes down what it hears, and tells others when it is told to.
+    /// Returns a machine that logs its events, and publishes two on `TELL`.
     fn teller(name: &'static str) -> Machine<Log> {
         let note = |cx: &mut Cx<'_, Log>, event: &Event| cx.data.push(event.signal.to_string());
         let tell = move |cx: &mut Cx<'_, Log>, _: &Event| {

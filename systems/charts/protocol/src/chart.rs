@@ -11,20 +11,20 @@ use crate::flat::Function;
 use crate::state::{Action, Guard, Reaction, State};
 use crate::validation::ChartError;
 
-/// A state's number in its chart.
+/// A state's index in its chart.
 pub(crate) type Id = u16;
 
-/// The most states of a chart.
+/// Maximum number of states in a chart.
 pub(crate) const STATES_MAX: usize = 1 << 15;
 
-/// What a state does with a signal, when its guard holds.
+/// A state's response to a signal, if its guard holds.
 pub(crate) struct Rule<D, P> {
     pub(crate) guard: Option<Guard<D, P>>,
     pub(crate) reaction: Option<Reaction<D, P>>,
     pub(crate) target: Option<Target>,
 }
 
-/// Where a transition leads.
+/// The target of a transition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Target {
     pub(crate) id: Id,
@@ -37,7 +37,7 @@ impl From<Id> for Target {
     }
 }
 
-/// A state that knows its neighbors.
+/// A state whose references to other states are resolved to indices.
 pub(crate) struct Node<D, P> {
     pub(crate) name: &'static str,
     pub(crate) parent: Option<Id>,
@@ -46,18 +46,18 @@ pub(crate) struct Node<D, P> {
     pub(crate) exit: Option<Action<D, P>>,
     pub(crate) regions: Vec<Chart<D, P>>,
     pub(crate) ends: Option<fn(&'static str) -> Event<P>>,
-    /// Does a transition go back to where it was left?
+    /// Whether a history transition targets this state.
     pub(crate) is_gone_back_to: bool,
-    /// For each signal the first rule that counts, in their order.
+    /// The rules of each signal, in declaration order. The first whose guard holds applies.
     pub(crate) rules: Vec<(&'static str, Vec<Rule<D, P>>)>,
-    /// What it does with all other events.
+    /// The handler function for all other events.
     pub(crate) function: Option<Function<D, P, Id>>,
-    /// For each signal that it or a state around it does something with, the first one that does, and which of its rules.
+    /// For each signal that this state or an ancestor has rules for: the innermost such state and the rules' index.
     pub(crate) heard: Vec<(&'static str, Id, usize)>,
 }
 
 impl<D, P> Node<D, P> {
-    /// Where its rules and its function lead.
+    /// Returns the targets of the state's rules and of its handler function.
     pub(crate) fn targets(&self) -> impl Iterator<Item = Id> {
         let rules = self.rules.iter().flat_map(|(_, rules)| rules).filter_map(|rule| rule.target).map(|to| to.id);
         rules.chain(self.function.iter().flat_map(|function| &function.targets).copied())
@@ -66,14 +66,14 @@ impl<D, P> Node<D, P> {
 
 /// A statechart over data of type `D`, whose events carry a `P`.
 ///
-/// A clone is the same chart: machines share it.
+/// Cloning is cheap, because all clones and machines share the states.
 pub struct Chart<D, P = ()> {
     pub(crate) name: &'static str,
     pub(crate) nodes: Arc<[Node<D, P>]>,
     pub(crate) start: Id,
-    /// Is it a part of a state?
+    /// Whether the chart is an orthogonal region of a state.
     pub(crate) is_region: bool,
-    /// Has it states that are functions? Only they know what they do something with.
+    /// Whether any state has a handler function, whose signals are not known statically.
     pub(crate) has_functions: bool,
 }
 
@@ -83,20 +83,20 @@ impl<D, P> Clone for Chart<D, P> {
     }
 }
 
-/// A chart that is being declared.
+/// A builder that declares a chart.
 pub struct Builder<D, P = ()> {
     name: &'static str,
     states: Vec<State<D, P>>,
 }
 
 impl<D, P> Chart<D, P> {
-    /// Begins to declare a chart.
+    /// Starts declaring a chart.
     #[must_use]
     pub const fn build(name: &'static str) -> Builder<D, P> {
         Builder { name, states: Vec::new() }
     }
 
-    /// What it is called.
+    /// Returns the chart's name.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         self.name
@@ -110,23 +110,22 @@ impl<D, P> Chart<D, P> {
         &self.nodes[usize::from(id)]
     }
 
-    /// The state that it lies in.
     pub(crate) fn parent(&self, id: Id) -> Option<Id> {
         self.node(id).parent
     }
 
-    /// A state and all around it, from the inside out.
+    /// Returns a state and its ancestors, innermost first.
     pub(crate) fn around(&self, id: Id) -> impl Iterator<Item = Id> {
         std::iter::successors(Some(id), |&id| self.parent(id))
     }
 
-    /// Does a state lie in another?
+    /// Whether a state is a proper descendant of `outer`.
     pub(crate) fn is_within(&self, id: Id, outer: Id) -> bool {
         self.around(id).skip(1).any(|id| id == outer)
     }
 
-    /// The signals that a machine does something with in some state, in the order of their names. What a state's
-    /// [function](State::handle) does something with, only that knows.
+    /// Returns the sorted signals that any state has a rule for. Those of a [handler function](State::handle) are
+    /// unknown.
     #[must_use]
     pub fn signals(&self) -> Vec<&'static str> {
         let regions = self.nodes.iter().flat_map(|node| &node.regions).flat_map(Self::signals);
@@ -139,17 +138,17 @@ impl<D, P> Chart<D, P> {
 }
 
 impl<D, P> Builder<D, P> {
-    /// The same with one more state, in any order.
+    /// Adds a state. States can be added in any order.
     #[must_use]
     pub fn state(mut self, state: State<D, P>) -> Self {
         self.states.push(state);
         self
     }
 
-    /// The chart, whose machines begin in this state.
+    /// Validates and returns the chart, with `start` as its initial state.
     ///
     /// # Errors
-    /// When its states do not fit together, or nothing leads to one of them.
+    /// If the states are inconsistent, or one is unreachable.
     pub fn begin(self, start: &'static str) -> Result<Chart<D, P>, ChartError> {
         if self.states.len() > STATES_MAX {
             return Err(ChartError::Many);
@@ -177,7 +176,7 @@ impl<D, P> Builder<D, P> {
     }
 }
 
-/// Puts numbers in place of names.
+/// Resolves state names to indices.
 fn resolve<D, P>(
     state: State<D, P>,
     find: &impl Fn(&'static str, &'static str) -> Result<Id, ChartError>,

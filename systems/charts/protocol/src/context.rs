@@ -10,22 +10,22 @@ use crate::event::Event;
 use crate::spy::Spy;
 use crate::timers::{TimerId, Timers};
 
-/// Events that wait for their turn, at most, and as many that were put off.
+/// Maximum number of pending events, and separately of deferred events.
 pub const QUEUE_MAX: usize = 500;
 
-/// So many events wait already that this one was not taken.
+/// An event or timer was rejected because its queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the event queue is full ({QUEUE_MAX} events)")]
 pub struct Full;
 
-/// Events that wait, and those that were put off until somebody recalls them.
+/// A machine's event queues.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Queues<P> {
-    /// Those that tell a state of its end: they come before all others.
+    /// Completion events, which precede all others.
     pub(crate) ends: VecDeque<Event<P>>,
     pub(crate) next: VecDeque<Event<P>>,
     pub(crate) deferred: VecDeque<Event<P>>,
-    /// For others.
+    /// Outgoing events, with their routing keys.
     #[serde(skip)]
     pub(crate) sent: Vec<(String, Event<P>)>,
 }
@@ -35,18 +35,18 @@ impl<P> Queues<P> {
         Self { ends: VecDeque::new(), next: VecDeque::new(), deferred: VecDeque::new(), sent: Vec::new() }
     }
 
-    /// The event whose turn it is.
+    /// Removes and returns the next event.
     pub(crate) fn pop(&mut self) -> Option<Event<P>> {
         self.ends.pop_front().or_else(|| self.next.pop_front())
     }
 
-    /// How many wait for their turn.
+    /// Returns the number of pending events.
     pub(crate) fn waiting(&self) -> usize {
         self.ends.len() + self.next.len()
     }
 }
 
-/// What an action can do: change the machine's data, and see to further events.
+/// The context of an action: the machine's data, event queues and timers.
 pub struct Cx<'a, D, P = ()> {
     /// The machine's data.
     pub data: &'a mut D,
@@ -56,20 +56,20 @@ pub struct Cx<'a, D, P = ()> {
 }
 
 impl<D, P> Cx<'_, D, P> {
-    /// An event for this machine itself, after all that wait.
+    /// Posts an event to the back of this machine's queue.
     ///
     /// # Errors
-    /// When too many wait.
+    /// If the queue is full.
     pub fn post(&mut self, event: impl Into<Event<P>>) -> Result<(), Full> {
         let event = event.into();
         self.spy.done("POST_FIFO", &event.signal);
         put(&mut self.queues.next, event)
     }
 
-    /// An event for this machine itself, before all that wait.
+    /// Posts an event to the front of this machine's queue.
     ///
     /// # Errors
-    /// When too many wait.
+    /// If the queue is full.
     pub fn post_first(&mut self, event: impl Into<Event<P>>) -> Result<(), Full> {
         let event = event.into();
         self.spy.done("POST_LIFO", &event.signal);
@@ -78,19 +78,19 @@ impl<D, P> Cx<'_, D, P> {
         Ok(())
     }
 
-    /// Puts an event off until it is [recalled](Cx::recall).
+    /// Defers an event until it is [recalled](Cx::recall).
     ///
     /// # Errors
-    /// When too many were put off.
+    /// If too many events are deferred.
     pub fn defer(&mut self, event: Event<P>) -> Result<(), Full> {
         self.spy.done("POST_DEFERRED", &event.signal);
         put(&mut self.queues.deferred, event)
     }
 
-    /// The event that was put off first waits for its turn again, after all others. False when there is none.
+    /// Moves the oldest deferred event to the back of the queue. Returns false if there is none.
     ///
     /// # Errors
-    /// When too many wait; it stays put off.
+    /// If the queue is full. The event then stays deferred.
     pub fn recall(&mut self) -> Result<bool, Full> {
         if self.queues.next.len() >= QUEUE_MAX {
             return Err(Full);
@@ -100,42 +100,42 @@ impl<D, P> Cx<'_, D, P> {
         self.post(event).map(|()| true)
     }
 
-    /// The time.
+    /// Returns the machine's current time.
     #[must_use]
     pub const fn now(&self) -> Instant {
         self.timers.now
     }
 
-    /// An event for this machine itself, after so long.
+    /// Starts a one-shot timer that posts an event to this machine after `span`.
     ///
     /// # Errors
-    /// When there are too many timers.
+    /// If there are too many timers.
     pub fn after(&mut self, span: Duration, event: impl Into<Event<P>>) -> Result<TimerId, Full> {
         self.timers.add(span, None, event.into())
     }
 
-    /// The same again and again: for the first time after `first`.
+    /// Starts a periodic timer that fires after `first`, and then every `span`.
     ///
     /// # Errors
-    /// When there are too many timers.
+    /// If there are too many timers.
     pub fn every(&mut self, first: Duration, span: Duration, event: impl Into<Event<P>>) -> Result<TimerId, Full> {
         self.timers.add(first, Some(span), event.into())
     }
 
-    /// Ends a timer. False when it was over.
+    /// Cancels a timer. Returns false if it is no longer pending.
     pub fn cancel(&mut self, id: TimerId) -> bool {
         self.timers.end(|other, _| other == id) > 0
     }
 
-    /// Ends all timers for this signal; returns how many there were.
+    /// Cancels all timers for this signal, and returns their number.
     pub fn cancel_all(&mut self, signal: &str) -> usize {
         self.timers.end(|_, event| event.signal == signal)
     }
 
-    /// An event for other machines: those that [hear](crate::topic_matches) this key.
+    /// Publishes an event to the other machines whose topic [matches](crate::topic_matches) this key.
     ///
     /// # Errors
-    /// When too many are to be sent in one step.
+    /// If too many outgoing events are queued.
     pub fn transmit(&mut self, key: impl Into<String>, event: impl Into<Event<P>>) -> Result<(), Full> {
         if self.queues.sent.len() >= QUEUE_MAX {
             return Err(Full);
@@ -144,13 +144,13 @@ impl<D, P> Cx<'_, D, P> {
         Ok(())
     }
 
-    /// A state has come to its end: it hears so before anything else.
+    /// Queues a completion event, which precedes all other events.
     pub(crate) fn tell_end(&mut self, event: Event<P>) {
-        // Only a chart that ends again and again has so many.
+        // This queue fills up only if a chart completes in an endless loop.
         let _ = put(&mut self.queues.ends, event);
     }
 
-    /// Writes a line of one's own into the spy.
+    /// Writes a custom line to the spy log.
     pub fn scribble(&mut self, line: impl Into<String>) {
         self.spy.say(line.into());
     }

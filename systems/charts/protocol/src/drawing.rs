@@ -7,7 +7,7 @@ use rumormill_core::chart;
 use crate::chart::{Chart, Id};
 
 impl<D, P> Chart<D, P> {
-    /// The chart as it is drawn, which [`export`](crate::export) writes in formats of others.
+    /// Returns the chart's structure, which [`export`](crate::export) converts to other formats.
     #[must_use]
     pub fn drawing(&self) -> chart::Chart {
         let mut drawing = chart::Chart::new(self.name, self.node(self.start).name);
@@ -15,7 +15,7 @@ impl<D, P> Chart<D, P> {
         drawing
     }
 
-    /// Draws all states; those that lie in no other are `within` a state, when this is one of its regions.
+    /// Adds all states to the drawing. If this chart is a region, `within` is the state that contains it.
     fn draw(&self, drawing: &mut chart::Chart, within: Option<&'static str>) {
         let inner = |outer: Option<Id>| self.ids().rev().filter(move |&id| self.parent(id) == outer);
         let mut ahead: Vec<Id> = inner(None).collect();
@@ -66,7 +66,7 @@ impl<D, P> Chart<D, P> {
                 });
             }
         }
-        // On what a function leads there, only that knows.
+        // The triggers of a handler function's transitions are unknown.
         let functions = node.function.iter().flat_map(|function| &function.targets);
         drawing.transitions.extend(functions.map(|&to| way(to)));
     }

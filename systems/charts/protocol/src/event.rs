@@ -4,17 +4,17 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-/// Something that happened: a signal's name, and what comes with it.
+/// An event: a signal and its payload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Event<P = ()> {
-    /// The signal.
+    /// The signal's name.
     pub signal: Cow<'static, str>,
-    /// What comes with it.
+    /// The payload.
     pub payload: P,
 }
 
 impl<P> Event<P> {
-    /// A signal with something that comes with it.
+    /// Creates an event.
     pub fn new(signal: impl Into<Cow<'static, str>>, payload: P) -> Self {
         Self { signal: signal.into(), payload }
     }

@@ -2,24 +2,24 @@
 
 use crate::{Cx, Event};
 
-/// What a state's function did with an event.
+/// The result of a state's handler function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Something, and the machine stays in whatever state it is.
+    /// The event was handled without a transition.
     Handled,
-    /// Nothing, for something does not hold: the event is offered to the state around.
+    /// A guard did not hold, so the event is offered to the parent state.
     Unhandled,
-    /// Nothing: the event is offered to the state around.
+    /// The state does not handle the event, so it is offered to the parent state.
     Super,
-    /// It leads to this state.
+    /// A transition to this state.
     Trans(To),
 }
 
-/// One of the states that a function can lead to, as that function was given it.
+/// A handle to one of the targets that a handler function declared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct To(pub(crate) usize);
 
-/// A state's function, and the states that it can lead to: by name, then by number.
+/// A state's handler function and its targets, which are names until the chart resolves them to indices.
 pub(crate) struct Function<D, P, T> {
     pub(crate) targets: Vec<T>,
     pub(crate) run: Run<D, P>,

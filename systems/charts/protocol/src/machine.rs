@@ -14,7 +14,7 @@ use crate::processor::{self, Configuration};
 use crate::spy::{Spy, Step};
 use crate::timers::Timers;
 
-/// A machine in one state of a chart.
+/// A running instance of a chart.
 pub struct Machine<D, P = ()> {
     pub(crate) chart: Chart<D, P>,
     pub(crate) place: Configuration,
@@ -25,19 +25,19 @@ pub struct Machine<D, P = ()> {
 }
 
 impl<D, P> Machine<D, P> {
-    /// A machine called as its chart, which has entered the state in which the chart begins.
+    /// Starts a machine in the chart's initial state, with the chart's name.
     #[must_use]
     pub fn start(chart: &Chart<D, P>, data: D) -> Self {
         Self::named(chart, chart.name(), data)
     }
 
-    /// The same, with a name of its own.
+    /// Like `start`, with a name of its own.
     #[must_use]
     pub fn named(chart: &Chart<D, P>, name: impl Into<Cow<'static, str>>, data: D) -> Self {
         Self::named_at(chart, name, data, Instant::ZERO)
     }
 
-    /// The same, at this time.
+    /// Like `named`, with its clock at `now`.
     #[must_use]
     pub fn named_at(chart: &Chart<D, P>, name: impl Into<Cow<'static, str>>, data: D, now: Instant) -> Self {
         let (mut data, mut queues, mut timers, mut spy) =
@@ -51,51 +51,51 @@ impl<D, P> Machine<D, P> {
         machine
     }
 
-    /// The innermost state in which it is.
+    /// Returns the innermost active state.
     #[must_use]
     pub fn state(&self) -> &'static str {
         self.chart.node(self.place.state).name
     }
 
-    /// Is it in this state, or in one that lies in it? That may also be one of a region.
+    /// Returns whether this state is active, as the innermost state, as an ancestor or in a region.
     #[must_use]
     pub fn is_in(&self, state: &str) -> bool {
         self.chart.is_at(&self.place, state)
     }
 
-    /// Has it come to its end: is it in a [final](crate::State::ends) state that lies in no other?
+    /// Returns whether the machine is in a top-level [final](crate::State::ends) state.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.chart.has_ended(&self.place)
     }
 
-    /// What it is called.
+    /// Returns the machine's name.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.spy.machine
     }
 
-    /// Its data.
+    /// Returns the machine's data.
     #[must_use]
     pub const fn data(&self) -> &D {
         &self.data
     }
 
-    /// An event waits for its turn, after all others.
+    /// Appends an event to the queue.
     ///
     /// # Errors
-    /// When too many wait.
+    /// If the queue is full.
     pub fn post(&mut self, event: impl Into<Event<P>>) -> Result<(), Full> {
         put(&mut self.queues.next, event.into())
     }
 
-    /// Takes the next event and does all that follows from it. False when none waits.
+    /// Processes the next event to completion. Returns false if the queue is empty.
     pub fn step(&mut self) -> bool {
         let event = self.queues.pop();
         event.map(|event| self.take(&event)).is_some()
     }
 
-    /// Takes an event at once, and then all that wait: those of the machine's own that follow from it.
+    /// Processes an event immediately, and then all queued events, including those that it caused.
     pub fn handle(&mut self, event: impl Into<Event<P>>) {
         self.take(&event.into());
         self.run();
@@ -107,23 +107,23 @@ impl<D, P> Machine<D, P> {
         self.end_step();
     }
 
-    /// Takes events until none waits. Those that a machine posts to itself count, so one that always does never ends.
+    /// Processes events until the queue is empty. It never returns if the machine keeps posting events to itself.
     pub fn run(&mut self) {
         while self.step() {}
     }
 
-    /// When the next of its timers is due.
+    /// Returns when the next timer is due.
     #[must_use]
     pub fn due(&self) -> Option<Instant> {
         self.timers.due()
     }
 
-    /// What it has sent to others since this was last asked, with the keys.
+    /// Removes and returns the transmitted events, with their routing keys.
     pub fn take_sent(&mut self) -> Vec<(String, Event<P>)> {
         std::mem::take(&mut self.queues.sent)
     }
 
-    /// The states that it has entered (true) or left since this was last asked.
+    /// Removes and returns the record of entered (true) and exited states.
     pub(crate) fn take_moves(&mut self) -> Vec<(bool, &'static str)> {
         std::mem::take(&mut self.spy.moves)
     }
@@ -132,32 +132,32 @@ impl<D, P> Machine<D, P> {
         self.spy.over(self.queues.waiting(), self.queues.deferred.len());
     }
 
-    /// What its states were asked, a line each, in the words of miros's spy.
+    /// Returns the spy log: one line per handler call, in miros's format.
     pub fn spy(&self) -> impl Iterator<Item = String> {
         self.spy.lines()
     }
 
-    /// The steps that led from a state to another.
+    /// Returns the recorded transitions.
     #[must_use]
     pub fn trace(&self) -> Vec<&Step> {
         self.spy.steps().collect()
     }
 
-    /// Forgets what it has told so far.
+    /// Clears the spy log and the trace.
     pub fn clear(&mut self) {
         self.spy.clear();
     }
 
-    /// Whether it tells what it does. Without that it is several times faster.
+    /// Turns the spy log and the trace on or off. Without them the machine is several times faster.
     pub fn instrument(&mut self, is_on: bool) {
         self.spy.is_on = is_on;
     }
 }
 
 impl<D, P: Clone> Machine<D, P> {
-    /// It is this late now: the events of all timers that are due come one after the other, each when it was due.
+    /// Advances the time to `now`. Due timers fire in order, each with the clock at its due time.
     pub fn advance(&mut self, now: Instant) {
-        // What waits comes before any timer, and may end it.
+        // Queued events go first, because they may cancel a timer.
         self.run();
         while let Some(event) = self.timers.next(now) {
             self.queues.next.push_back(event);
@@ -166,7 +166,7 @@ impl<D, P: Clone> Machine<D, P> {
         self.timers.now = self.timers.now.max(now);
     }
 
-    /// It is this late now: the event of the first timer that is due, if one is, waits for its turn.
+    /// Advances the time to `now`, and queues the event of the first due timer, if any.
     pub(crate) fn wake(&mut self, now: Instant) {
         self.queues.next.extend(self.timers.next(now));
         self.timers.now = self.timers.now.max(now);
@@ -186,7 +186,7 @@ impl<D: Clone, P: Clone> Clone for Machine<D, P> {
     }
 }
 
-/// What it is in and what it knows, for whoever looks at it.
+/// Serializes the machine's state and data for inspection.
 impl<D: Serialize, P: Serialize> Serialize for Machine<D, P> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Machine", 5)?;

@@ -10,50 +10,50 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Chart, ChartError, Event, Machine, topic_matches};
 
-/// Data over which a chart says how a peer behaves.
+/// The data of a peer whose behavior is a statechart.
 pub trait Actor: Clone + Debug + Serialize + Send + Sync + Sized + 'static {
-    /// What comes with events, also from other peers.
+    /// The payload of events, including those from other peers.
     type Payload: Clone + Debug + Default + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static;
 
-    /// The chart that all peers follow.
+    /// Returns the chart that all peers run.
     ///
     /// # Errors
-    /// When its states do not fit together.
+    /// If the chart is invalid.
     fn chart() -> Result<Chart<Self, Self::Payload>, ChartError>;
 
-    /// The data of one peer when it boots.
+    /// Returns a peer's initial data.
     fn new(seat: Seat) -> Self;
 
-    /// The pattern of those keys that this peer hears: see [`topic_matches`].
+    /// Returns the pattern of routing keys that this peer subscribes to: see [`topic_matches`].
     fn topic(&self) -> &str {
         "#"
     }
 
-    /// What must hold in every run.
+    /// Returns the properties that must hold in every run.
     #[must_use]
     fn properties() -> Vec<Property<Peer<Self>>> {
         Vec::new()
     }
 }
 
-/// A peer that follows a chart.
+/// A protocol that runs a chart.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub struct Peer<A: Actor> {
     seat: Seat,
     machine: Option<Machine<A, A::Payload>>,
-    /// For when the runtime's timer is set.
+    /// When the runtime's timer is set to fire.
     awaited: Option<Instant>,
 }
 
-/// An event for whoever hears its key.
+/// An event published to other peers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Message<P> {
-    /// Words with dots between them.
+    /// The routing key: words separated by dots.
     pub key: String,
     /// The signal.
     pub signal: String,
-    /// What comes with it.
+    /// The payload.
     pub payload: P,
 }
 
@@ -64,13 +64,13 @@ impl<P: Clone + Debug + Serialize + DeserializeOwned> Wire for Message<P> {
 }
 
 impl<A: Actor> Peer<A> {
-    /// Its machine; none before it has booted.
+    /// Returns the peer's machine, or `None` before the peer has started.
     #[must_use]
     pub const fn machine(&self) -> Option<&Machine<A, A::Payload>> {
         self.machine.as_ref()
     }
 
-    /// Has the machine do something, and tells others and the trace what came of it.
+    /// Runs the machine, then sends its outgoing events and records its state changes in the trace.
     fn drive(&mut self, cx: &mut Context<'_, Self>, act: impl FnOnce(&mut Machine<A, A::Payload>)) {
         let Some(machine) = &mut self.machine else { return };
         machine.advance(cx.now);
@@ -111,7 +111,7 @@ impl<A: Actor> Launch for Peer<A> {
 impl<A: Actor> Protocol for Peer<A> {
     type Config = Chart<A, A::Payload>;
     type Message = Message<A::Payload>;
-    /// When it is due.
+    /// The time at which the timer is due.
     type Timer = Instant;
     type Request = Event<A::Payload>;
     type Indication = rumormill_core::Never;
@@ -125,7 +125,7 @@ impl<A: Actor> Protocol for Peer<A> {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, message: Self::Message) {
         let is_heard = |machine: &Machine<A, A::Payload>| topic_matches(machine.data().topic(), &message.key);
         if self.machine.as_ref().is_some_and(is_heard) {
-            // A machine in whose queue there is no room has no time either: events may be lost, as messages may.
+            // An overloaded machine drops the event, just as the network may.
             self.drive(cx, |machine| _ = machine.post(Event::new(message.signal, message.payload)));
         }
     }

@@ -22,9 +22,9 @@ const EMPTY: Cow<'static, str> = Cow::Borrowed("EMPTY_SIGNAL");
 pub(crate) struct Configuration {
     /// The innermost state.
     pub(crate) state: Id,
-    /// The regions of each state that has been entered: those of the states around this one, and of itself, are active.
+    /// The regions of each state that has been entered. Only those of `state` and its ancestors are active.
     pub(crate) regions: BTreeMap<Id, Vec<Configuration>>,
-    /// The innermost state in which each state was left that somebody goes back to.
+    /// For each target of a history transition, the innermost active state at its last exit.
     pub(crate) left: BTreeMap<Id, Id>,
 }
 
@@ -35,7 +35,7 @@ impl Configuration {
 }
 
 impl<D, P> Chart<D, P> {
-    /// Is a machine that is here in a state of this name, or in one of a region?
+    /// Whether the named state is active in this configuration, including its regions.
     pub(crate) fn is_at(&self, place: &Configuration, state: &str) -> bool {
         self.around(place.state).any(|id| {
             let mut regions = self.node(id).regions.iter().zip(place.regions.get(&id).into_iter().flatten());
@@ -43,22 +43,21 @@ impl<D, P> Chart<D, P> {
         })
     }
 
-    /// Is a machine that is here in a final state that lies in no other?
+    /// Whether this configuration is in a top-level final state.
     pub(crate) fn has_ended(&self, place: &Configuration) -> bool {
         let node = self.node(place.state);
         node.ends.is_some() && node.parent.is_none()
     }
 }
 
-/// Enters the state in which the chart begins, from the outside in.
+/// Enters the chart's initial state, outermost ancestor first.
 pub(crate) fn start<D, P>(chart: &Chart<D, P>, cx: &mut Cx<'_, D, P>) -> Configuration {
     let mut place = Configuration::new(chart.start);
     Traversal { chart, cx, place: &mut place, restored: Restored::Nothing }.begin(chart.start);
     place
 }
 
-/// Offers an event to the state in which the machine is, and to those around it, until one does something with it. Returns
-/// whether one did.
+/// Offers an event to the active state and then to its ancestors, until one handles it. Returns whether one did.
 pub(crate) fn dispatch<D, P>(
     chart: &Chart<D, P>,
     place: &mut Configuration,
@@ -66,7 +65,7 @@ pub(crate) fn dispatch<D, P>(
     cx: &mut Cx<'_, D, P>,
 ) -> bool {
     let (from, mut asked) = (place.state, Some(place.state));
-    // Whoever does nothing with it need not be asked when nobody looks.
+    // Without a spy log, skip directly to the state that has a rule for the signal.
     let is_short = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
     while let Some(mut id) = asked {
         let mut nth = None;
@@ -99,7 +98,7 @@ pub(crate) fn dispatch<D, P>(
     false
 }
 
-/// Offers an event to all regions of a state; whether one did something with it.
+/// Offers an event to all regions of a state, and returns whether any handled it.
 #[cold]
 fn offer<D, P>(
     node: &Node<D, P>,
@@ -117,12 +116,12 @@ fn offer<D, P>(
     done
 }
 
-/// Are all regions of a state, if it has any, in their final states?
+/// Whether all of a state's regions are in final states.
 fn have_ended<D, P>(node: &Node<D, P>, places: &[Configuration]) -> bool {
     node.regions.iter().zip(places).all(|(chart, place)| chart.has_ended(place))
 }
 
-/// Tells a state when all its regions have ended.
+/// Queues a state's completion event if all its regions have completed.
 pub(crate) fn tell_end<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &mut Cx<'_, D, P>) {
     let last = node.regions.iter().zip(places).next_back().and_then(|(chart, place)| chart.node(place.state).ends);
     if let Some(ends) = last.filter(|_| have_ended(node, places)) {
@@ -130,19 +129,19 @@ pub(crate) fn tell_end<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &m
     }
 }
 
-/// What a state does with an event.
+/// A state's response to an event.
 enum Reaction {
-    /// Nothing.
+    /// The state does not handle the signal.
     Nothing,
-    /// Nothing, for its guard does not hold.
+    /// No guard held.
     Refused,
-    /// Something.
+    /// An internal transition.
     Stays,
-    /// It leads elsewhere.
+    /// A transition to this target.
     Leads(Target),
 }
 
-/// Asks a state; `nth` are its rules for this signal, when that is known.
+/// Runs a state's handler. `nth` is the index of its rules for this signal, if known.
 #[inline]
 fn react<D, P>(node: &Node<D, P>, nth: Option<usize>, event: &Event<P>, cx: &mut Cx<'_, D, P>) -> Reaction {
     let nth = nth.or_else(|| node.rules.iter().position(|(signal, _)| is_same(signal, &event.signal)));
@@ -167,7 +166,7 @@ fn react<D, P>(node: &Node<D, P>, nth: Option<usize>, event: &Event<P>, cx: &mut
     rule.target.map_or(Reaction::Stays, Reaction::Leads)
 }
 
-/// Are these names of one signal? Most are the very same text in memory.
+/// Compares signal names. Most equal ones are the same literal, so pointers are compared first.
 #[inline]
 fn is_same(one: &str, other: &str) -> bool {
     std::ptr::eq(one, other) || one == other
@@ -179,7 +178,7 @@ mod tests {
 
     type Log = Vec<&'static str>;
 
-    /// A state that writes down when it is entered and left.
+    /// Returns a state that logs its entries and exits.
     fn state(name: &'static str) -> State<Log> {
         let left: &'static str = String::leak(format!("-{name}"));
         State::<Log>::new(name).enter(move |cx| cx.data.push(name)).exit(move |cx| cx.data.push(left))
@@ -206,7 +205,7 @@ mod tests {
         assert_eq!(*machine.data(), ["on", "a", "c"]);
         assert_eq!(run(&mut machine, &["LEFT"]), ["-a", "b"]);
         assert!(machine.is_in("b") && machine.is_in("c") && !machine.is_in("a"));
-        // No region does anything with it any more: so the state does.
+        // No region handles the signal any more, so the state does.
         assert_eq!(run(&mut machine, &["LEFT"]), ["-c", "-b", "-on", "off"]);
         assert_eq!(
             run(&mut machine, &["ON", "BOTH", "OFF"]),

@@ -14,16 +14,16 @@ use crate::spy::Spy;
 use crate::timers::{Timer, Timers};
 use crate::{Event, Machine, TimerId};
 
-/// All that a [`Machine`] is and has before it: to be written in any format of serde's.
+/// The complete state of a [`Machine`], including pending events and timers, for any serde format.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot<D, P = ()> {
     chart: String,
     machine: String,
     /// The innermost state.
     state: String,
-    /// The innermost state of each region that has been entered; of one that is not active, where it was left.
+    /// The innermost state of each region that has been entered. For an inactive region, the state at its exit.
     regions: BTreeMap<String, String>,
-    /// The innermost state in which each state was left that somebody goes back to.
+    /// For each target of a history transition, the innermost active state at its last exit.
     left: BTreeMap<String, String>,
     data: D,
     ends: Vec<Event<P>>,
@@ -44,39 +44,39 @@ struct PendingTimer<P> {
     event: Event<P>,
 }
 
-/// Why a chart cannot go on from a snapshot.
+/// The reason why a snapshot does not fit a chart.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SnapshotError {
-    /// It is of another chart.
+    /// The snapshot is of another chart.
     #[error("the snapshot is of the chart \"{taken}\", and this is \"{chart}\"")]
     Chart {
-        /// The snapshot's.
+        /// The name of the snapshot's chart.
         taken: String,
-        /// The one that is to go on.
+        /// The name of the chart to restore.
         chart: &'static str,
     },
-    /// It names a state that there is not, or that now lies elsewhere.
+    /// The snapshot names a state that does not exist, or has moved.
     #[error("the snapshot's state \"{0}\" is not at that position in the chart")]
     Missing(String),
-    /// A machine was in a state in which machines no longer stay.
+    /// The snapshot's active state has since gained an initial substate, so a machine cannot rest in it.
     #[error("the snapshot was taken in \"{state}\", which now has the initial substate \"{initial}\"")]
     Passed {
         /// The state.
         state: &'static str,
-        /// Where it begins.
+        /// Its initial substate.
         initial: &'static str,
     },
-    /// A state has other regions now.
+    /// This state's regions have changed.
     #[error("the snapshot's regions do not match those of \"{0}\"")]
     Regions(&'static str),
-    /// More events or timers than a machine takes.
+    /// The snapshot has too many events or timers.
     #[error("the snapshot exceeds the limit of {QUEUE_MAX} events or timers")]
     Many,
 }
 
 impl<D, P> Snapshot<D, P> {
-    /// The same at another time: every timer is as far ahead as it was. For a clock that began anew in the meantime.
+    /// Shifts the snapshot to the time `now`, keeping each timer's remaining time. Use it after a clock restart.
     #[must_use]
     pub fn at(mut self, now: Instant) -> Self {
         for timer in &mut self.timers {
@@ -88,7 +88,7 @@ impl<D, P> Snapshot<D, P> {
 }
 
 impl<D: Clone, P: Clone> Machine<D, P> {
-    /// All that it is and has before it, but not what it has told.
+    /// Returns the machine's complete state, without its spy log and trace.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot<D, P> {
         let (mut regions, mut left) = (BTreeMap::new(), BTreeMap::new());
@@ -118,10 +118,10 @@ impl<D: Clone, P: Clone> Machine<D, P> {
 }
 
 impl<D, P> Machine<D, P> {
-    /// A machine that goes on where another was. No state is entered for that.
+    /// Restores a machine from a snapshot, without running any entry action.
     ///
     /// # Errors
-    /// When the chart does not fit to the snapshot.
+    /// If the snapshot does not fit the chart.
     pub fn restore(chart: &Chart<D, P>, snapshot: Snapshot<D, P>) -> Result<Self, SnapshotError> {
         if snapshot.chart != chart.name {
             return Err(SnapshotError::Chart { taken: snapshot.chart, chart: chart.name });
@@ -147,10 +147,10 @@ impl<D, P> Machine<D, P> {
     }
 }
 
-/// Names with the names of states.
+/// A map from the name of a region or state to the name of a state.
 type Names = BTreeMap<String, String>;
 
-/// Writes down where regions are, and where states were left.
+/// Collects the states of all regions, and the history, by name.
 fn note<D, P>(chart: &Chart<D, P>, place: &Configuration, regions: &mut Names, left: &mut Names) {
     let name = |id: Id| chart.node(id).name.to_string();
     left.extend(place.left.iter().map(|(&id, &inner)| (name(id), name(inner))));
@@ -162,7 +162,7 @@ fn note<D, P>(chart: &Chart<D, P>, place: &Configuration, regions: &mut Names, l
     }
 }
 
-/// Where a machine or a region is, by names.
+/// Rebuilds the configuration of a machine or a region from names.
 fn place<D, P>(
     chart: &Chart<D, P>,
     state: &str,

@@ -7,23 +7,23 @@ use std::fmt;
 
 use serde::Serialize;
 
-/// Lines that are kept of each, at most; the oldest go first.
+/// Maximum number of lines in the spy log and in the trace. The oldest are dropped first.
 pub const LINES_MAX: usize = 500;
 
-/// An event that led from a state to another, or back to the same.
+/// A recorded transition, which may be a self-transition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Step {
-    /// The machine.
+    /// The machine's name.
     pub machine: Cow<'static, str>,
-    /// The signal; none: it began.
+    /// The signal, or `None` for the initial transition.
     pub signal: Option<Cow<'static, str>>,
-    /// The state before.
+    /// The innermost state before the transition.
     pub from: &'static str,
-    /// The state after.
+    /// The innermost state after it.
     pub to: &'static str,
 }
 
-/// As in miros's trace, without the time.
+/// Formats the step as in miros's trace, without the timestamp.
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let signal = self.signal.as_deref().unwrap_or("start_at");
@@ -31,18 +31,18 @@ impl fmt::Display for Step {
     }
 }
 
-/// A line of the spy. It becomes text when somebody reads it: most are never read.
+/// A line of the spy log. It is formatted lazily, because most lines are never read.
 #[derive(Clone, Debug)]
 enum Line {
-    /// A state was asked what it does with a signal.
+    /// A state's handler was called with a signal.
     Asked(Cow<'static, str>, &'static str),
-    /// It did something, and the machine stays where it is.
+    /// A state handled a signal with an internal transition.
     Hooked(Cow<'static, str>, &'static str),
-    /// Something was done with an event, such as putting it off.
+    /// A queue operation on an event, such as deferring it.
     Done(&'static str, Cow<'static, str>),
-    /// A step is over, and so many events wait or were put off.
+    /// The end of a step, with the numbers of pending and deferred events.
     Over(usize, usize),
-    /// Somebody's own words.
+    /// Free text.
     Text(Cow<'static, str>),
 }
 
@@ -58,7 +58,7 @@ impl fmt::Display for Line {
     }
 }
 
-/// The newest lines, while somebody wants them.
+/// A machine's spy log and trace, which record only while `is_on` is set.
 #[derive(Clone, Debug)]
 pub(crate) struct Spy {
     /// The machine's name.
@@ -66,7 +66,8 @@ pub(crate) struct Spy {
     pub(crate) is_on: bool,
     lines: VecDeque<Line>,
     steps: VecDeque<Step>,
-    /// States that were entered (true) or left, for whoever asks after each event; the first.
+    /// The states entered (true) or exited, which the caller drains after each event. Beyond the limit, new ones are
+    /// dropped.
     pub(crate) moves: Vec<(bool, &'static str)>,
 }
 
@@ -75,7 +76,7 @@ impl Spy {
         Self { machine, is_on: true, lines: VecDeque::new(), steps: VecDeque::new(), moves: Vec::new() }
     }
 
-    /// A state is asked what it does with a signal.
+    /// Records a call of a state's handler.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn ask(&mut self, signal: &Cow<'static, str>, state: &'static str) {
@@ -84,7 +85,7 @@ impl Spy {
         }
     }
 
-    /// A state has done something with it.
+    /// Records an internal transition.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn hook(&mut self, signal: &Cow<'static, str>, state: &'static str) {
@@ -93,7 +94,7 @@ impl Spy {
         }
     }
 
-    /// Something is done with an event.
+    /// Records a queue operation.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn done(&mut self, what: &'static str, signal: &Cow<'static, str>) {
@@ -102,7 +103,7 @@ impl Spy {
         }
     }
 
-    /// A step is over.
+    /// Records the end of a step.
     #[inline]
     pub(crate) fn over(&mut self, queued: usize, deferred: usize) {
         if self.is_on {
@@ -110,14 +111,14 @@ impl Spy {
         }
     }
 
-    /// Somebody says something.
+    /// Records free text.
     pub(crate) fn say(&mut self, text: impl Into<Cow<'static, str>>) {
         if self.is_on {
             keep(&mut self.lines, Line::Text(text.into()));
         }
     }
 
-    /// A state is entered or left.
+    /// Records that a state is entered or exited.
     #[inline]
     pub(crate) fn moved(&mut self, entered: bool, state: &'static str) {
         if self.is_on && self.moves.len() < LINES_MAX {
@@ -125,7 +126,7 @@ impl Spy {
         }
     }
 
-    /// An event led from a state to another.
+    /// Records a transition.
     #[inline]
     pub(crate) fn step(&mut self, signal: Option<&Cow<'static, str>>, from: &'static str, to: &'static str) {
         if self.is_on {

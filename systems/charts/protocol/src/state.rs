@@ -7,25 +7,25 @@ use rumormill_core::chart::Entry;
 use crate::flat::{Answer, Function, To};
 use crate::{Chart, Cx, Event};
 
-/// What is done when a state is entered or left.
+/// An entry or exit action.
 pub(crate) type Action<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>) + Send + Sync>;
 
-/// What is done with an event.
+/// The action of a transition.
 pub(crate) type Reaction<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync>;
 
-/// Whether a rule holds for an event.
+/// The guard of a transition.
 pub(crate) type Guard<D, P> = Box<dyn Fn(&D, &Event<P>) -> bool + Send + Sync>;
 
-/// What a state does with a signal.
+/// A state's response to a signal, as declared.
 pub(crate) struct Rule<D, P> {
     pub(crate) signal: &'static str,
     pub(crate) guard: Option<Guard<D, P>>,
     pub(crate) reaction: Option<Reaction<D, P>>,
-    /// Where it leads; none: the state stays.
+    /// The target, or `None` for an internal transition.
     pub(crate) target: Option<(&'static str, Entry)>,
 }
 
-/// A state of a chart, as it is declared.
+/// The declaration of a state.
 pub struct State<D, P = ()> {
     pub(crate) name: &'static str,
     pub(crate) parent: Option<&'static str>,
@@ -33,59 +33,59 @@ pub struct State<D, P = ()> {
     pub(crate) enter: Option<Action<D, P>>,
     pub(crate) exit: Option<Action<D, P>>,
     pub(crate) regions: Vec<Chart<D, P>>,
-    /// Makes the event that tells the state around it that this is the end.
+    /// For a final state: builds the parent's completion event.
     pub(crate) ends: Option<fn(&'static str) -> Event<P>>,
     pub(crate) rules: Vec<Rule<D, P>>,
     pub(crate) function: Option<Function<D, P, &'static str>>,
 }
 
 impl<D, P> State<D, P> {
-    /// A state of this name. Names are unique in a chart.
+    /// Declares a state. Its name must be unique in the chart.
     #[must_use]
     pub fn new(name: &'static str) -> Self {
         let (regions, rules) = (Vec::new(), Vec::new());
         Self { name, parent: None, initial: None, enter: None, exit: None, regions, ends: None, rules, function: None }
     }
 
-    /// It lies in another state: what it does nothing with, that one may.
+    /// Sets the parent state, which receives the events that this state does not handle.
     #[must_use]
     pub fn within(mut self, parent: &'static str) -> Self {
         self.parent = Some(parent);
         self
     }
 
-    /// Whoever enters it and is to go no further goes on to this state, which lies in it.
+    /// Sets the initial substate, which is entered when a transition ends at this state.
     #[must_use]
     pub fn initial(mut self, state: &'static str) -> Self {
         self.initial = Some(state);
         self
     }
 
-    /// Does this whenever it is entered.
+    /// Sets the entry action.
     #[must_use]
     pub fn enter(mut self, action: impl Fn(&mut Cx<'_, D, P>) + Send + Sync + 'static) -> Self {
         self.enter = Some(Box::new(action));
         self
     }
 
-    /// Does this whenever it is left.
+    /// Sets the exit action.
     #[must_use]
     pub fn exit(mut self, action: impl Fn(&mut Cx<'_, D, P>) + Send + Sync + 'static) -> Self {
         self.exit = Some(Box::new(action));
         self
     }
 
-    /// While the machine is in this state, this chart runs in it, beside others that it has. Events that no state
-    /// further in has taken are offered to all of them first, and to the state only when none does anything with them. Names
-    /// are unique among all of them and their states.
+    /// Adds an orthogonal region: a chart that runs while this state is active. An event that no substate has handled
+    /// is offered to all regions, and to this state only if none handles it. The names of all regions and states must
+    /// be unique.
     #[must_use]
     pub fn region(mut self, chart: Chart<D, P>) -> Self {
         self.regions.push(Chart { is_region: true, ..chart });
         self
     }
 
-    /// Once it is entered, the state around it has come to its end, and hears `done.state.` with its own name (SCXML, section
-    /// 3.7). In a region that is the region's name, and once all regions of a state have ended, the state hears its own.
+    /// Makes this a final state. Entering it raises `done.state.` followed by the name of its parent or region (SCXML,
+    /// section 3.7). Once all regions of a state have completed, that state's completion event follows.
     #[doc(alias = "final")]
     #[must_use]
     pub fn ends(mut self) -> Self
@@ -96,8 +96,8 @@ impl<D, P> State<D, P> {
         self
     }
 
-    /// Has a function say what it does with events, as states are written in miros and in C: for all those for which no rule of
-    /// [`on`](State::on) holds. The function gets the states that it can lead to, so that the chart is known before it runs.
+    /// Sets a handler function, as in miros and in C, for the events to which no rule of [`on`](State::on) applies. The
+    /// function receives its declared `targets`, so that the chart's structure is known before it runs.
     ///
     /// ```
     /// use rumormill_charts::{Answer, Chart, Cx, Event, Machine, State, To};
@@ -131,8 +131,8 @@ impl<D, P> State<D, P> {
         self
     }
 
-    /// What it does with a signal. Of several rules for one signal, the first counts whose guard holds; when none does, the
-    /// signal is offered to the state around this one.
+    /// Starts a rule for a signal. Of several rules for one signal, the first whose guard holds applies. If none does,
+    /// the signal is offered to the parent state.
     pub fn on(self, signal: &'static str) -> On<D, P> {
         On { state: self, rule: Rule { signal, guard: None, reaction: None, target: None } }
     }
@@ -144,7 +144,7 @@ impl<D, P> fmt::Debug for State<D, P> {
     }
 }
 
-/// What a state does with a signal: ends with [`go`](On::go) or [`hook`](On::hook).
+/// A rule under construction. Finish it with [`go`](On::go) or [`hook`](On::hook).
 #[must_use = "end it with `go` or `hook`"]
 pub struct On<D, P = ()> {
     state: State<D, P>,
@@ -152,32 +152,32 @@ pub struct On<D, P = ()> {
 }
 
 impl<D, P> On<D, P> {
-    /// Only when this holds.
+    /// Sets the guard.
     pub fn when(mut self, guard: impl Fn(&D, &Event<P>) -> bool + Send + Sync + 'static) -> Self {
         self.rule.guard = Some(Box::new(guard));
         self
     }
 
-    /// Does this first: before any state is left.
+    /// Sets the transition's action, which runs before any state is exited.
     pub fn run(mut self, reaction: impl Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync + 'static) -> Self {
         self.rule.reaction = Some(Box::new(reaction));
         self
     }
 
-    /// Goes to another state, or leaves this one and enters it again.
+    /// Finishes the rule as a transition to `target`. A self-transition exits and re-enters the state.
     pub fn go(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::Initial)
     }
 
-    /// Goes to a state, and in it to the one where it was when it was left, which begins anew. When it was never there, as
-    /// [`go`](On::go).
+    /// Finishes the rule as a transition to the shallow history of `target`: its last active child is entered afresh.
+    /// Without a history, it acts like [`go`](On::go).
     #[doc(alias = "history")]
     pub fn go_back(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::ShallowHistory)
     }
 
-    /// Goes to a state, and in it to the innermost one in which it was when it was left. When it was never there, as
-    /// [`go`](On::go).
+    /// Finishes the rule as a transition to the deep history of `target`: its last active innermost state. Without a
+    /// history, it acts like [`go`](On::go).
     #[doc(alias = "deep_history")]
     pub fn go_back_deep(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::DeepHistory)
@@ -188,7 +188,7 @@ impl<D, P> On<D, P> {
         self.end()
     }
 
-    /// Does this, and stays in whatever state the machine is.
+    /// Finishes the rule as an internal transition, which runs an action without exiting or entering any state.
     #[doc(alias = "internal_transition")]
     pub fn hook(self, reaction: impl Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync + 'static) -> State<D, P> {
         self.run(reaction).end()

@@ -9,26 +9,26 @@ use serde::{Deserialize, Serialize};
 use crate::Event;
 use crate::context::{Full, QUEUE_MAX};
 
-/// Which timer: to end it.
+/// The ID of a timer, by which it can be canceled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TimerId(pub(crate) u64);
 
-/// An event that comes later.
+/// A pending time event.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Timer<P> {
     pub(crate) event: Event<P>,
-    /// The time from one to the next; none: it comes once.
+    /// The period, or `None` for a one-shot timer.
     pub(crate) every: Option<Duration>,
 }
 
 impl<P> Timer<P> {
-    /// A span of nothing counts as a nanosecond: otherwise it would come for ever at one moment.
+    /// A period of zero becomes one nanosecond, or the timer would fire forever at the same instant.
     pub(crate) fn new(event: Event<P>, every: Option<Duration>) -> Self {
         Self { event, every: every.map(|every| every.max(Duration::from_nanos(1))) }
     }
 }
 
-/// All timers of a machine, by when they are due.
+/// A machine's timers, ordered by due time.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Timers<P> {
     pub(crate) now: Instant,
@@ -42,7 +42,7 @@ impl<P> Timers<P> {
         Self { now, last: 0, ahead: BTreeMap::new() }
     }
 
-    /// An event that comes `first` from now, and then again after every such span.
+    /// Starts a timer that fires after `first`, and then periodically if `every` is set.
     pub(crate) fn add(&mut self, first: Duration, every: Option<Duration>, event: Event<P>) -> Result<TimerId, Full> {
         if self.ahead.len() >= QUEUE_MAX {
             return Err(Full);
@@ -53,26 +53,26 @@ impl<P> Timers<P> {
         Ok(id)
     }
 
-    /// Ends all timers for which this holds; how many that were.
+    /// Cancels all timers that match, and returns their number.
     pub(crate) fn end(&mut self, which: impl Fn(TimerId, &Event<P>) -> bool) -> usize {
         let before = self.ahead.len();
         self.ahead.retain(|(_, id), timer| !which(*id, &timer.event));
         before - self.ahead.len()
     }
 
-    /// When the next event comes.
+    /// Returns when the next timer is due.
     pub(crate) fn due(&self) -> Option<Instant> {
         self.ahead.keys().next().map(|(due, _)| *due)
     }
 }
 
 impl<P: Clone> Timers<P> {
-    /// The next event that has come by this time. The clock is then at the moment at which it came.
+    /// Fires the next timer that is due by `until`, and advances the clock to its due time.
     pub(crate) fn next(&mut self, until: Instant) -> Option<Event<P>> {
         let first = self.ahead.first_entry().filter(|first| first.key().0 <= until)?;
         let ((due, id), timer) = first.remove_entry();
         self.now = self.now.max(due);
-        // At the end of time nothing comes again.
+        // The timer stops repeating once the time saturates.
         if let Some(every) = timer.every.filter(|every| due + *every > due) {
             self.ahead.insert((due + every, id), timer.clone());
         }
@@ -94,7 +94,7 @@ mod tests {
         while let Some(event) = timers.next(Instant::ZERO + second * 5) {
             come.push((timers.now.as_secs_f64() as u64, event.signal));
         }
-        // Of those that come at one moment, the one that was asked for first.
+        // Timers that are due together fire in the order in which they were started.
         let order = [(1, "OFTEN"), (3, "ONCE"), (3, "OFTEN"), (3, "AFTER"), (5, "OFTEN")];
         assert_eq!(come, order.map(|(at, signal)| (at, signal.into())));
         assert_eq!((timers.end(|id, _| id == often), timers.due()), (1, None));

@@ -12,7 +12,7 @@
 #[must_use]
 pub fn topic_matches(pattern: &str, key: &str) -> bool {
     let key: Vec<&str> = words(key).collect();
-    // For each place in the key: can the pattern so far end before it?
+    // Dynamic programming: `ends[i]` is whether the pattern so far matches the first `i` words of the key.
     let mut ends = vec![false; key.len() + 1];
     ends[0] = true;
     for part in words(pattern) {
@@ -29,7 +29,7 @@ pub fn topic_matches(pattern: &str, key: &str) -> bool {
     ends[key.len()]
 }
 
-/// The words of a key; an empty one has none.
+/// Splits a key or pattern into words. An empty one has none.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split('.').filter(move |_| !text.is_empty())
 }
@@ -40,7 +40,7 @@ mod tests {
 
     use super::*;
 
-    /// The same, in as many steps as there are ways.
+    /// A reference implementation by backtracking.
     fn slowly(pattern: &[&str], key: &[&str]) -> bool {
         match (pattern, key) {
             ([], key) => key.is_empty(),

@@ -14,11 +14,11 @@ const EXIT: Cow<'static, str> = Cow::Borrowed("EXIT_SIGNAL");
 const INIT: Cow<'static, str> = Cow::Borrowed("INIT_SIGNAL");
 const SEARCH: Cow<'static, str> = Cow::Borrowed("SEARCH_FOR_SUPER_SIGNAL");
 
-/// The states whose regions go on where they were left, and do not begin anew.
+/// The states whose regions are restored from history instead of restarted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Restored {
     Nothing,
-    /// This one, and those in it.
+    /// This state and its descendants.
     Within(Id),
     All,
 }
@@ -36,15 +36,15 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.chart.node(id)
     }
 
-    /// Enters all from the outside to a state, and what follows from that.
+    /// Enters a state from the top level, and follows its initial transitions.
     pub(crate) fn begin(&mut self, target: Id) {
         self.enter_within(None, target);
         self.settle(target);
     }
 
-    /// Goes where a state's transition leads, from the innermost state on.
+    /// Takes a transition of `source`, starting from the innermost active state `from`.
     pub(crate) fn follow(&mut self, from: Id, source: Id, target: Target) {
-        // Where a state was left is known only once it is left, and that may be now.
+        // Exit before resolving the target, because this exit may record the history that the transition uses.
         self.leave_up_to(from, source);
         if target.id == source && target.way != Entry::Initial {
             let around = self.exit_to_parent(source);
@@ -57,7 +57,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.settle(target);
     }
 
-    /// Where a transition ends: for one that goes back, where its target was left.
+    /// Returns the state to enter, which for a history transition comes from the target's history.
     fn resolve(&mut self, Target { id, way }: Target) -> Id {
         let left = self.place.left.get(&id).copied().filter(|_| way != Entry::Initial);
         let Some(left) = left else { return id };
@@ -84,7 +84,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         }
     }
 
-    /// Begins the regions of a state that is entered, or goes on where they were left.
+    /// Starts the regions of an entered state, or restores them from history.
     #[cold]
     fn enter_regions(&mut self, id: Id) {
         let regions = &self.node(id).regions;
@@ -105,7 +105,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.place.regions.insert(id, places);
     }
 
-    /// Leaves a state; true when that did something.
+    /// Exits a state, and returns whether it has an exit action.
     fn exit(&mut self, id: Id) -> bool {
         let node = self.node(id);
         if !node.regions.is_empty() {
@@ -122,7 +122,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         node.exit.is_some()
     }
 
-    /// Leaves all that its regions are in, from the inside out, the last region first.
+    /// Exits a state's regions in reverse order, each from its innermost state outwards.
     #[cold]
     fn exit_regions(&mut self, id: Id) {
         let mut places = self.place.regions.remove(&id).unwrap_or_default();
@@ -136,19 +136,19 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.place.regions.insert(id, places);
     }
 
-    /// The state around this one.
+    /// Returns a state's parent, and logs the probe that miros would send.
     fn search(&mut self, id: Id) -> Option<Id> {
         let node = self.node(id);
         self.cx.spy.ask(&SEARCH, node.name);
         node.parent
     }
 
-    /// Leaves a state, and says which one is around it.
+    /// Exits a state and returns its parent.
     fn exit_to_parent(&mut self, id: Id) -> Option<Id> {
         if self.exit(id) { self.search(id) } else { self.chart.parent(id) }
     }
 
-    /// Leaves all from this state outward, up to one that is not left.
+    /// Exits the states from `from` up to, but not including, `source`.
     fn leave_up_to(&mut self, from: Id, source: Id) {
         let mut at = from;
         while at != source {
@@ -157,7 +157,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         }
     }
 
-    /// Enters a state and all around it that lie in `outer`, from the outside in.
+    /// Enters the states below `outer` down to `target`, outermost first.
     fn enter_within(&mut self, outer: Option<Id>, target: Id) {
         let (mut path, mut around) = (vec![target], self.search(target));
         while around != outer
@@ -169,7 +169,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         path.into_iter().rev().for_each(|id| self.enter(id));
     }
 
-    /// Goes on to where the state that was entered begins; there the machine stays.
+    /// Follows initial transitions from an entered state, and makes the last state the active one.
     fn settle(&mut self, mut at: Id) {
         loop {
             let node = self.node(at);
@@ -181,7 +181,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.place.state = at;
     }
 
-    /// Leaves the source and enters the target, as far as one does not lie in the other.
+    /// Exits the source and enters the target, except for a state that contains the other.
     fn go(&mut self, source: Id, target: Id) {
         if source == target {
             self.exit(source);
@@ -203,9 +203,9 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         self.go_far(source, around_source, target, around_target);
     }
 
-    /// The same for states that are no neighbors.
+    /// The general case, in which the states are neither siblings nor parent and child.
     fn go_far(&mut self, source: Id, around_source: Option<Id>, target: Id, around_target: Option<Id>) {
-        // From the target outward, up to the source if it is there.
+        // Collect the target's ancestors, stopping at the source if it is one of them.
         let (mut path, mut around) = (vec![target], around_target);
         while let Some(id) = around.filter(|&id| id != source) {
             path.push(id);
@@ -217,7 +217,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
             while let Some(id) = left.filter(|id| !path.contains(id)) {
                 left = self.exit_to_parent(id);
             }
-            // What is around both is not entered again.
+            // Common ancestors are not entered again.
             let common = path.iter().position(|&id| Some(id) == left).unwrap_or(path.len());
             path.truncate(common);
         }

@@ -4,36 +4,36 @@ use std::collections::BTreeSet;
 
 use crate::chart::{Chart, Id, STATES_MAX};
 
-/// States that do not fit together.
+/// The reason why a chart is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChartError {
-    /// Two have one name.
+    /// Duplicate name: two states or regions have this name.
     #[error("duplicate state \"{0}\"")]
     Twice(&'static str),
-    /// A state names one that there is not.
+    /// A reference to an unknown state.
     #[error("\"{by}\" refers to the unknown state \"{missing}\"")]
     Missing {
-        /// The state that is named.
+        /// The unknown state.
         missing: &'static str,
-        /// Who names it.
+        /// The state or chart that refers to it.
         by: &'static str,
     },
-    /// A state lies in itself.
+    /// Cycle: a state is its own ancestor.
     #[error("\"{0}\" is its own ancestor")]
     Circle(&'static str),
-    /// Where a state begins lies elsewhere.
+    /// A state's initial state is not one of its substates.
     #[error("the initial state of \"{state}\" is \"{initial}\", which is not one of its substates")]
     Outside {
         /// The state.
         state: &'static str,
-        /// Where it begins.
+        /// Its initial state.
         initial: &'static str,
     },
-    /// Nothing leads to a state, nor to one that lies in it.
+    /// No transition leads to this state or to any of its substates.
     #[error("\"{0}\" is unreachable")]
     Unreachable(&'static str),
-    /// There are too many.
+    /// The chart has too many states.
     #[error("a chart has at most {STATES_MAX} states")]
     Many,
 }
@@ -65,7 +65,7 @@ impl<D, P> Chart<D, P> {
     fn states_ignoring(&self, signal: &str) -> Vec<&'static str> {
         let mut deaf = Vec::new();
         for id in self.ids().filter(|&id| self.node(id).initial.is_none()) {
-            // What a function hears, only that knows.
+            // A handler function may handle any signal.
             let hears = |id| {
                 let node = self.node(id);
                 node.function.is_some() || node.rules.iter().any(|(heard, _)| *heard == signal)
@@ -81,7 +81,7 @@ impl<D, P> Chart<D, P> {
                 each => deaf.extend(each.iter().flatten()),
             }
         }
-        // States share the regions of what is around them.
+        // Substates share their ancestors' regions, so remove duplicates.
         let mut seen = BTreeSet::new();
         deaf.retain(|state| seen.insert(*state));
         deaf
@@ -89,7 +89,7 @@ impl<D, P> Chart<D, P> {
 
     pub(crate) fn check(&self) -> Result<(), ChartError> {
         for id in self.ids() {
-            // A way out of a finite chart that is longer than all its states goes in a circle.
+            // A chain of ancestors longer than the number of states must contain a cycle.
             if self.around(id).nth(self.nodes.len()).is_some() {
                 return Err(ChartError::Circle(self.node(id).name));
             }
@@ -111,7 +111,7 @@ impl<D, P> Chart<D, P> {
         }
     }
 
-    /// The names of all states, and of the regions in them with their states.
+    /// Returns the names of all states and regions, including nested ones.
     pub(crate) fn names(&self) -> Vec<&'static str> {
         let regions = self.nodes.iter().flat_map(|node| &node.regions);
         let inner = regions.flat_map(|region| std::iter::once(region.name).chain(region.names()));
@@ -131,7 +131,7 @@ impl<D, P> Chart<D, P> {
         heard
     }
 
-    /// The states that a machine can be in, or in a state of.
+    /// Returns whether each state can become active.
     fn reached(&self) -> Vec<bool> {
         let (mut reached, mut ahead) = (vec![false; self.nodes.len()], vec![self.start]);
         while let Some(id) = ahead.pop() {

@@ -19,7 +19,7 @@ const EVENTS: usize = 50;
 const DEPTH_MAX: usize = 6;
 const STATES_MAX: usize = 12;
 
-/// Python with miros, if there is one.
+/// Returns a Python interpreter that has miros, if there is one.
 fn python() -> Option<PathBuf> {
     let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
     let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, PathBuf::from);
@@ -27,7 +27,7 @@ fn python() -> Option<PathBuf> {
     found.is_ok_and(|status| status.success()).then_some(python)
 }
 
-/// A chart as both sides read it.
+/// Generates a random chart, as JSON that both implementations read.
 fn draw(rng: &mut Rng) -> Value {
     let count = 1 + rng.below(STATES_MAX as u64) as usize;
     let (mut states, mut depths): (Vec<Value>, Vec<usize>) = (Vec::new(), Vec::new());
@@ -48,7 +48,7 @@ fn draw(rng: &mut Rng) -> Value {
     }
     let mut rules = Vec::new();
     let start = rng.below(count as u64);
-    // Each state can be reached from the first one.
+    // Make every state reachable from the initial one.
     rules.extend((0..count).map(|to| rule(start, &format!("TO{to}"), "go", &format!("s{to}"))));
     let mut taken = BTreeSet::new();
     for _ in 0..3 * count {
@@ -85,12 +85,12 @@ fn lies_in(states: &[Value], mut at: usize, outer: usize) -> bool {
     false
 }
 
-/// Names live as long as the test.
+/// Leaks a name, because charts need static strings.
 fn word(value: &Value) -> &'static str {
     String::leak(value.as_str().unwrap().to_string())
 }
 
-/// The chart, with its states declared rule by rule, or each as a function.
+/// Builds the chart with rules, or with handler functions if `is_flat` is set.
 fn declare(chart: &Value, is_flat: bool) -> Chart<()> {
     let mut builder = Chart::build("chart");
     for about in chart["states"].as_array().unwrap() {
@@ -134,7 +134,7 @@ fn declare(chart: &Value, is_flat: bool) -> Chart<()> {
     builder.begin(word(&chart["start"])).unwrap()
 }
 
-/// What a state does with an event, as a function.
+/// A handler function that interprets a state's rules.
 fn answer(rules: &[Value], cx: &mut Cx<'_, ()>, event: &Event, targets: &[To]) -> Answer {
     let Some(rule) = rules.iter().find(|rule| rule["signal"] == *event.signal) else { return Answer::Super };
     match rule["does"].as_str().unwrap() {
@@ -176,7 +176,7 @@ fn states_as_functions_do_the_same_and_so_does_who_tells_nothing() {
     }
 }
 
-/// The two states of miros's guide to networks, written as there. These lines are those of Python's miros 4.2.1.
+/// The two-state example of miros's networking guide. The expected lines come from miros 4.2.1.
 #[test]
 fn two_states_tell_what_they_tell_in_the_guide() {
     fn outer(_: &mut Cx<'_, ()>, event: &Event, [inner]: [To; 1]) -> Answer {

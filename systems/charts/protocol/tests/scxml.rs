@@ -11,10 +11,10 @@ use std::time::Duration;
 use rumormill_charts::{Builder, Chart, Cx, Event, Machine, State};
 use rumormill_core::Instant;
 
-/// What is done, in its order.
+/// The actions that ran, in order.
 type Log = Vec<String>;
 
-/// The tests that are not here, by reason. The numbers are those of the suite.
+/// The numbers of the W3C tests that do not apply, by reason.
 const LEFT_OUT: [(&str, &str); 12] = [
     (
         "data, conditions and actions are Rust here: no data model, no script, no system variables",
@@ -43,7 +43,7 @@ const LEFT_OUT: [(&str, &str); 12] = [
     ("history is a way to a state, and no state", "580"),
 ];
 
-/// All tests of the suite: 159 that are mandatory and automatic, 8 that are manual, and 33 that are optional.
+/// The size of the suite: 159 mandatory automatic tests, 8 manual ones and 33 optional ones.
 const SUITE: usize = 159 + 8 + 33;
 
 #[test]
@@ -55,7 +55,7 @@ fn every_test_of_the_suite_is_here_or_has_a_reason() {
     assert_eq!(all.len(), SUITE);
 }
 
-/// A state that writes down when it is entered and left.
+/// Returns a state that logs its entries and exits.
 fn state(name: &'static str) -> State<Log> {
     State::new(name).enter(move |cx| note(cx, name)).exit(move |cx| cx.data.push(format!("-{name}")))
 }
@@ -64,12 +64,12 @@ fn note(cx: &mut Cx<'_, Log>, what: &str) {
     cx.data.push(what.into());
 }
 
-/// An action that writes down the event.
+/// An action that logs its event.
 fn heard(cx: &mut Cx<'_, Log>, event: &Event) {
     note(cx, &event.signal);
 }
 
-/// Something that nobody may do.
+/// An action that must not run.
 fn never(_: &mut Cx<'_, Log>, event: &Event) {
     panic!("{} came here", event.signal);
 }
@@ -78,13 +78,13 @@ fn chart<const N: usize>(start: &'static str, states: [State<Log>; N]) -> Chart<
     states.into_iter().fold(Chart::build("chart"), Builder::state).begin(start).unwrap()
 }
 
-/// A region that begins in the state of its name and a 1, and whose end is that with a 2.
+/// Returns a region that goes from its initial state `{name}1` to its final state `{name}2` on `signal`.
 fn region(name: &'static str, signal: &'static str) -> Chart<Log> {
     let [first, last] = ["1", "2"].map(|nth| &*String::leak(format!("{name}{nth}")));
     Chart::build(name).state(state(first).on(signal).go(last)).state(state(last).ends()).begin(first).unwrap()
 }
 
-/// What a machine does with these events, from its start on.
+/// Starts a machine and handles these events. Returns its log and final state.
 fn run(chart: &Chart<Log>, events: &[&'static str]) -> (Log, &'static str) {
     let mut machine = Machine::start(chart, Log::new());
     machine.run();
@@ -108,7 +108,7 @@ fn w3c_158_an_action_does_one_thing_after_the_other() {
     assert_eq!(run(&chart("s0", [s0]), &["go"]).0, ["1", "2"]);
 }
 
-/// A machine whose timers for these signals were set in this order, and what has come after a second.
+/// Starts a machine whose entry action sets timers, and returns the events that fire within a second.
 fn timed(set: impl Fn(&mut Cx<'_, Log>) + Send + Sync + 'static) -> Log {
     let s0 = State::new("s0").enter(set).on("event1").hook(heard).on("event2").hook(heard);
     let mut machine = Machine::start(&chart("s0", [s0]), Log::new());
@@ -203,7 +203,7 @@ fn w3c_377_what_is_raised_on_leaving_comes_in_its_order() {
     assert_eq!(run(&chart("s0", [State::new("s0").exit(raise).on("go").go("s1"), s1]), &["go"]).0, ["1", "2"]);
 }
 
-/// A state with two in it that have two each, and another one from where the first is gone back to.
+/// Returns a chart with two levels of substates in `s0`, and a state `s1` with history transitions to it.
 fn remembering() -> Chart<Log> {
     let s0 = State::new("s0").initial("s01").on("to s012").go("s012").on("to s022").go("s022").on("leave").go("s1");
     let pair = |name, first| State::new(name).within("s0").initial(first);

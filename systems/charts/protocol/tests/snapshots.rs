@@ -9,7 +9,7 @@ use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// What the chart's actions leave behind.
+/// The data that the chart's actions change.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Notes {
     count: u32,
@@ -22,7 +22,7 @@ fn count(cx: &mut Here<'_>) {
     cx.data.count += 1;
 }
 
-/// Regions in a state that is gone back to, timers, events that are put off and recalled, ends, and events for others.
+/// Returns a chart with regions, history, timers, deferred events, final states and outgoing events.
 fn chart() -> Chart<Notes, u32> {
     let side = |name, [first, second, last]: [&'static str; 3], signal| {
         let first = State::new(first).enter(count).on(signal).go(second);
@@ -53,7 +53,7 @@ fn chart() -> Chart<Notes, u32> {
         .unwrap()
 }
 
-/// What somebody does with a machine.
+/// An operation on a machine.
 #[derive(Clone, Debug)]
 enum Act {
     Post(&'static str, u32),
@@ -75,7 +75,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(act, 0..60)
 }
 
-/// Does all of it, and returns what others hear.
+/// Applies the operations, and returns the transmitted events.
 fn act(machine: &mut Machine<Notes, u32>, acts: &[Act], now: &mut Instant) -> Vec<(String, Event<u32>)> {
     let mut sent = Vec::new();
     for act in acts {
@@ -109,7 +109,7 @@ proptest! {
         prop_assert_eq!(machine.snapshot(), restored.snapshot());
     }
 
-    /// Whatever stands in a snapshot: it is refused, or a machine goes on from it.
+    /// A corrupt snapshot is either rejected or yields a machine that runs without panicking.
     #[test]
     fn a_wrong_snapshot_does_no_harm(before in acts(), after in acts(), at: prop::sample::Index, with: prop::sample::Index) {
         let (chart, mut now) = (chart(), Instant::ZERO);
@@ -123,14 +123,14 @@ proptest! {
         *leaves[at.index(count)] = with.get(&values).clone();
         let restored = serde_json::from_value(snapshot).ok().and_then(|snapshot| Machine::restore(&chart, snapshot).ok());
         if let Some(mut machine) = restored {
-            // Time stands still: a timer may come every nanosecond now.
+            // Do not advance the time, because a corrupt timer may fire every nanosecond.
             let after: Vec<Act> = after.into_iter().filter(|act| !matches!(act, Act::Advance(_))).collect();
             act(&mut machine, &after, &mut now);
         }
     }
 }
 
-/// All that has nothing in it.
+/// Collects the leaves of a JSON value.
 fn gather<'a>(value: &'a mut Value, leaves: &mut Vec<&'a mut Value>) {
     match value {
         Value::Array(inner) => inner.iter_mut().for_each(|value| gather(value, leaves)),

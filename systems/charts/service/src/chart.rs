@@ -42,7 +42,7 @@ enum Format {
     Json,
 }
 
-/// Writes a chart, or lists those that are published.
+/// Exports a chart, or lists the protocols that publish one.
 pub(crate) fn chart(args: &ChartArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
     let Some(name) = &args.name else { return list(workbench) };
     let chart = find(name, workbench, folders)?;
@@ -60,7 +60,7 @@ pub(crate) fn chart(args: &ChartArgs, workbench: &Workbench, folders: &Folders) 
     Ok(Exit::Success)
 }
 
-/// The protocols that publish a chart.
+/// Returns the protocols that publish a chart.
 fn published(workbench: &Workbench) -> impl Iterator<Item = (&'static str, Chart)> {
     workbench.registry.names().filter_map(|name| Some((name, workbench.registry.get(name)?.chart()?)))
 }
@@ -75,7 +75,7 @@ fn list(workbench: &Workbench) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// The chart of a protocol, of an experiment's protocol, or of a recorded run.
+/// Returns the chart of a protocol, of an experiment's protocol, or of a recorded run.
 fn find(name: &str, workbench: &Workbench, folders: &Folders) -> Result<Chart, Failure> {
     let is_protocol = workbench.registry.get(name).is_some();
     let experiment = || workbench.gallery.find(name).ok().map(|experiment| experiment.protocol);
@@ -98,7 +98,7 @@ fn find(name: &str, workbench: &Workbench, folders: &Folders) -> Result<Chart, F
     }
 }
 
-/// What the peers of a run told of their states, beside what their protocol publishes.
+/// Returns a run's published chart, extended with the states and transitions that its peers reported.
 fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     let (file, charts) = (run.file(), run.charts(None).charts);
     let own = charts.iter().find(|seen| seen.name == file.community);
@@ -110,17 +110,17 @@ fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     Ok(with_seen(chart.unwrap_or_else(|| begun(seen)), seen))
 }
 
-/// A chart without states yet, for peers that follow no published one.
+/// Returns an empty chart, for peers whose protocol publishes none.
 fn begun(seen: &SeenChart) -> Chart {
     Chart::new(seen.name.clone(), seen.initial.clone().unwrap_or_default())
 }
 
-/// Adds the states and transitions that were seen and are not there.
+/// Adds the observed states and transitions that the chart lacks.
 fn with_seen(mut chart: Chart, seen: &SeenChart) -> Chart {
     let known = chart.states.len();
     for state in &seen.states {
         if chart.states.iter().all(|other| other.name != state.name) {
-            // A state most likely begins in the one that was entered first in it.
+            // Assume that the substate that was entered first is the initial one.
             let inner = seen.states.iter().find(|inner| inner.parent.as_ref() == Some(&state.name));
             let initial = inner.map(|inner| inner.name.clone().into()).into_iter().collect();
             let (name, parent) = (state.name.clone().into(), state.parent.clone().map(Into::into));
@@ -131,7 +131,7 @@ fn with_seen(mut chart: Chart, seen: &SeenChart) -> Chart {
         output::note("peers were in states that their protocol does not publish");
     }
     for way in &seen.transitions {
-        // What a transition followed on is not always known.
+        // A transition's trigger is not always known.
         let unknown = way.triggers.is_empty().then_some("");
         for trigger in way.triggers.iter().map(|(trigger, _)| trigger.as_str()).chain(unknown) {
             let is_known = |other: &Transition| {

@@ -1,5 +1,5 @@
-//! The commands for statecharts: `rumormill chart`, `snoop`, `lan` and `keygen`. Linking this crate registers them, and lets the lab
-//! join networks of statecharts.
+//! The commands for statecharts: `rumormill chart`, `snoop`, `lan` and `keygen`. Linking this crate registers them, and
+//! lets the lab join networks of statecharts.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod chart;

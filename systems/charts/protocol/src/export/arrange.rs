@@ -8,7 +8,7 @@ use super::SvgError;
 use super::layout::{Area, Edge, Frame, LINE, Piece, Shape, size};
 use super::outline::Outline;
 
-/// The states directly in a state, or in one of its regions, or in none.
+/// Sibling states: the children of a state or of one of its regions, or the top-level states.
 #[derive(Clone, Copy)]
 pub(super) struct Group<'a, 'b> {
     pub(super) outline: &'b Outline<'a>,
@@ -16,11 +16,10 @@ pub(super) struct Group<'a, 'b> {
     pub(super) region: Option<&'b str>,
 }
 
-/// An end of a way: the state of the group in which it lies, and itself. Without: the point at which what is around the group
-/// begins.
+/// An edge's endpoint, as (the sibling that contains it, the state itself). `None` is the group's initial pseudostate.
 type End = Option<(usize, usize)>;
 
-/// A way that belongs into a group.
+/// An edge that is routed within a group.
 struct Link<'a> {
     from: End,
     to: End,
@@ -30,7 +29,7 @@ struct Link<'a> {
 type Plan = Graph<NodeLabel, EdgeLabel, GraphLabel>;
 
 impl Group<'_, '_> {
-    /// Gives its states their places, and draws the ways between them.
+    /// Places the group's states and routes the edges between them.
     pub(super) fn arrange(
         self,
         ways: &[(usize, usize, String)],
@@ -54,7 +53,7 @@ impl Group<'_, '_> {
         Ok(gather(&plan, &links, states))
     }
 
-    /// The ways that are drawn here: those whose ends lie in different states of the group, or one of them around it.
+    /// Returns this group's edges: those between different siblings, self-loops, and those from or to the parent.
     fn links<'a>(self, ways: &'a [(usize, usize, String)]) -> Vec<Link<'a>> {
         let end = |state: usize| self.outline.part(state, self.of, self.region).map(|part| (part, state));
         let begins = match self.of {
@@ -79,12 +78,12 @@ impl Group<'_, '_> {
     }
 }
 
-/// The name of a node of the plan.
+/// Returns an endpoint's node name in the layout graph.
 fn name(end: End) -> String {
     end.map_or_else(|| "begin".into(), |(part, _)| format!("s{part}"))
 }
 
-/// Puts all pieces to their places, and between them the ways.
+/// Combines the states' drawings at their computed positions, and adds the edges.
 fn gather(plan: &Plan, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece {
     let mut all = Piece::default();
     if let Some(area) = place(plan, &name(None)) {
@@ -99,13 +98,13 @@ fn gather(plan: &Plan, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece
         let Some(edge) = plan.edge(&name(link.from), &name(link.to), Some(&nth.to_string())) else { continue };
         let mut points: Vec<_> = edge.points.iter().map(|Point { x, y }| (*x, *y)).collect();
         for end in [link.from, link.to] {
-            // The plan knows only the outermost states: the way goes on to the one that is meant.
+            // The layout graph has only the siblings, so extend the edge to the nested state.
             if let Some(area) = end.filter(|(part, state)| part != state).and_then(|(_, state)| all.area(state)) {
                 go_on(&mut points, area);
             }
             points.reverse();
         }
-        // A way without a label has no place for one.
+        // An edge without a label has no label position.
         let at = edge.x.zip(edge.y).or(points.first().copied()).unwrap_or_default();
         all.ways.push(Edge { points, label: link.label.into(), at });
     }
@@ -117,7 +116,7 @@ fn place(plan: &Plan, node: &str) -> Option<Area> {
     Some(Area { x: node.x?, y: node.y?, width: node.width, height: node.height })
 }
 
-/// Has a line begin at the border of an area, from where it goes to its first point.
+/// Prepends a segment from the border of `area` to the line's first point.
 fn go_on(points: &mut Vec<(f64, f64)>, area: Area) {
     let Some(&(x, y)) = points.first() else { return };
     let (dx, dy) = (x - area.x, y - area.y);
@@ -125,7 +124,7 @@ fn go_on(points: &mut Vec<(f64, f64)>, area: Area) {
     points.insert(0, (area.x + share * dx, area.y + share * dy));
 }
 
-/// Moves everything to the corner, and measures it.
+/// Moves a drawing to the origin and computes its size.
 fn fit(piece: Piece) -> Piece {
     let mut corners = Vec::new();
     let mut corner = |x: f64, y: f64, width: f64, height: f64| {

@@ -67,7 +67,7 @@ fn write_part(f: &mut fmt::Formatter<'_>, outline: &Outline<'_>, part: Part<'_>,
     }
 }
 
-/// An edge ends at the border of a cluster, when it does not come from within.
+/// Formats an edge. It is clipped at a cluster's border unless its other end is inside the cluster.
 fn edge(outline: &Outline<'_>, from: Option<usize>, to: usize, label: &str) -> String {
     let source = from.map_or_else(|| "begin".into(), |from| format!("s{from}"));
     let mut about = Vec::new();
@@ -84,7 +84,7 @@ fn edge(outline: &Outline<'_>, from: Option<usize>, to: usize, label: &str) -> S
     format!("{source} -> s{to}{about};")
 }
 
-/// A state's name, and what it does something with and stays.
+/// Returns a state's label: its name and internal transitions.
 fn label(state: &State) -> String {
     let hooks = state.hooks.iter().map(|hook| format!("\\n{} /", escape::dot(hook)));
     std::iter::once(escape::dot(&state.name).to_string()).chain(hooks).collect()

@@ -7,25 +7,25 @@ use super::SvgError;
 use super::arrange::Group;
 use super::outline::{Outline, Part};
 
-/// The height of a line of text, pixels.
+/// The height of a line of text, in pixels.
 pub(super) const LINE: f64 = 20.0;
 
-/// The width of a letter, pixels: fonts differ, and this is a wide one.
+/// The width of a character in pixels, for a wide font.
 const LETTER: f64 = 8.0;
 
-/// What a box is drawn as.
+/// The shape of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
     State,
     Final,
-    /// A state with others in it.
+    /// A compound state.
     Outer,
     Region,
-    /// Where something begins.
+    /// An initial pseudostate.
     Point,
 }
 
-/// A rectangle by its middle, pixels.
+/// A rectangle given by its center, in pixels.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Area {
     pub(super) x: f64,
@@ -34,7 +34,7 @@ pub(super) struct Area {
     pub(super) height: f64,
 }
 
-/// Something with a place, and its lines of text.
+/// A positioned box with its lines of text.
 pub(super) struct Frame {
     pub(super) area: Area,
     pub(super) shape: Shape,
@@ -49,26 +49,25 @@ pub(super) struct Edge {
     pub(super) at: (f64, f64),
 }
 
-/// A part of a picture, or all of it.
+/// A drawing, or a part of one.
 #[derive(Default)]
 pub(super) struct Piece {
     pub(super) width: f64,
     pub(super) height: f64,
-    /// From the outside in.
+    /// Outermost first.
     pub(super) frames: Vec<Frame>,
     pub(super) ways: Vec<Edge>,
 }
 
-/// A state that is not over yet.
+/// A state whose layout is in progress.
 #[derive(Default)]
 struct Open {
-    /// Its regions that are.
+    /// Its finished regions.
     regions: Vec<Piece>,
-    /// The states of the one that is not.
+    /// The finished states of its current region.
     states: Vec<(usize, Piece)>,
 }
 
-/// Arranges all of a chart.
 pub(super) fn lay_out(chart: &Chart) -> Result<Piece, SvgError> {
     let outline = Outline::new(chart);
     let ways = outline.ways();
@@ -105,7 +104,7 @@ pub(super) fn lay_out(chart: &Chart) -> Result<Piece, SvgError> {
     Group { outline: &outline, of: None, region: None }.arrange(&ways, states)
 }
 
-/// Puts a frame with lines of text around what lies in it side by side.
+/// Places the `inner` drawings side by side, in a frame with a caption.
 fn surround(shape: Shape, state: Option<usize>, text: Vec<String>, inner: Vec<Piece>) -> Piece {
     let (text_width, text_height) = size(&text);
     let space = if inner.is_empty() { 0.0 } else { LINE / 2.0 };
@@ -125,7 +124,7 @@ fn surround(shape: Shape, state: Option<usize>, text: Vec<String>, inner: Vec<Pi
 }
 
 impl Piece {
-    /// Takes in another one, whose corner comes to this place.
+    /// Adds another drawing with its top left corner at this position.
     pub(super) fn put(&mut self, inner: Piece, left: f64, top: f64) {
         let moved = |(x, y): (f64, f64)| (x + left, y + top);
         self.frames.extend(inner.frames.into_iter().map(|frame| {
@@ -138,18 +137,18 @@ impl Piece {
         }));
     }
 
-    /// Where a state lies.
+    /// Returns a state's rectangle.
     pub(super) fn area(&self, state: usize) -> Option<Area> {
         self.frames.iter().find(|frame| frame.state == Some(state)).map(|frame| frame.area)
     }
 }
 
-/// A state's name, and what it does something with and stays.
+/// Returns a state's caption: its name and internal transitions.
 fn text(state: &State) -> Vec<String> {
     std::iter::once(state.name.to_string()).chain(state.hooks.iter().map(|hook| format!("{hook} /"))).collect()
 }
 
-/// The room that lines of text take, pixels.
+/// Returns the width and height of lines of text, in pixels.
 pub(super) fn size(lines: &[String]) -> (f64, f64) {
     let widest = lines.iter().map(|line| line.chars().count()).max().unwrap_or(0);
     if widest == 0 { (0.0, 0.0) } else { (widest as f64 * LETTER, lines.len() as f64 * LINE) }

@@ -9,7 +9,7 @@ use super::outline::{Outline, Part};
 
 pub(super) struct Mermaid<'a>(pub(super) &'a Chart);
 
-/// Words that mean something in a diagram, or to the program that draws it.
+/// Words that are reserved in Mermaid's syntax or by its JavaScript implementation.
 const KEYWORDS: [&str; 18] = [
     "accdescr",
     "acctitle",
@@ -82,18 +82,18 @@ impl Display for Mermaid<'_> {
     }
 }
 
-/// A state's name, when it can stand for itself; otherwise its number.
+/// Returns a state's identifier: its name if that is safe, and otherwise one made from its number.
 fn id(name: &str, number: usize) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_alphabetic())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && escape::mermaid(name).to_string() == name
         && !KEYWORDS.contains(&name.to_lowercase().as_str());
-    // A plain name that looks like another one's number would be mistaken for it.
+    // A name such as `state_3` could collide with a generated identifier.
     let is_number = name.strip_prefix("state_").is_some_and(|rest| rest.parse::<usize>().is_ok());
     if is_plain && !is_number { name.into() } else { format!("state_{number}") }
 }
 
-/// A state's name, and what it does something with and stays. There is one line where others lie in it.
+/// Returns a state's label: its name and internal transitions. A compound state's label must be one line.
 fn label(state: &State, has_inner: bool) -> String {
     let hooks = state.hooks.iter().map(|hook| format!("{} /", escape::mermaid(hook))).collect::<Vec<_>>();
     match hooks.as_slice() {

@@ -25,37 +25,37 @@ use std::fmt::Display;
 
 use rumormill_core::chart::Chart;
 
-/// A state diagram of Mermaid's, as Markdown pages show it. A state that is an end leads to Mermaid's end; `(H)` at a transition
-/// stands for shallow history, and `(H*)` for deep.
+/// Exports a Mermaid state diagram, for Markdown pages. A final state leads to Mermaid's end marker. On a transition,
+/// `(H)` stands for shallow history and `(H*)` for deep history.
 #[must_use]
 pub fn mermaid(chart: &Chart) -> impl Display {
     mermaid::Mermaid(chart)
 }
 
-/// A graph for Graphviz's `dot`, with a cluster for each state that has others in it.
+/// Exports a graph for Graphviz's `dot`, with a cluster for each compound state.
 #[must_use]
 pub fn dot(chart: &Chart) -> impl Display {
     dot::Dot(chart)
 }
 
-/// SCXML (W3C, 2015), without a data model: actions are left out, and where a guard stands there is a comment. Names that XML
-/// does not allow have characters such as `_x0020_` for a space.
+/// Exports SCXML (W3C, 2015) without a data model: actions are omitted, and guards become comments. Characters that XML
+/// does not allow in names are escaped, such as `_x0020_` for a space.
 ///
-/// SCXML leaves and enters again a state around the source to which a transition leads; the machines here stay in it.
+/// On a transition to an ancestor of the source, SCXML exits and re-enters that ancestor, but these machines do not.
 #[must_use]
 pub fn scxml(chart: &Chart) -> impl Display {
     scxml::Scxml(chart)
 }
 
-/// A chart for which there is no picture.
+/// An error in laying out a chart.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the chart cannot be laid out: {0}")]
 pub struct SvgError(String);
 
-/// A picture, as browsers show it.
+/// Exports an SVG image.
 ///
 /// # Errors
-/// When its states cannot be laid out.
+/// If the states cannot be laid out.
 pub fn svg(chart: &Chart) -> Result<impl Display + use<>, SvgError> {
     layout::lay_out(chart).map(svg::Svg)
 }

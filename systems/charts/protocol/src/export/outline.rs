@@ -4,26 +4,24 @@ use std::collections::BTreeMap;
 
 use rumormill_core::chart::{Chart, Entry, State};
 
-/// The states of a chart, which know their neighbors. It is as good as the structure that it is made from: a state whose parent
-/// is not there, or that lies in itself, lies in none.
+/// A chart's state tree. It tolerates malformed input: a state whose parent is missing, or that is its own ancestor, is
+/// treated as a top-level state.
 pub(super) struct Outline<'a> {
     pub(super) chart: &'a Chart,
-    /// The states of each name; of two with one name, the first.
+    /// The index of each state by name. Of duplicates, the first counts.
     numbers: BTreeMap<&'a str, usize>,
-    /// For each state those directly in it.
+    /// The children of each state.
     inner: Vec<Vec<usize>>,
 }
 
-/// A place on the way through the outline.
+/// A step of a depth-first traversal of the outline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part<'a> {
-    /// A state begins.
+    /// The start of a state.
     State(usize),
-    /// A region of this state begins; without a name it has the states that lie in none.
+    /// The start of a region of this state. The unnamed region holds its ordinary substates.
     Region(usize, Option<&'a str>),
-    /// The same is over.
     RegionEnd(usize, Option<&'a str>),
-    /// The state is over.
     StateEnd(usize),
 }
 
@@ -46,7 +44,6 @@ impl<'a> Outline<'a> {
         &self.chart.states[number]
     }
 
-    /// The state of this name.
     pub(super) fn find(&self, name: &str) -> Option<usize> {
         self.numbers.get(name).copied()
     }
@@ -55,18 +52,18 @@ impl<'a> Outline<'a> {
         self.state(number).parent.as_deref().and_then(|parent| self.find(parent))
     }
 
-    /// A state and all around it, from the inside out.
+    /// Returns a state and its ancestors, innermost first.
     fn around(&self, number: usize) -> impl Iterator<Item = usize> {
-        // A state that lies in itself has no outermost one.
+        // The limit ends the iteration if the parents form a cycle.
         std::iter::successors(Some(number), |&at| self.parent(at)).take(self.chart.states.len())
     }
 
-    /// Does a state lie in another, or is it the same?
+    /// Whether a state is `outer` or a descendant of it.
     pub(super) fn is_in(&self, number: usize, outer: usize) -> bool {
         self.around(number).any(|at| at == outer)
     }
 
-    /// The state directly in a state, or in none, in which this one lies, or which it is; when that is in this region.
+    /// Returns the child of `of` (or the top-level state) that is or contains this state, if that child is in `region`.
     pub(super) fn part(&self, number: usize, of: Option<usize>, region: Option<&str>) -> Option<usize> {
         let part = self.around(number).find(|&at| self.parent(at) == of)?;
         (of.is_none() || self.state(part).region.as_deref() == region).then_some(part)
@@ -76,7 +73,7 @@ impl<'a> Outline<'a> {
         !self.inner[number].is_empty()
     }
 
-    /// The regions of a state, those with names after the states that lie in none.
+    /// Returns a state's regions, the unnamed one first.
     pub(super) fn regions(&self, number: usize) -> Vec<Option<&'a str>> {
         let mut regions = Vec::new();
         for &inner in &self.inner[number] {
@@ -89,18 +86,18 @@ impl<'a> Outline<'a> {
         regions
     }
 
-    /// The state in a region of a state, or in none, in which that begins.
+    /// Returns the initial state of one of a state's regions.
     pub(super) fn begins(&self, number: usize, region: Option<&str>) -> Option<usize> {
         let initial = self.state(number).initial.iter().filter_map(|name| self.find(name));
         initial.filter(|at| *at != number).find(|at| self.part(*at, Some(number), region).is_some())
     }
 
-    /// All states from the outside in, each once.
+    /// Traverses all states depth first, each once.
     pub(super) fn parts(&self) -> Vec<Part<'a>> {
         let mut seen = vec![false; self.chart.states.len()];
         let mut parts = Vec::new();
         let roots = (0..seen.len()).filter(|&number| self.parent(number).is_none());
-        // Those that lie in themselves come last: no way leads to them from the outside.
+        // States in a parent cycle come last, because no root leads to them.
         for root in roots.chain(0..seen.len()) {
             let mut ahead = vec![Part::State(root)];
             while let Some(part) = ahead.pop() {
@@ -126,7 +123,7 @@ impl<'a> Outline<'a> {
         parts
     }
 
-    /// The ways from state to state, each with all that it follows on.
+    /// Returns one edge per connected pair of states, labelled with all its triggers.
     pub(super) fn ways(&self) -> Vec<(usize, usize, String)> {
         let mut ways: Vec<(usize, usize, String)> = Vec::new();
         let mut known = BTreeMap::new();

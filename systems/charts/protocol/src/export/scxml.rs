@@ -24,11 +24,11 @@ impl Display for Scxml<'_> {
     }
 }
 
-/// Writes elements, each on a line.
+/// Writes XML with one element per line.
 struct Writer<'a, 'b> {
     outline: &'b Outline<'a>,
     depth: usize,
-    /// Is the last tag without its end, because nothing is in its element so far?
+    /// Whether the last start tag still lacks its `>`, because the element may turn out to be empty.
     is_open: bool,
 }
 
@@ -38,7 +38,7 @@ impl Writer<'_, '_> {
         writeln!(f, "{}{line}", "  ".repeat(self.depth))
     }
 
-    /// Begins an element.
+    /// Opens an element.
     fn begin(&mut self, f: &mut fmt::Formatter<'_>, tag: impl Display) -> fmt::Result {
         f.write_str(if self.is_open { ">\n" } else { "" })?;
         write!(f, "{}<{tag}", "  ".repeat(self.depth))?;
@@ -79,7 +79,7 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// The element for a state.
+    /// Returns the name of a state's element.
     fn kind(&self, number: usize) -> &'static str {
         let state = self.outline.state(number);
         let leads_on = || self.outline.chart.transitions.iter().any(|transition| transition.from == state.name);
@@ -92,12 +92,13 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// The id of a region's element.
+    /// Returns the ID of a region's element.
     fn region(&self, number: usize, region: Option<&str>) -> String {
         region.map_or_else(|| format!("{}.states", id(&self.outline.state(number).name)), id)
     }
 
-    /// The state in which a state or a region of it begins. Who stays in a state itself is in a state for that.
+    /// Returns the ID of a region's initial state. SCXML cannot rest in a compound state, so a placeholder stands for
+    /// that.
     fn begins(&self, number: usize, region: Option<&str>) -> String {
         let begins = self.outline.begins(number, region);
         let itself = || format!("{}.itself", id(&self.outline.state(number).name));
@@ -126,7 +127,7 @@ impl Writer<'_, '_> {
             let (event, target) = (event(&way.trigger), self.target(to, way));
             self.line(f, format_args!("<transition event=\"{event}\" target=\"{target}\"{kind}/>"))?;
         }
-        // The first that holds counts, and of a hook it is not known whether it has a guard: it comes last.
+        // The first enabled transition wins. Internal transitions go last, because their guards are unknown.
         state.hooks.iter().try_for_each(|hook| self.line(f, format_args!("<transition event=\"{}\"/>", event(hook))))
     }
 
@@ -138,7 +139,7 @@ impl Writer<'_, '_> {
         }
     }
 
-    /// The pseudo-states through which a state is gone back to.
+    /// Writes a state's history pseudostates.
     fn histories(&mut self, f: &mut fmt::Formatter<'_>, number: usize) -> fmt::Result {
         let state = self.outline.state(number);
         for (entry, kind) in [(Entry::ShallowHistory, "shallow"), (Entry::DeepHistory, "deep")] {
@@ -163,19 +164,19 @@ impl Writer<'_, '_> {
     }
 }
 
-/// A name as XML has them: other characters by their number, as SQL/XML writes them (ISO 9075-14).
+/// Converts a name to an XML name, escaping other characters as SQL/XML does (ISO 9075-14).
 fn id(name: &str) -> String {
     let mut id = String::new();
     for (at, c) in name.char_indices() {
         let is_name = c.is_ascii_alphabetic() || (at > 0 && (c == '-' || c.is_ascii_digit()));
-        // A name that looks as if it had such a number in it is written with one.
+        // An underscore that looks like the start of an escape is escaped too.
         let is_name = is_name || (c == '_' && !name[at..].starts_with("_x"));
         let _ = if is_name { id.write_char(c) } else { write!(id, "_x{:04X}_", u32::from(c)) };
     }
     if id.is_empty() { "_".into() } else { id }
 }
 
-/// A signal: words with dots between them.
+/// Converts a signal to an event name, keeping the dots between its words.
 fn event(signal: &str) -> String {
     match signal.strip_prefix("done.state.") {
         Some(state) => format!("done.state.{}", id(state)),

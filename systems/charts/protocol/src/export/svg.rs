@@ -6,13 +6,13 @@ use rumormill_core::escape;
 
 use super::layout::{Area, Frame, LINE, Piece, Shape};
 
-/// A laid out chart.
+/// A chart's layout, displayed as SVG.
 pub(super) struct Svg(pub(super) Piece);
 
-/// The room around everything, pixels.
+/// The margin, in pixels.
 const MARGIN: f64 = 10.0;
 
-/// The tip of a line.
+/// The arrowhead marker.
 const TIP: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
     orient=\"auto\"><path d=\"M0 0 8 4 0 8z\"/></marker></defs>";
 
@@ -65,13 +65,13 @@ fn write_frame(f: &mut fmt::Formatter<'_>, frame: &Frame) -> fmt::Result {
     Ok(())
 }
 
-/// A smooth line that begins at the first point and ends at the last.
+/// Returns the path of a smooth curve from the first point to the last.
 fn curve(points: &[(f64, f64)]) -> String {
     let mut path = String::new();
     let [(x, y), inner @ .., (last_x, last_y)] = points else { return path };
     let _ = write!(path, "M{x:.1} {y:.1}");
     for (nth, (x, y)) in inner.iter().enumerate() {
-        // From one middle to the next, so that there is no corner.
+        // The segments join at midpoints, which avoids corners.
         let (next_x, next_y) =
             inner.get(nth + 1).map_or((*last_x, *last_y), |(nx, ny)| ((x + nx) / 2.0, (y + ny) / 2.0));
         let _ = write!(path, " Q{x:.1} {y:.1} {next_x:.1} {next_y:.1}");

@@ -33,7 +33,7 @@ fn states_regions_and_histories_are_all_there() {
     insta::assert_snapshot!("player.svg", svg(&player()).unwrap());
 }
 
-/// Any structure, also one that no chart has.
+/// Generates arbitrary structures, including invalid ones.
 fn structures() -> impl Strategy<Value = Chart> {
     let names = || prop_oneof!["[a-c]", "[a-c]", any::<String>()];
     let entry = prop::sample::select(vec![Entry::Initial, Entry::ShallowHistory, Entry::DeepHistory]);
@@ -69,7 +69,7 @@ proptest! {
         let svg = svg(&chart).unwrap().to_string();
         let document = roxmltree::Document::parse(&svg).unwrap();
         prop_assert!(document.descendants().filter(|it| it.has_tag_name("rect")).count() > chart.states.len());
-        // What begins also ends.
+        // Braces are balanced.
         let lines = |text: &str, begins: &str| text.lines().filter(|line| line.trim_start().starts_with(begins)).count();
         prop_assert_eq!(lines(&dot, "subgraph ") + 1, lines(&dot, "}"), "{}", dot);
         let inner = mermaid.lines().filter(|line| line.trim_start().starts_with("state ") && line.ends_with(" {")).count();

@@ -18,7 +18,7 @@ pub(crate) enum Find {
     Mdns,
 }
 
-/// Finds charts on the network in which this machine has an address; brokers are asked for with the port and the user of one.
+/// Discovers charts on the network of the local address `at`. Brokers are tried with the port and user of `like`.
 pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Result<Place, Failure> {
     let at = at.unwrap_or_else(this_address);
     let (programs, brokers) = match how {

@@ -11,18 +11,18 @@ use rumormill_mesh::{Keys, Network, SnoopEvent, TraceAdapter};
 use super::place::Place;
 use super::{NAME, TITLE};
 
-/// How often somebody looks who is gone.
+/// Interval between checks for stopped charts.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Networks of statecharts, for the lab.
+/// The lab's source of statechart networks.
 pub(crate) struct Statecharts;
 
-/// One that was found.
+/// A statechart network that the lab can join.
 pub(super) struct Charts {
     pub(super) place: Place,
     pub(super) networks: &'static [Network],
     pub(super) keys: Keys,
-    /// Bytes of the recording, at most.
+    /// Maximum size of the recording, in bytes.
     pub(super) recorded_max: u64,
 }
 

@@ -31,7 +31,7 @@ use rumormill_cli::{CommandResult, Exit, Failure, output, size};
 use joined::Charts;
 pub(super) use joined::Statecharts;
 
-/// What runs are called that are made of what charts tell.
+/// The experiment name and the title of a run recorded from snoop messages.
 const NAME: &str = "snoop";
 const TITLE: &str = "Snooped statecharts";
 
@@ -136,7 +136,7 @@ pub(super) fn keygen(args: &JsonArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Hears a network until it is told to stop.
+/// Prints snoop messages until it is interrupted or the time is up.
 pub(super) fn snoop(args: &SnoopArgs) -> CommandResult {
     let keys = args.keys()?;
     runtime()?.block_on(hear(args, keys))
@@ -146,14 +146,14 @@ pub(crate) fn runtime() -> Result<Runtime, Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)
 }
 
-/// The network, for the lab to join.
+/// Returns the network for the lab to join.
 pub(super) fn network(args: &SnoopArgs) -> Result<Box<dyn Joined>, Failure> {
     let keys = args.keys()?;
     let place = runtime()?.block_on(args.place())?;
     Ok(Box::new(Charts { place, networks: args.network.networks(), keys, recorded_max: args.record_max }))
 }
 
-/// The keys as miros-rabbitmq is given them: each network has its own, or that of the mesh.
+/// Reads the keys from miros-rabbitmq's environment variables. A network without its own key uses the mesh's.
 fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
     let find = |network: &Network| {
         let own = if *network == Network::Spy { "SNOOP_SPY_ENCRYPTION_KEY" } else { "SNOOP_TRACE_ENCRYPTION_KEY" };
@@ -184,7 +184,7 @@ impl Outputs {
         Ok(Self { diagram: Diagram::default(), recorder, events: 0, messages: Messages::default() })
     }
 
-    /// Keeps what was heard.
+    /// Adds a snoop event to the diagram and the recording.
     fn take(&mut self, adapter: &mut TraceAdapter, told: &SnoopEvent) {
         let now = SystemTime::now();
         if let (SnoopEvent::Portrait(descriptor, _), Some(recorder)) = (told, &mut self.recorder) {
@@ -194,7 +194,7 @@ impl Outputs {
         adapter.take(now, told, self);
     }
 
-    /// Prints the diagram if that is wanted, and closes the recording.
+    /// Prints the diagram if it was requested, and closes the recording.
     fn end(self, args: &SnoopArgs, charts: u32, span: Duration, outcome: Outcome) -> Result<(), Failure> {
         if args.mermaid {
             output::raw(self.diagram.to_string().as_bytes());
@@ -261,7 +261,7 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
         was_connected |= told == SnoopEvent::Here;
         match &told {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
-            // Whoever filters wants to know of nobody else.
+            // Descriptors would add charts that the filter excludes.
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),

@@ -10,21 +10,21 @@ use tempfile::TempDir;
 
 use rumormill_cli::temp_dir;
 
-/// Where statecharts are.
+/// The address of a statechart network.
 #[derive(Clone, Debug)]
 pub(super) enum Place {
-    /// At a broker.
+    /// A broker.
     Broker(Box<Broker>),
-    /// In programs that have links to each other: some of them.
+    /// Some of the programs that are connected by direct links.
     Programs(Vec<Contact>),
 }
 
-/// This is no place.
+/// The text is not a valid network address.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PlaceError {
     #[error(transparent)]
     Broker(#[from] BrokerError),
-    // What was typed is not repeated: there may be a password in it.
+    // The input is not echoed, because it may contain a password.
     #[error(
         "expected a broker's address, such as amqp://guest:guest@127.0.0.1:5672, or the KEY@HOST:PORT that a program \
          prints"
@@ -33,7 +33,7 @@ pub(super) enum PlaceError {
 }
 
 impl Place {
-    /// Begins to look at networks there. What comes beside it is kept as long.
+    /// Starts snooping at this address. The caller must keep the temporary directory for as long as the snoop.
     pub(super) async fn look(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
         let (transport, folder) = match self {
             Self::Broker(broker) => (Transport::from(Broker::clone(broker)), None),
@@ -48,7 +48,7 @@ impl Place {
         Ok((Snoop::start(transport, networks, keys), folder))
     }
 
-    /// The page from which a broker is managed, where RabbitMQ has it.
+    /// Returns the URL of the broker's management page.
     pub(super) fn management(&self) -> Option<String> {
         match self {
             Self::Broker(broker) => Some(broker.management()),
@@ -69,7 +69,7 @@ impl FromStr for Place {
     }
 }
 
-/// Without passwords.
+/// Omits passwords.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
