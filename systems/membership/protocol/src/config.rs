@@ -11,8 +11,8 @@ use super::suspicion::SuspicionTime;
 pub struct Config {
     /// Protocol period: the interval between a member's probes. 10 ms to 10 minutes, by default 1 s.
     pub period: Duration,
-    /// Timeout of a direct ping, after which indirect pings start. It should exceed a typical round trip, and is at most
-    /// half the period so that the indirect pings have the other half.
+    /// Timeout of a direct ping, after which indirect pings start. It should exceed a typical round trip, and is at
+    /// most half the period so that the indirect pings have the other half.
     pub ping_timeout: Duration,
     /// Number of indirect pings, the paper's k. 0 to 16, by default 3.
     pub indirect: usize,
@@ -37,8 +37,8 @@ pub struct Config {
     /// disables it. By default 10 periods.
     #[doc(alias = "partition_recovery")]
     pub reconnect_every: Duration,
-    /// How long failed and departed members are remembered, so that stale updates cannot revive them. It must exceed the
-    /// dissemination time and the longest partition that should heal automatically. By default 10 minutes.
+    /// How long failed and departed members are remembered, so that stale updates cannot revive them. It must exceed
+    /// the dissemination time and the longest partition that should heal automatically. By default 10 minutes.
     pub remember: Duration,
     /// Maximum size of the membership table; further peers are not admitted. 2 to 1,000,000, by default 100,000.
     pub members_max: usize,

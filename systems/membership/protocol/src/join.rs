@@ -41,7 +41,7 @@ impl Membership {
     fn set_timers(&mut self, cx: Cx<'_, '_>) {
         let first = cx.rng.between(Duration::ZERO, cx.config.period);
         cx.set_timer(first, Timer::Period(self.epoch));
-        // When many peers join at once, the first state that each receives is incomplete, so it soon synchronizes again.
+        // When many peers join at once, the first state that each receives is incomplete, so it soon syncs again.
         self.fresh_until = cx.now + cx.config.period * FRESH_PERIODS;
         self.sync_later(cx);
         self.reconnect_later(cx);

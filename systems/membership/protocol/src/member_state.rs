@@ -96,7 +96,7 @@ mod tests {
         }
     }
 
-    /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation so that a member can rejoin.
+    /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation to allow rejoining.
     #[test]
     fn the_papers_order_of_preference_holds() {
         let of = |incarnation, status| MemberState { incarnation, status };

@@ -57,8 +57,8 @@ impl Default for PhiConfig {
 }
 
 impl Arrivals {
-    /// Starts a history as if a heartbeat arrived at `now`, which may be in the future. The initial estimate has the mean
-    /// `interval` and a standard deviation of a quarter of that.
+    /// Starts a history as if a heartbeat arrived at `now`, which may be in the future. The initial estimate has the
+    /// mean `interval` and a standard deviation of a quarter of that.
     #[must_use]
     pub fn new(now: Instant, interval: Duration) -> Self {
         let (mean, spread) = (interval.as_secs_f64(), interval.as_secs_f64() / 4.0);

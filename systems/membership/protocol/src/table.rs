@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use super::MemberState;
 
-/// The states of at most [`Config::members_max`](super::Config::members_max) other peers. A full table evicts the oldest
-/// former member, and admits no new peer if there is none.
+/// The states of at most [`Config::members_max`](super::Config::members_max) other peers. A full table evicts the
+/// oldest former member, and admits no new peer if there is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Table {
     peers: BTreeMap<PeerId, MemberState>,

@@ -47,9 +47,9 @@ impl Membership {
         }
     }
 
-    /// Merges a page of a peer's full state, which may be stale or come from the other side of a partition. Unknown peers
-    /// that failed or left are ignored. A live member that the page lists as failed is only notified, so that it can
-    /// refute that; if it really has failed, this member's own detector will notice.
+    /// Merges a page of a peer's full state, which may be stale or come from the other side of a partition. Unknown
+    /// peers that failed or left are ignored. A live member that the page lists as failed is only notified, so that it
+    /// can refute that; if it really has failed, this member's own detector will notice.
     pub(super) fn handle_state_update(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<MembershipUpdate>) {
         let mut told = 0;
         for rumor in page {

@@ -60,7 +60,7 @@ impl<C: Command> Raft<C> {
         }
         self.follow(cx, Some(leader));
         self.heard_at = cx.now;
-        // A learner lets its timeout expire and requests to join anyway: the leader may be addressing its old incarnation.
+        // A learner still times out and requests to join: the leader may be addressing its old incarnation.
         if self.role() != Role::Learner {
             self.deadline = cx.now + self.patience;
         }

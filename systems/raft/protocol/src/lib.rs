@@ -334,14 +334,15 @@ impl<C: Command> Raft<C> {
         self.log.snapshot_metadata()
     }
 
-    /// The metadata for a snapshot of the layer above that has applied everything up to `index`, which must be committed
-    /// and not before [`Raft::compacted`]. After a restart it may exceed [`Raft::commit`], which is not stored.
+    /// The metadata for a snapshot of the layer above that has applied everything up to `index`, which must be
+    /// committed and not before [`Raft::compacted`]. After a restart it may exceed [`Raft::commit`], which is not
+    /// stored.
     #[must_use]
     pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
         self.log.snapshot_metadata_at(index)
     }
 
-    /// Returns the term of the entry at `index`, or `None` if that is beyond the log or before the snapshot's last entry.
+    /// Returns the term of the entry at `index`, unless that is beyond the log or before the snapshot's last entry.
     #[must_use]
     pub fn term_at(&self, index: u64) -> Option<u64> {
         self.log.term_at(index)

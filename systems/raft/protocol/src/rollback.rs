@@ -2,12 +2,13 @@
 //!
 //! Such a member may have forgotten a vote or entries that it acknowledged, and cannot know that by itself. After
 //! [`Raft::guard_against_rollback`] it therefore first asks all other members for their term and last entry, as in the
-//! recovery protocol of Viewstamped Replication (Liskov and Cowling 2012, section 4.3). It then votes only in later terms,
-//! and only for a log that is at least as up to date as all of theirs. This also holds when every member was rolled back.
+//! recovery protocol of Viewstamped Replication (Liskov and Cowling 2012, section 4.3). It then votes only in later
+//! terms, and only for a log that is at least as up to date as all of theirs. This also holds when every member was
+//! rolled back.
 //!
-//! While a member does not answer, safety and availability conflict. The guard waits [`WAIT_TIMEOUTS`] election timeouts,
-//! by when a deposed leader has stepped down. If the disk is not known to be rolled back, it then trusts it. Otherwise the
-//! member stores entries again, but does not vote until all have answered.
+//! While a member does not answer, safety and availability conflict. The guard waits [`WAIT_TIMEOUTS`] election
+//! timeouts, by when a deposed leader has stepped down. If the disk is not known to be rolled back, it then trusts it.
+//! Otherwise the member stores entries again, but does not vote until all have answered.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! The `swim` protocol of experiments: peers that run only [`Membership`].
 //!
-//! Each peer joins through its first few neighbors. It is done once its member count has been correct for some time: all
-//! peers of the run, except those that the experiment declares gone at the end.
+//! Each peer joins through its first few neighbors. It is done once its member count has been correct for some time:
+//! all peers of the run, except those that the experiment declares gone at the end.
 
 mod config;
 mod properties;
@@ -189,7 +189,7 @@ impl Swim {
         }
     }
 
-    /// Handles a change of the member count. The peer is done once the count has been right for `settle`, or it has left.
+    /// Handles a new member count. The peer is done once the count has been right for `settle`, or it has left.
     fn count(&mut self, cx: &mut Context<'_, Self>, members: u64) {
         let left = self.membership.stage() == Stage::Left;
         let goal = if left { 0 } else { cx.config.remaining };

@@ -31,7 +31,7 @@ impl Crashes {
         Self { group, crashes }
     }
 
-    /// Returns the delays from each crash to its first and last indication called `what`. Every other peer must report it.
+    /// Returns the delays from each crash to its first and last indication called `what`. All others must report it.
     fn delays(&self, what: &str, seen: &Seen) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
             let reports = seen.reports(what, peer, at);

@@ -37,9 +37,9 @@ fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
                 let up = (1..=peers).filter(|peer| !who.contains(peer));
                 assert!(up.clone().all(|peer| failed.contains_key(&peer)), "seed {seed}: {gone} by {failed:?}");
                 let last = failed.values().copied().fold(0.0, f64::max) - at;
-                // The bound: 2N periods to probe the peer, the longest suspicion timeout, and the dissemination time. Local
-                // health can slow probing ninefold. Only a few members monitor a peer's heartbeats; if they crashed too,
-                // others take over only after detecting that.
+                // The bound: 2N periods to probe the peer, the longest suspicion timeout, and the dissemination time.
+                // Local health can slow probing ninefold. Only a few members monitor a peer's heartbeats; if they
+                // crashed too, others take over only after detecting that.
                 let longest = Config::default().suspicion_time(peers as usize).max;
                 let bound = f64::from(2 * peers * slowest) + rounds * (longest.as_secs_f64() + 8.0);
                 assert!(last < bound, "seed {seed}: {gone} after {last} s of {bound}");

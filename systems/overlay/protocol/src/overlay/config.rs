@@ -38,7 +38,7 @@ pub struct Config {
     pub coordinates: bool,
     /// Number of nodes pinged per epoch, or `None` for all.
     pub probes: Option<usize>,
-    /// Open membership: whether nodes that are learned from others are candidates too. One contact then suffices to join.
+    /// Open membership: whether nodes learned from others are candidates too. One contact then suffices to join.
     pub open: bool,
     /// Number of nodes, the last ones, that multiply their announced link costs by `exaggeration`.
     pub cheaters: u32,

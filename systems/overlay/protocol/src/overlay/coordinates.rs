@@ -52,8 +52,8 @@ impl Coordinates {
             && (0.0..=1.0).contains(&self.error)
     }
 
-    /// Updates the position from a delay measured to the node at `other`. The lower that node's error is relative to this
-    /// one's, the larger the step.
+    /// Updates the position from a delay measured to the node at `other`. The lower that node's error is relative to
+    /// this one's, the larger the step.
     pub fn measured(&mut self, other: &Self, delay_ms: f64, rng: &mut Rng) {
         let delay = (delay_ms as f32).max(HEIGHT_MIN);
         let distance = self.distance(other) as f32;

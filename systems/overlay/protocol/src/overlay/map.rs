@@ -99,8 +99,8 @@ impl Map {
         nodes.into_iter().map(|node| self.nodes[node]).collect()
     }
 
-    /// Returns the hops of the best path to `to` that passes through none of `avoided`, ending with `to`. If `to` itself
-    /// is in `avoided`, only the direct link to it is excluded.
+    /// Returns the hops of the best path to `to` that passes through none of `avoided`, ending with `to`. If `to`
+    /// itself is in `avoided`, only the direct link to it is excluded.
     pub(super) fn path(&mut self, cx: &Context<'_, Overlay>, to: PeerId, avoided: &[PeerId]) -> Option<Vec<PeerId>> {
         let to = self.place(to)?;
         let first = self.graph.links(self.me).iter().copied();

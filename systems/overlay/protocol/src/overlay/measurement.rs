@@ -43,7 +43,7 @@ impl Overlay {
         self.ping(cx, peers, cx.config.open && self.links.is_empty());
     }
 
-    /// Sends a packet pair to the next node. Pairs are spread over the epoch so that they do not queue behind each other.
+    /// Sends a packet pair to the next node. Pairs are spread over the epoch so that they do not interfere.
     pub(super) fn probe(&mut self, cx: &mut Context<'_, Self>) {
         let Some(to) = self.widths.ahead.pop() else { return };
         let pair = self.widths.begin(to);

@@ -113,7 +113,7 @@ fn a_crash_that_two_report_is_gone_within_150_seconds() {
     }
 }
 
-/// egoTracker removed a live node after one report, ignored signs of life, and kept a crashed node that was not reported.
+/// egoTracker removed a live node after one report, ignored signs of life, and kept unreported crashed nodes.
 #[test]
 fn reports_remove_nobody_and_silence_does() {
     let mut tracker = registered(6);

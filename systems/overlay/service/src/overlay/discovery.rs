@@ -91,8 +91,8 @@ pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) 
 }
 
 impl Discovery {
-    /// Registers and admits new nodes if `asks` is set, then announces this node's links. Returns false if the node must
-    /// register again.
+    /// Registers and admits new nodes if `asks` is set, then announces this node's links. Returns false if the node
+    /// must register again.
     async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
         if asks {
             for other in register(&self.tracker, &self.me).await? {

@@ -88,7 +88,7 @@ impl Ends {
 impl Drop for End<'_> {
     fn drop(&mut self) {
         self.ends.all().remove(&self.id);
-        // The router ignores this for a finished stream. If its queue is full, the other endpoint ends the stream later.
+        // The router ignores this for a finished stream. If its queue is full, the other endpoint ends it later.
         let _ = self.net.try_request(Request::Reset(self.id));
     }
 }

@@ -1,8 +1,8 @@
 //! The tracker's log, one input per line. The tracker recovers from it, and an operator can read what happened.
 //!
 //! The first line is a snapshot of the state when the file was created, and a line such as
-//! `{"format":2,"restarted":NANOSECONDS}` marks each later start. A long file is compacted: it is replaced by a file that
-//! starts with a new snapshot.
+//! `{"format":2,"restarted":NANOSECONDS}` marks each later start. A long file is compacted: it is replaced by a file
+//! that starts with a new snapshot.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -195,8 +195,8 @@ impl Journal {
         Ok((tracker, journal))
     }
 
-    /// Appends a line, after which the tracker has this state. Nodes announce themselves repeatedly, so a tracker whose disk
-    /// is full continues.
+    /// Appends a line, after which the tracker has this state. Nodes announce themselves repeatedly, so a tracker whose
+    /// disk is full continues.
     pub(super) fn write(&mut self, line: &impl Serialize, tracker: &Tracker) {
         let written = self.append(line, tracker);
         if let (Err(error), false) = (&written, self.is_failing) {

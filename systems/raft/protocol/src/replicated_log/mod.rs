@@ -4,8 +4,8 @@
 //! them to the leader until it has applied them itself; an entry that is committed twice is applied once. Each member's
 //! state machine consists of counts and a hash of everything applied, and its snapshots contain the same.
 //!
-//! The group must be bootstrapped once, with the request `bootstrap`. After that, a peer that is new or has lost its disk
-//! sends a join request and is admitted.
+//! The group must be bootstrapped once, with the request `bootstrap`. After that, a peer that is new or has lost its
+//! disk sends a join request and is admitted.
 
 mod config;
 mod coverage;

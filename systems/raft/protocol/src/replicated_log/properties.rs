@@ -108,8 +108,8 @@ fn log_matching(seen: &mut Seen<(u64, u64)>, peer: &Of<'_>, world: &All<'_>) -> 
 #[derive(Clone, Default)]
 struct Commits {
     seen: Seen<(Option<u64>, u64)>,
-    /// Entries that were the highest committed one: the index, its term, and the peer that knew it and that peer's term.
-    /// Only the last one of each term is kept.
+    /// Entries that were the highest committed one: the index, its term, and the peer that knew it and that peer's
+    /// term. Only the last one of each term is kept.
     highest: Vec<(u64, u64, u32, u64)>,
 }
 

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Entry 7 is committed at members 1 and 2 only. Member 2 is rolled back to before it, and 3 stands for election while 1
-/// cannot be reached.
+/// Entry 7 is committed at members 1 and 2 only. Member 2 is rolled back to before it, and 3 stands for election while
+/// 1 cannot be reached.
 fn election_after_a_rollback(guarded: bool) -> Group {
     let mut group = Group::led(3);
     let copy = group.peer(2).host.disk.borrow().clone();

@@ -52,7 +52,7 @@ impl Faults<'_> {
         1 + self.rng.below(self.peers.into()) as u32
     }
 
-    /// Crashes and restarts a random peer. Only a fixed minority ever loses its disk: Raft needs a quorum of intact ones.
+    /// Crashes and restarts a random peer. Only a fixed minority ever loses its disk: a quorum must stay intact.
     fn crash(&mut self, start: f64, length: f64, loses_disk: f64) {
         let peerid = self.somebody();
         let is_lost = peerid <= (self.peers - 1) / 2 && self.rng.chance(loses_disk);
@@ -298,8 +298,8 @@ impl Nemesis {
         }
     }
 
-    /// Isolates the leader and heals the previous partition, often after two concurrent leadership transfers. Also slows
-    /// one link and forces an election.
+    /// Isolates the leader and heals the previous partition, often after two concurrent leadership transfers. Also
+    /// slows one link and forces an election.
     fn depose(&mut self, leader: u32, peers: &[u32]) {
         let mut end = self.now + Duration::from_millis(if self.rng.chance(0.5) { 0 } else { self.rng.below(40) });
         if self.rng.chance(0.7) {

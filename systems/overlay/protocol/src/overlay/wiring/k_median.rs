@@ -222,8 +222,8 @@ impl Offers {
         }
     }
 
-    /// Local search: applies the best swap until none lowers the cost, keeping the first `fixed` links. Returns the number
-    /// of swaps.
+    /// Local search: applies the best swap until none lowers the cost, keeping the first `fixed` links. Returns the
+    /// number of swaps.
     pub fn improve(&self, chosen: &mut [usize], fixed: usize) -> usize {
         for swaps in 0..SWAPS_MAX {
             let before = self.cost(chosen);

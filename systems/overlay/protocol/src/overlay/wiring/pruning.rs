@@ -9,8 +9,9 @@ use super::graph::UNREACHABLE;
 use super::k_median::{LEAST_GAIN, Objective};
 use super::view::View;
 
-/// Returns the candidates that could be part of a wiring that saves more than `epsilon` of the cost. The first `present`
-/// candidates are the current links, of which the last `free` can be replaced. An empty result makes a search futile.
+/// Returns the candidates that could be part of a wiring that saves more than `epsilon` of the cost. The first
+/// `present` candidates are the current links, of which the last `free` can be replaced. An empty result makes a search
+/// futile.
 pub(super) fn promising(
     view: &View<'_>,
     candidates: &[usize],
