@@ -3,7 +3,7 @@
 
 use rumormill_core::{Context, PeerId};
 
-use super::message::{Body, Command, Entry, Member, Payload, are_members};
+use super::message::{Body, Command, Entry, Member, Payload, is_valid_configuration};
 use super::request::Indication;
 use super::{InjectedBug, Raft, Role};
 
@@ -18,7 +18,7 @@ pub(super) struct AppendEntries<C> {
 
 impl<C: Command> AppendEntries<C> {
     /// Returns the reason, if any, why no correct leader of this term could have sent this request.
-    fn fault(&self, term: u64) -> Option<&'static str> {
+    fn protocol_violation(&self, term: u64) -> Option<&'static str> {
         let mut before = self.prev_term;
         for entry in &self.entries {
             if entry.term < before || entry.term > term {
@@ -26,7 +26,7 @@ impl<C: Command> AppendEntries<C> {
             }
             before = entry.term;
             if let Payload::Members(members) = &entry.payload
-                && !are_members(members)
+                && !is_valid_configuration(members)
             {
                 return Some("a configuration that is empty, too large or unsorted");
             }
@@ -52,10 +52,12 @@ impl<C: Command> Raft<C> {
         let AppendEntries { round, prev_index, .. } = append;
         if term < self.vote.term {
             // The sender is a stale leader. Any response carries the current term, which makes it step down.
-            return self.tell(cx, leader.peer, Body::Missing { round, prev_index, hint_index: 0, hint_term: 0 });
+            return self.send(cx, leader.peer, Body::Missing { round, prev_index, hint_index: 0, hint_term: 0 });
         }
         let is_second = self.role() == Role::Leader || self.leader.is_some_and(|known| known != leader);
-        if let Some(why) = is_second.then_some("a second leader in one term").or_else(|| append.fault(term)) {
+        if let Some(why) =
+            is_second.then_some("a second leader in one term").or_else(|| append.protocol_violation(term))
+        {
             return cx.indicate(Indication::Misbehaved { peer: leader.peer, why });
         }
         self.follow(cx, Some(leader));
@@ -76,7 +78,7 @@ impl<C: Command> Raft<C> {
                 cx,
                 if cx.config.has(InjectedBug::CommitsUncheckedEntries) { commit } else { commit.min(end) },
             );
-            self.tell(cx, leader.peer, Body::Appended { round, index: end });
+            self.send(cx, leader.peer, Body::Appended { round, index: end });
             self.follow(cx, Some(leader));
         } else {
             cx.indicate(Indication::Misbehaved {
@@ -93,7 +95,7 @@ impl<C: Command> Raft<C> {
         // Committed entries always match, so the hint need not go below the commit index.
         let hint_index = before.max(self.commit);
         let hint_term = self.log.term_at(hint_index).unwrap_or(0);
-        self.tell(cx, leader, Body::Missing { round, prev_index, hint_index, hint_term });
+        self.send(cx, leader, Body::Missing { round, prev_index, hint_index, hint_term });
     }
 
     /// Stores the leader's entries, truncating conflicting ones. Returns false if that would replace a committed entry.

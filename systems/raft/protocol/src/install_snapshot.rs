@@ -8,14 +8,14 @@ use super::{Raft, Role};
 
 impl<C: Command> Raft<C> {
     /// Continues from another member's snapshot, which the layer above has installed.
-    pub(super) fn install_snapshot(&mut self, cx: &mut Context<'_, Self>, mark: SnapshotMetadata) {
-        if mark.index <= self.commit || self.role() == Role::Leader || !mark.is_sound() {
+    pub(super) fn install_snapshot(&mut self, cx: &mut Context<'_, Self>, metadata: SnapshotMetadata) {
+        if metadata.index <= self.commit || self.role() == Role::Leader || !metadata.is_sound() {
             return;
         }
-        let SnapshotMetadata { index, members, .. } = mark.clone();
+        let SnapshotMetadata { index, members, .. } = metadata.clone();
         // Not the latest members: if its addition was never committed, this peer has not been removed.
         let before = self.log.snapshot_metadata_at(self.commit).unwrap_or_default().members;
-        self.log.install(cx, mark);
+        self.log.install(cx, metadata);
         self.commit = index;
         cx.note(format_args!("installs a snapshot up to index {index}"));
         self.commit_membership(cx, index, members, &before);

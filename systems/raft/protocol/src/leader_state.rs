@@ -75,16 +75,16 @@ impl LeaderState {
 
     /// Returns the last round that a quorum of `members` has acknowledged. The leader, `me`, counts for every round.
     pub fn majority_round(&self, me: Member, members: &[Member]) -> u64 {
-        let answered = members.iter().map(|member| match self.followers.get(member) {
+        let record_ack = members.iter().map(|member| match self.followers.get(member) {
             _ if *member == me => self.round,
             Some(follower) => follower.round,
             None => 0,
         });
-        majority(answered.collect())
+        majority(record_ack.collect())
     }
 
     /// Records that a quorum has acknowledged this round, and drops earlier rounds.
-    pub fn answered(&mut self, round: u64) {
+    pub fn record_ack(&mut self, round: u64) {
         while self.rounds.get(1).is_some_and(|&(next, _)| next <= round) {
             self.rounds.pop_front();
         }
@@ -107,13 +107,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn more_than_half_reach_the_majority() {
+    fn majority_is_the_highest_value_that_more_than_half_reach() {
         assert_eq!([majority(vec![]), majority(vec![7]), majority(vec![7, 3])], [0, 7, 3]);
         assert_eq!([majority(vec![1, 9, 5]), majority(vec![9, 9, 1, 1]), majority(vec![9, 1, 9, 1, 9])], [5, 1, 9]);
     }
 
     #[test]
-    fn a_round_counts_from_its_beginning_and_only_with_a_majority() {
+    fn the_lease_starts_with_the_last_round_that_a_quorum_acknowledged() {
         let member = |peer| Member { peer: PeerId(peer), incarnation: 0 };
         let at = |millis: u64| Instant::from_nanos(millis * 1_000_000);
         let members = [1, 2, 3].map(member);
@@ -121,19 +121,23 @@ mod tests {
         for peer in [2, 3] {
             lead.followers.insert(member(peer), Progress::new(0, at(0)));
         }
-        let heard = |lead: &mut LeaderState, peer, answers| {
-            lead.followers.get_mut(&member(peer)).unwrap().heard(answers, at(0));
+        let record_response = |lead: &mut LeaderState, peer, answers| {
+            lead.followers.get_mut(&member(peer)).unwrap().record_response(answers, at(0));
             let round = lead.majority_round(member(1), &members);
-            lead.answered(round);
+            lead.record_ack(round);
             (round, lead.heard_at)
         };
-        assert_eq!(heard(&mut lead, 3, 0), (0, None));
+        assert_eq!(record_response(&mut lead, 3, 0), (0, None));
         (1..=3).for_each(|round| lead.begin_round(at(round * 10)));
-        assert_eq!(heard(&mut lead, 3, 2), (2, Some(at(20))));
-        assert_eq!(heard(&mut lead, 3, 1), (2, Some(at(20))), "a late answer takes nothing back");
-        assert_eq!(lead.majority_round(member(9), &members), 0, "who is no member does not count itself");
+        assert_eq!(record_response(&mut lead, 3, 2), (2, Some(at(20))));
+        assert_eq!(record_response(&mut lead, 3, 1), (2, Some(at(20))), "a late response does not move the round back");
+        assert_eq!(
+            lead.majority_round(member(9), &members),
+            0,
+            "a leader outside the configuration does not count itself"
+        );
         (4..2_000).for_each(|round| lead.begin_round(at(round * 10)));
         assert!(lead.rounds.len() <= ROUNDS_MAX);
-        assert_eq!(heard(&mut lead, 2, 1_998), (1_998, Some(at(19_980))));
+        assert_eq!(record_response(&mut lead, 2, 1_998), (1_998, Some(at(19_980))));
     }
 }

@@ -31,7 +31,7 @@ impl<C: Command> Raft<C> {
         if let Some(member) = lead.hand_to.filter(is_ready) {
             (lead.hand_to, lead.handed_over) = (None, true);
             cx.note(format_args!("transfers leadership to {member}"));
-            self.tell(cx, member.peer, Body::TakeOver);
+            self.send(cx, member.peer, Body::TakeOver);
         }
     }
 }

@@ -215,7 +215,7 @@ impl<C: Command> Protocol for Raft<C> {
         }
         if self.is_disruptive(cx, &body) {
             let beforehand = matches!(body, Body::Ask { beforehand: true, .. });
-            return self.tell(cx, from, Body::Vote { beforehand, granted: false });
+            return self.send(cx, from, Body::Vote { beforehand, granted: false });
         }
         if term > self.vote.term {
             self.begin_term(cx, term, None);
@@ -420,7 +420,7 @@ impl<C: Command> Raft<C> {
         self.reset_election_timeout(cx);
     }
 
-    fn tell(&self, cx: &mut Context<'_, Self>, to: PeerId, body: Body<C>) {
+    fn send(&self, cx: &mut Context<'_, Self>, to: PeerId, body: Body<C>) {
         cx.send(to, Message { incarnation: self.id.incarnation, term: self.vote.term, body });
     }
 

@@ -48,17 +48,17 @@ impl<C: Command> Log<C> {
         if let Some(bytes) = cx.stored(SNAPSHOT_METADATA) {
             log.mark = decode(&bytes)?;
         }
-        let (mut stale, mut sound) = (Vec::new(), true);
+        let (mut stale, mut is_intact) = (Vec::new(), true);
         cx.scan(ENTRY, |key, value| {
             let index = index_of(key);
             match (index, decode(value)) {
                 (Some(index), _) if index <= log.mark.index => stale.push(index),
                 (Some(index), Ok(entry)) if index == log.last_index() + 1 => log.push(entry, value.len()),
-                _ => sound = false,
+                _ => is_intact = false,
             }
         });
         stale.into_iter().for_each(|index| cx.forget(&key_of(index)));
-        if sound { Ok(log) } else { Err(Unreadable) }
+        if is_intact { Ok(log) } else { Err(Unreadable) }
     }
 
     /// The log's keys on the disk, in the order in which they can be removed.
@@ -94,8 +94,8 @@ impl<C: Command> Log<C> {
 
     /// Returns the entry at `index`, unless it is compacted or beyond the log.
     pub fn entry(&self, index: u64) -> Option<&Entry<C>> {
-        let place = index.checked_sub(self.mark.index + 1)?;
-        self.slots.get(usize::try_from(place).ok()?).map(|slot| &slot.entry)
+        let position = index.checked_sub(self.mark.index + 1)?;
+        self.slots.get(usize::try_from(position).ok()?).map(|slot| &slot.entry)
     }
 
     /// Returns the members of the latest configuration, committed or not.

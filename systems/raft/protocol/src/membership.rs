@@ -8,7 +8,7 @@
 use rumormill_core::{Context, PeerId};
 
 use super::leader_state::JoiningMember;
-use super::message::{Body, Command, Entry, MEMBERS_MAX, Member, Payload, are_members};
+use super::message::{Body, Command, Entry, MEMBERS_MAX, Member, Payload, is_valid_configuration};
 use super::persistent_state::Id;
 use super::progress::Progress;
 use super::request::{Change, Indication, Refusal};
@@ -19,12 +19,12 @@ const CATCH_UP_TIMEOUTS: u32 = 10;
 
 impl<C: Command> Raft<C> {
     /// Bootstraps the group with its initial members.
-    pub(super) fn bootstrap(&mut self, cx: &mut Context<'_, Self>, founders: Vec<PeerId>) {
-        let mut members: Vec<Member> = founders.into_iter().map(|peer| Member { peer, incarnation: 0 }).collect();
+    pub(super) fn bootstrap(&mut self, cx: &mut Context<'_, Self>, initial_peers: Vec<PeerId>) {
+        let mut members: Vec<Member> = initial_peers.into_iter().map(|peer| Member { peer, incarnation: 0 }).collect();
         members.sort_unstable();
         members.dedup();
-        let is_founder = members.iter().any(|member| member.peer == cx.me);
-        if self.log.last_index() > 0 || !is_founder || !are_members(&members) {
+        let is_initial_member = members.iter().any(|member| member.peer == cx.me);
+        if self.log.last_index() > 0 || !is_initial_member || !is_valid_configuration(&members) {
             return cx.note("does not bootstrap: it already has a log, or is not an initial member");
         }
         self.id = Id { incarnation: 0, removed: false };
@@ -46,9 +46,9 @@ impl<C: Command> Raft<C> {
 
     fn begin_change(&mut self, cx: &mut Context<'_, Self>, change: Change) -> Result<(), Refusal> {
         let (last, members) = (self.log.last_index(), self.log.members());
-        let (is_under_way, is_member) = (self.is_changing(cx), members.contains(&change.member()));
+        let (is_changing_members, is_member) = (self.is_changing(cx), members.contains(&change.member()));
         let State::Leader(lead) = &mut self.state else { return Err(Refusal::NotLeader) };
-        if is_under_way || lead.candidate.is_some() || self.commit < lead.first {
+        if is_changing_members || lead.candidate.is_some() || self.commit < lead.first {
             return Err(Refusal::ChangeUnderWay);
         }
         match change {
@@ -114,7 +114,7 @@ impl<C: Command> Raft<C> {
 
     /// Announces a committed change to the followers, and takes the next step of adding a member.
     pub(super) fn finish_change(&mut self, cx: &mut Context<'_, Self>) {
-        self.announce(cx);
+        self.announce_commit(cx);
         self.continue_change(cx);
     }
 
@@ -146,8 +146,8 @@ impl<C: Command> Raft<C> {
     pub(super) fn request_join(&mut self, cx: &mut Context<'_, Self>) {
         match self.leader {
             _ if self.id.removed => {}
-            Some(leader) => self.tell(cx, leader.peer, Body::Hello),
-            None => cx.neighbors.iter().for_each(|peer| self.tell(cx, *peer, Body::Hello)),
+            Some(leader) => self.send(cx, leader.peer, Body::Hello),
+            None => cx.neighbors.iter().for_each(|peer| self.send(cx, *peer, Body::Hello)),
         }
         // Forget the leader, which may be deposed or down, so that the next request goes to all neighbors.
         self.follow(cx, None);
@@ -159,7 +159,7 @@ impl<C: Command> Raft<C> {
         let change = self.log.last_change();
         let before = || self.log.snapshot_metadata_at(change - 1).unwrap_or_default().members;
         if change > self.commit.max(1) && !before().contains(&self.me(cx.me)) {
-            cx.neighbors.iter().for_each(|peer| self.tell(cx, *peer, Body::Hello));
+            cx.neighbors.iter().for_each(|peer| self.send(cx, *peer, Body::Hello));
         }
     }
 

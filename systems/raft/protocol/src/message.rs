@@ -51,7 +51,7 @@ impl SnapshotMetadata {
     /// Returns whether the metadata is well formed, that is, its configuration is valid.
     #[must_use]
     pub fn is_sound(&self) -> bool {
-        are_members(&self.members)
+        is_valid_configuration(&self.members)
     }
 }
 
@@ -59,7 +59,7 @@ impl SnapshotMetadata {
 pub const MEMBERS_MAX: usize = 64;
 
 /// Whether this is a valid configuration: not empty, not too large, and strictly ascending.
-pub(super) fn are_members(members: &[Member]) -> bool {
+pub(super) fn is_valid_configuration(members: &[Member]) -> bool {
     (1..=MEMBERS_MAX).contains(&members.len()) && members.is_sorted_by(|left, right| left < right)
 }
 

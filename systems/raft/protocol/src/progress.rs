@@ -60,7 +60,7 @@ impl Progress {
     }
 
     /// Whether flow control allows sending more entries.
-    pub fn is_open(&self, window: usize) -> bool {
+    pub fn can_send(&self, window: usize) -> bool {
         match self.mode {
             Mode::Probe { waits } => !waits,
             Mode::Stream => self.under_way.len() < window.max(1),
@@ -84,13 +84,13 @@ impl Progress {
     }
 
     /// Records a response to a message of this round.
-    pub fn heard(&mut self, round: u64, now: Instant) {
+    pub fn record_response(&mut self, round: u64, now: Instant) {
         self.round = self.round.max(round);
         self.heard_at = now;
     }
 
     /// Records that the follower's log matches up to `index`.
-    pub fn appended(&mut self, index: u64, current_round: u64) {
+    pub fn record_match(&mut self, index: u64, current_round: u64) {
         if index > self.matched {
             (self.matched, self.matched_in) = (index, current_round);
         }
@@ -114,7 +114,7 @@ impl Progress {
 
     /// Handles a rejection at `prev_index`, where the logs can match at most up to `common`. Returns false if the
     /// rejection is stale.
-    pub fn missing(&mut self, prev_index: u64, common: u64) -> bool {
+    pub fn record_rejection(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
             Mode::Probe { .. } => prev_index + 1 != self.next,
             Mode::Stream => prev_index >= self.next,
@@ -130,10 +130,10 @@ impl Progress {
 
     /// Returns whether to report that the follower needs a snapshot, which is true at most once per `again_after`.
     pub fn needs_snapshot(&mut self, now: Instant, again_after: Duration) -> bool {
-        let is_told = self.snapshot_at.is_some_and(|told| now.since(told) < again_after);
-        if !is_told {
+        let is_reported = self.snapshot_at.is_some_and(|told| now.since(told) < again_after);
+        if !is_reported {
             self.snapshot_at = Some(now);
         }
-        !is_told
+        !is_reported
     }
 }

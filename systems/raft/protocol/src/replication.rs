@@ -10,7 +10,7 @@ use super::request::{Indication, Refusal};
 use super::{InjectedBug, Raft, State, Timer, persistent_state};
 
 /// Election timeouts after which the need for a snapshot is reported again.
-const SNAPSHOT_AGAIN: u32 = 4;
+const SNAPSHOT_RETRY_TIMEOUTS: u32 = 4;
 
 impl<C: Command> Raft<C> {
     /// Appends and replicates a command, if this peer is the leader.
@@ -78,25 +78,25 @@ impl<C: Command> Raft<C> {
 
     /// Sends a follower the entries that it lacks, up to the in-flight window. Returns whether a message was sent.
     fn replicate_to(&mut self, cx: &mut Context<'_, Self>, member: Member) -> bool {
-        let mut fed = false;
+        let mut has_sent = false;
         while let State::Leader(lead) = &mut self.state
             && let Some(follower) = lead.followers.get_mut(&member)
             && follower.next <= self.log.last_index()
         {
             if follower.next <= self.log.snapshot_metadata().index {
-                if follower.needs_snapshot(cx.now, cx.config.timeout * SNAPSHOT_AGAIN) {
+                if follower.needs_snapshot(cx.now, cx.config.timeout * SNAPSHOT_RETRY_TIMEOUTS) {
                     cx.note(format_args!("{member} needs a snapshot: it lacks {}", follower.next));
                     cx.indicate(Indication::NeedsSnapshot { member });
                 }
                 break;
             }
-            if !follower.is_open(cx.config.window) {
+            if !follower.can_send(cx.config.window) {
                 break;
             }
             self.send_entries(cx, member, true);
-            fed = true;
+            has_sent = true;
         }
-        fed
+        has_sent
     }
 
     /// Sends a follower its next batch of entries, or a heartbeat.
@@ -113,7 +113,7 @@ impl<C: Command> Raft<C> {
             (follower.told_commit, follower.told_round) = (self.commit, round);
         }
         let prev_term = self.log.term_at(prev_index).unwrap_or(0);
-        self.tell(cx, member.peer, Body::Append { round, prev_index, prev_term, commit: self.commit, entries });
+        self.send(cx, member.peer, Body::Append { round, prev_index, prev_term, commit: self.commit, entries });
     }
 
     /// Handles a successful AppendEntries response: the follower's log matches up to `index`.
@@ -127,16 +127,16 @@ impl<C: Command> Raft<C> {
     ) {
         let last = self.log.last_index();
         let current_round = if let State::Leader(lead) = &self.state { lead.round() } else { 0 };
-        let Some(follower) = self.answered(cx, member, term, round) else { return self.readmit(cx, member) };
+        let Some(follower) = self.record_ack(cx, member, term, round) else { return self.readmit(cx, member) };
         if index > last {
             let why = "it acknowledges entries that the leader does not have";
             return cx.indicate(Indication::Misbehaved { peer: member.peer, why });
         }
-        follower.appended(index, current_round);
+        follower.record_match(index, current_round);
         self.advance(cx);
         self.replicate_to(cx, member);
         // This follower may have just become idle without knowing the latest commit index.
-        self.announce(cx);
+        self.announce_commit(cx);
         self.continue_change(cx);
         self.transfer_when_caught_up(cx);
     }
@@ -153,20 +153,20 @@ impl<C: Command> Raft<C> {
         hint: (u64, u64),
     ) {
         let common = self.log.last_up_to(hint.0, hint.1);
-        let Some(follower) = self.answered(cx, member, term, round) else { return self.readmit(cx, member) };
+        let Some(follower) = self.record_ack(cx, member, term, round) else { return self.readmit(cx, member) };
         follower.check_rollback(round, prev_index);
-        if follower.missing(prev_index, common) {
+        if follower.record_rejection(prev_index, common) {
             self.replicate_to(cx, member);
         }
         self.advance(cx);
     }
 
     /// Records a response and returns its sender's progress, or `None` if it is not a response to this leader.
-    fn answered(&mut self, cx: &Context<'_, Self>, member: Member, term: u64, round: u64) -> Option<&mut Progress> {
+    fn record_ack(&mut self, cx: &Context<'_, Self>, member: Member, term: u64, round: u64) -> Option<&mut Progress> {
         let State::Leader(lead) = &mut self.state else { return None };
         let is_ours = term == self.vote.term && round <= lead.round();
         let follower = lead.followers.get_mut(&member).filter(|_| is_ours)?;
-        follower.heard(round, cx.now);
+        follower.record_response(round, cx.now);
         Some(follower)
     }
 
@@ -176,25 +176,25 @@ impl<C: Command> Raft<C> {
         let me = Member { peer: cx.me, incarnation: self.id.incarnation };
         let members = self.log.members();
         let round = lead.majority_round(me, members);
-        lead.answered(round);
+        lead.record_ack(round);
         let last = self.log.last_index();
         let matched = members.iter().map(|member| match lead.followers.get(member) {
             _ if *member == me => last,
             Some(follower) => follower.matched,
             None => 0,
         });
-        let held = majority(matched.collect());
+        let quorum_index = majority(matched.collect());
         // An entry of an earlier term can be overwritten even if a quorum has stored it (figure 3.7).
-        let is_own = self.log.term_at(held) == Some(self.vote.term);
-        if held > self.commit && (is_own || cx.config.flaw == Some(InjectedBug::CountsOldTerms)) {
-            self.commit_to(cx, held);
-            self.announce(cx);
+        let is_own = self.log.term_at(quorum_index) == Some(self.vote.term);
+        if quorum_index > self.commit && (is_own || cx.config.flaw == Some(InjectedBug::CountsOldTerms)) {
+            self.commit_to(cx, quorum_index);
+            self.announce_commit(cx);
         }
         self.complete_reads(cx, round);
     }
 
     /// Sends the commit index to idle followers. The others receive it with their next AppendEntries.
-    pub(super) fn announce(&mut self, cx: &mut Context<'_, Self>) {
+    pub(super) fn announce_commit(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &self.state else { return };
         let last = self.log.last_index();
         let is_waiting =

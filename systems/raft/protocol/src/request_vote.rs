@@ -61,31 +61,32 @@ impl<C: Command> Raft<C> {
         self.set_leader(cx, None);
         self.reset_election_timeout(cx);
         for member in self.log.members().iter().filter(|member| **member != me) {
-            self.tell(cx, member.peer, Body::Ask { beforehand, handed_over, last_index, last_term });
+            self.send(cx, member.peer, Body::Ask { beforehand, handed_over, last_index, last_term });
         }
         self.advance_on_quorum(cx);
     }
 
     /// Grants the term's vote to the first candidate whose log is up to date. For a PreVote, only reports whether it
-    /// would. `ends` is the candidate's last entry, as (term, index).
+    /// would. `last_entry` ends the candidate's log, as (term, index).
     pub(super) fn on_request_vote(
         &mut self,
         cx: &mut Context<'_, Self>,
         candidate: Member,
         term: u64,
         beforehand: bool,
-        ends: (u64, u64),
+        last_entry: (u64, u64),
     ) {
-        let last_term = if cx.config.has(InjectedBug::ComparesLogLengths) { ends.0 } else { self.log.last_term() };
+        let last_term =
+            if cx.config.has(InjectedBug::ComparesLogLengths) { last_entry.0 } else { self.log.last_term() };
         // The election restriction (section 3.6.1): a leader must have every committed entry.
-        let is_behind = ends < (last_term, self.log.last_index()) || !self.may_elect(ends);
+        let is_behind = last_entry < (last_term, self.log.last_index()) || !self.may_elect(last_entry);
         let is_free = beforehand || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         let granted = term == self.vote.term && !is_behind && is_free && self.role() != Role::Leader;
         if granted && !beforehand {
             self.begin_term(cx, term, Some(candidate));
             self.reset_election_timeout(cx);
         }
-        self.tell(cx, candidate.peer, Body::Vote { beforehand, granted });
+        self.send(cx, candidate.peer, Body::Vote { beforehand, granted });
     }
 
     /// Records a vote. Only votes of members count towards the quorum.

@@ -69,7 +69,7 @@ impl<C: Command> Raft<C> {
 
     fn report_log(&self, cx: &mut Context<'_, Self>, to: PeerId, is_probe: bool) {
         let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
-        self.tell(cx, to, Body::Ask { beforehand: true, handed_over: is_probe, last_index, last_term });
+        self.send(cx, to, Body::Ask { beforehand: true, handed_over: is_probe, last_index, last_term });
     }
 
     fn unanswered(&self, me: PeerId) -> Vec<PeerId> {

@@ -24,9 +24,9 @@ pub struct Config {
 impl Config {
     /// Reads `peers` and the optional parameters `timeout` and `settle`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
-        let span = |name: &str, usual: Duration| match parameters.0.contains_key(name) {
+        let span = |name: &str, default: Duration| match parameters.0.contains_key(name) {
             true => parameters.span(name),
-            false => Ok(usual),
+            false => Ok(default),
         };
         let timeout = span("timeout", Duration::from_millis(300))?;
         if timeout < Duration::from_millis(1) {

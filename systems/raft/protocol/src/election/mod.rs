@@ -147,7 +147,7 @@ impl Launch for Election {
 
     fn chart() -> Option<Chart> {
         let chart = Chart::new("election", "follower").state("follower").state("candidate").state("leader");
-        let ways = [
+        let transitions = [
             ("follower", "candidate", "ElectionTimeout"),
             ("candidate", "candidate", "ElectionTimeout"),
             ("candidate", "leader", "RequestVoteResponse"),
@@ -159,7 +159,7 @@ impl Launch for Election {
             ("leader", "follower", "RequestVoteResponse"),
             ("leader", "follower", "request"),
         ];
-        Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
+        Some(transitions.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
     }
 }
 
@@ -188,7 +188,7 @@ impl Protocol for Election {
         }
         match message {
             Message::Ask { term } => self.on_request_vote(cx, from, term),
-            Message::Vote { term, granted } => self.count(cx, from, term, granted),
+            Message::Vote { term, granted } => self.count_vote(cx, from, term, granted),
             // The sender is a stale leader. The response carries the current term, which makes it step down.
             Message::Beat { term } if term < self.vote.term => self.reply(cx, from, false),
             Message::Beat { .. } if self.role == Role::Leader => {
@@ -253,8 +253,8 @@ impl Election {
         let Some(term) = self.vote.term.checked_add(1) else { return };
         self.begin_term(cx, term, Some(cx.me));
         self.votes = BTreeSet::from([cx.me]);
-        self.turn(cx, Role::Candidate);
-        self.learn(cx, None);
+        self.set_role(cx, Role::Candidate);
+        self.set_leader(cx, None);
         self.reset_election_timeout(cx);
         cx.send_all(cx.neighbors.iter().copied(), &Message::Ask { term });
         self.lead_with_majority(cx);
@@ -274,7 +274,7 @@ impl Election {
         cx.send(to, Message::Vote { term: self.vote.term, granted });
     }
 
-    fn count(&mut self, cx: &mut Context<'_, Self>, voter: PeerId, term: u64, granted: bool) {
+    fn count_vote(&mut self, cx: &mut Context<'_, Self>, voter: PeerId, term: u64, granted: bool) {
         if granted && term == self.vote.term && self.role == Role::Candidate {
             self.votes.insert(voter);
             self.lead_with_majority(cx);
@@ -283,8 +283,8 @@ impl Election {
 
     fn lead_with_majority(&mut self, cx: &mut Context<'_, Self>) {
         if self.votes.len() > cx.config.peers as usize / 2 {
-            self.turn(cx, Role::Leader);
-            self.learn(cx, Some(cx.me));
+            self.set_role(cx, Role::Leader);
+            self.set_leader(cx, Some(cx.me));
             cx.indicate(Indication::Elected { term: self.vote.term });
             self.heartbeat(cx);
         }
@@ -301,15 +301,15 @@ impl Election {
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         let led = self.role == Role::Leader;
         if self.role != Role::Follower {
-            self.turn(cx, Role::Follower);
+            self.set_role(cx, Role::Follower);
         }
-        self.learn(cx, leader);
+        self.set_leader(cx, leader);
         if led {
             self.reset_election_timeout(cx);
         }
     }
 
-    fn turn(&mut self, cx: &mut Context<'_, Self>, role: Role) {
+    fn set_role(&mut self, cx: &mut Context<'_, Self>, role: Role) {
         cx.exit(self.role.name());
         cx.enter(role.name());
         self.role = role;
@@ -329,7 +329,7 @@ impl Election {
     }
 
     /// Records the leader, or that there is none. This peer is done once the same leader has lasted for `settle`.
-    fn learn(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
+    fn set_leader(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         if self.leader == leader {
             return;
         }

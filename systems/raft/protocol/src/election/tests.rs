@@ -26,7 +26,7 @@ fn vote(term: u64, granted: bool) -> Message {
 }
 
 #[test]
-fn a_majority_makes_a_leader_and_a_higher_term_unmakes_it() {
+fn a_quorum_elects_a_leader_and_a_higher_term_deposes_it() {
     let mut voter = voter(1, 5);
     voter.start();
     let effects = voter.timer(Timer::Patience(1));
@@ -36,14 +36,14 @@ fn a_majority_makes_a_leader_and_a_higher_term_unmakes_it() {
     voter.message(PeerId(2), vote(1, true));
     voter.message(PeerId(3), vote(1, false));
     voter.message(PeerId(4), vote(0, true));
-    assert_eq!(voter.state.role(), Role::Candidate, "two of five, however often they say so");
+    assert_eq!(voter.state.role(), Role::Candidate, "two of five votes: duplicates do not count");
     let effects = voter.message(PeerId(5), vote(1, true));
     assert!(effects.contains(&Effect::Indicate(Indication::Elected { term: 1 })));
     assert!(effects.contains(&Effect::Progress { target: TARGET, current: 1, goal: 1 }));
-    assert_eq!(sent(&effects).len(), 4, "everybody hears of it");
+    assert_eq!(sent(&effects).len(), 4, "heartbeats go to all peers");
     voter.message(PeerId(3), Message::Beat { term: 2 });
     assert_eq!((voter.state.role(), voter.state.leader()), (Role::Follower, Some(PeerId(3))));
-    assert!(sent(&voter.timer(Timer::Beat(1))).is_empty(), "it leads no more");
+    assert!(sent(&voter.timer(Timer::Beat(1))).is_empty(), "a deposed leader sends no heartbeats");
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn a_voter_votes_once_in_a_term_even_when_it_crashes_in_between() {
 }
 
 #[test]
-fn a_leader_of_the_past_is_told_the_present_term() {
+fn a_stale_leader_receives_the_current_term() {
     let mut voter = voter(1, 3);
     voter.start();
     voter.message(PeerId(2), Message::Beat { term: 4 });
@@ -69,7 +69,7 @@ fn a_leader_of_the_past_is_told_the_present_term() {
 }
 
 #[test]
-fn two_leaders_of_one_term_are_reported_and_the_last_term_has_no_next() {
+fn a_second_leader_is_reported_and_the_term_does_not_overflow() {
     let mut voter = voter(1, 1);
     voter.start();
     voter.timer(Timer::Patience(1));
@@ -82,7 +82,7 @@ fn two_leaders_of_one_term_are_reported_and_the_last_term_has_no_next() {
 }
 
 #[test]
-fn people_may_ask_for_a_campaign_or_a_leave() {
+fn campaign_and_step_down_requests_change_the_role() {
     assert_eq!(Election::request(" campaign "), Some(Request::Campaign));
     assert_eq!(Election::request("step down"), Some(Request::StepDown));
     assert_eq!(Election::request("dance"), None);

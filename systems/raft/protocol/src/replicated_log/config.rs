@@ -76,7 +76,7 @@ impl Config {
 
     /// Returns the number of entries that peer `peerid` creates.
     pub(super) fn share(&self, peerid: u32) -> u32 {
-        let share = (peerid as usize).checked_sub(1).and_then(|place| self.shares.get(place));
+        let share = (peerid as usize).checked_sub(1).and_then(|position| self.shares.get(position));
         share.map_or(0, |&share| u32::try_from(share).unwrap_or(u32::MAX))
     }
 }

@@ -186,7 +186,7 @@ impl Launch for ReplicatedLog {
 
     fn chart() -> Option<Chart> {
         let chart = Chart::new("raft", "learner").state("learner").state("follower").state("candidate").state("leader");
-        let ways = [
+        let transitions = [
             ("learner", "follower", "bootstrap"),
             ("learner", "follower", "AppendEntries"),
             ("follower", "learner", "AppendEntries"),
@@ -202,7 +202,7 @@ impl Launch for ReplicatedLog {
             ("leader", "follower", "HeartbeatTimeout"),
             ("leader", "learner", "AppendEntriesResponse"),
         ];
-        Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
+        Some(transitions.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
     }
 }
 
@@ -229,8 +229,8 @@ impl Protocol for ReplicatedLog {
         match message {
             Message::Raft(message) => self.drive(cx, |raft, cx| raft.on_message(cx, from, message)),
             Message::Lines(lines) => {
-                let is_line = |line: &ClientEntry| (1..=cx.config.share(line.author)).contains(&line.number);
-                if lines.len() > ENTRIES_MAX || !lines.iter().all(is_line) {
+                let is_valid = |line: &ClientEntry| (1..=cx.config.share(line.author)).contains(&line.number);
+                if lines.len() > ENTRIES_MAX || !lines.iter().all(is_valid) {
                     let why = "too many client entries, or entries that no client submits";
                     return cx.indicate(Indication::Misbehaved { peer: from, why });
                 }
@@ -296,17 +296,17 @@ impl ReplicatedLog {
     /// Returns the state machine's hash after the command at `index`, if that command was applied recently.
     #[must_use]
     pub fn hash_at(&self, index: u64) -> Option<u64> {
-        let place = self.recent.binary_search_by_key(&index, |(at, _)| *at).ok()?;
-        self.recent.get(place).map(|(_, hash)| *hash)
+        let position = self.recent.binary_search_by_key(&index, |(at, _)| *at).ok()?;
+        self.recent.get(position).map(|(_, hash)| *hash)
     }
 
     /// Returns the peer with this number. All other peers are neighbors, ordered by number.
     fn peer_of(&self, cx: &Context<'_, Self>, peerid: u32) -> Option<PeerId> {
-        let place = peerid.checked_sub(1)? as usize;
+        let position = peerid.checked_sub(1)? as usize;
         match peerid.cmp(&self.peerid) {
-            std::cmp::Ordering::Less => cx.neighbors.get(place).copied(),
+            std::cmp::Ordering::Less => cx.neighbors.get(position).copied(),
             std::cmp::Ordering::Equal => Some(cx.me),
-            std::cmp::Ordering::Greater => cx.neighbors.get(place - 1).copied(),
+            std::cmp::Ordering::Greater => cx.neighbors.get(position - 1).copied(),
         }
     }
 
@@ -322,17 +322,17 @@ impl ReplicatedLog {
         activate: impl FnOnce(&mut Raft<ClientEntry>, &mut Context<'_, Raft<ClientEntry>>),
     ) {
         let shown = view::Shown::of(&self.raft);
-        let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.raft, cx)).into();
-        while let Some(indication) = heard.pop_front() {
-            if let Some(request) = self.hear(cx, indication) {
-                heard.extend(cx.embed(|cx| self.raft.on_request(cx, request)));
+        let mut indications: VecDeque<_> = cx.embed(|cx| activate(&mut self.raft, cx)).into();
+        while let Some(indication) = indications.pop_front() {
+            if let Some(request) = self.on_indication(cx, indication) {
+                indications.extend(cx.embed(|cx| self.raft.on_request(cx, request)));
             }
         }
         shown.update(&self.raft, cx);
     }
 
     /// Handles one of Raft's indications, and returns the follow-up request, if any.
-    fn hear(
+    fn on_indication(
         &mut self,
         cx: &mut Context<'_, Self>,
         indication: super::Indication<ClientEntry>,

@@ -39,36 +39,36 @@ impl StateMachine {
         }
         self.lines += 1;
         self.hash = mix(self.hash ^ mix(u64::from(line.author) << 32 | u64::from(line.number)));
-        let written = self.authors.entry(line.author).or_default();
-        written.beyond.insert(line.number);
-        while written.upto < u32::MAX && written.beyond.remove(&(written.upto + 1)) {
-            written.upto += 1;
+        let applied = self.authors.entry(line.author).or_default();
+        applied.beyond.insert(line.number);
+        while applied.upto < u32::MAX && applied.beyond.remove(&(applied.upto + 1)) {
+            applied.upto += 1;
         }
     }
 
     /// Returns whether the entry has been applied.
     #[must_use]
     pub fn has(&self, line: ClientEntry) -> bool {
-        let written = self.authors.get(&line.author);
-        written.is_some_and(|written| line.number <= written.upto || written.beyond.contains(&line.number))
+        let applied = self.authors.get(&line.author);
+        applied.is_some_and(|applied| line.number <= applied.upto || applied.beyond.contains(&line.number))
     }
 
     /// Returns the author's sequence numbers up to `last` that have not been applied.
     pub fn missing(&self, author: u32, last: u32) -> impl Iterator<Item = u32> + '_ {
-        let written = self.authors.get(&author);
-        let first = written.map_or(0, |written| written.upto).saturating_add(1);
-        (first..=last).filter(move |number| written.is_none_or(|written| !written.beyond.contains(number)))
+        let applied = self.authors.get(&author);
+        let first = applied.map_or(0, |applied| applied.upto).saturating_add(1);
+        (first..=last).filter(move |number| applied.is_none_or(|applied| !applied.beyond.contains(number)))
     }
 
     /// Returns whether the state is consistent, given that each author creates `share(author)` entries.
     #[must_use]
     pub fn is_sound(&self, share: impl Fn(u32) -> u32) -> bool {
-        let fits = |(&author, written): (&u32, &AppliedEntries)| {
-            let last = written.beyond.last().copied().unwrap_or(written.upto);
-            let is_apart = written.beyond.first().is_none_or(|&first| first > written.upto.saturating_add(1));
+        let fits = |(&author, applied): (&u32, &AppliedEntries)| {
+            let last = applied.beyond.last().copied().unwrap_or(applied.upto);
+            let is_apart = applied.beyond.first().is_none_or(|&first| first > applied.upto.saturating_add(1));
             is_apart && last <= share(author)
         };
-        let lines = |written: &AppliedEntries| u64::from(written.upto) + written.beyond.len() as u64;
+        let lines = |applied: &AppliedEntries| u64::from(applied.upto) + applied.beyond.len() as u64;
         self.authors.iter().all(fits) && self.lines == self.authors.values().map(lines).sum::<u64>()
     }
 }
@@ -82,21 +82,21 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_written_once_whenever_it_comes() {
-        let mut kept = StateMachine::default();
+    fn duplicate_and_reordered_entries_are_applied_once() {
+        let mut machine = StateMachine::default();
         for (index, number) in (1..).zip([3, 1, 3, 5, 2, 1]) {
-            kept.write(index, line(7, number));
+            machine.write(index, line(7, number));
         }
-        assert_eq!((kept.lines, kept.index), (4, 6));
-        assert_eq!(kept.authors[&7], AppliedEntries { upto: 3, beyond: [5].into() });
-        assert!(kept.has(line(7, 5)) && !kept.has(line(7, 4)) && !kept.has(line(8, 1)));
-        assert!(kept.missing(7, 8).eq([4, 6, 7, 8]) && kept.missing(8, 2).eq([1, 2]));
-        assert!(kept.is_sound(|_| 5) && !kept.is_sound(|_| 4));
-        assert!(!StateMachine { lines: 9, ..kept }.is_sound(|_| 5));
+        assert_eq!((machine.lines, machine.index), (4, 6));
+        assert_eq!(machine.authors[&7], AppliedEntries { upto: 3, beyond: [5].into() });
+        assert!(machine.has(line(7, 5)) && !machine.has(line(7, 4)) && !machine.has(line(8, 1)));
+        assert!(machine.missing(7, 8).eq([4, 6, 7, 8]) && machine.missing(8, 2).eq([1, 2]));
+        assert!(machine.is_sound(|_| 5) && !machine.is_sound(|_| 4));
+        assert!(!StateMachine { lines: 9, ..machine }.is_sound(|_| 5));
     }
 
     #[test]
-    fn the_hash_tells_orders_apart() {
+    fn the_hash_depends_on_the_order_of_entries() {
         let (mut one, mut other) = (StateMachine::default(), StateMachine::default());
         one.write(1, line(1, 1));
         one.write(2, line(2, 1));

@@ -12,7 +12,7 @@ fn parameters(peers: u32) -> Parameters {
     Parameters(parameters.map(|(name, value)| (name.to_string(), value)).into())
 }
 
-fn journal(peerid: u32, peers: u32) -> TestPeer<ReplicatedLog> {
+fn test_peer(peerid: u32, peers: u32) -> TestPeer<ReplicatedLog> {
     let config = <ReplicatedLog as Launch>::config(&parameters(peers)).unwrap();
     let others: Vec<PeerId> = (1..=u64::from(peers)).filter(|&other| other != u64::from(peerid)).map(PeerId).collect();
     let state = ReplicatedLog::peer(&config, Seat { peerid, peers });
@@ -28,8 +28,8 @@ fn committed(effects: &[EffectOf<ReplicatedLog>]) -> Vec<ClientEntry> {
 }
 
 #[test]
-fn alone_it_founds_leads_writes_and_is_done() {
-    let mut peer = journal(1, 1);
+fn a_single_peer_bootstraps_leads_and_commits() {
+    let mut peer = test_peer(1, 1);
     peer.start();
     peer.request(Request::Found);
     peer.now = peer.now + Duration::from_secs(1);
@@ -42,12 +42,12 @@ fn alone_it_founds_leads_writes_and_is_done() {
     let read = peer.request(Request::Read(7));
     assert!(read.contains(&Effect::Indicate(Indication::Read { id: 7, index: 3, lines: 1 })));
     let again = peer.message(PeerId(1), Message::Lines(vec![ClientEntry { author: 1, number: 1 }]));
-    assert_eq!(again, [], "it is written already");
+    assert_eq!(again, [], "the entry is already applied");
 }
 
 #[test]
-fn a_follower_sends_its_lines_again_until_it_finds_them_committed() {
-    let mut peer = journal(2, 3);
+fn a_follower_resends_its_entries_until_they_are_committed() {
+    let mut peer = test_peer(2, 3);
     peer.start();
     peer.request(Request::Found);
     let append = |round, prev_index, commit, entries| {
@@ -72,8 +72,8 @@ fn a_follower_sends_its_lines_again_until_it_finds_them_committed() {
 }
 
 #[test]
-fn only_sound_lines_and_snapshots_are_taken() {
-    let mut peer = journal(2, 3);
+fn malformed_entries_and_snapshots_are_rejected() {
+    let mut peer = test_peer(2, 3);
     peer.start();
     let misbehaved = |effects: Vec<EffectOf<ReplicatedLog>>| {
         effects.iter().any(|effect| matches!(effect, Effect::Indicate(Indication::Misbehaved { .. })))
@@ -91,7 +91,7 @@ fn only_sound_lines_and_snapshots_are_taken() {
     let snapshot = |mark: SnapshotMetadata, kept: &StateMachine| Message::Snapshot { mark, kept: kept.clone() };
     let mark = SnapshotMetadata { index: 9, term: 1, members };
     peer.message(PeerId(1), snapshot(mark.clone(), &kept));
-    assert_eq!(peer.state.state_machine(), &StateMachine::default(), "from nobody who leads");
+    assert_eq!(peer.state.state_machine(), &StateMachine::default(), "the sender is not the leader");
     let body = Body::Append { round: 1, prev_index: 9, prev_term: 1, commit: 9, entries: Vec::new() };
     peer.message(PeerId(1), Message::Raft(raft::Message { incarnation: 0, term: 1, body }));
     assert!(misbehaved(
@@ -106,7 +106,7 @@ fn only_sound_lines_and_snapshots_are_taken() {
 }
 
 #[test]
-fn people_ask_in_words_and_parameters_are_checked() {
+fn requests_are_parsed_and_parameters_are_validated() {
     for (former, current) in [("found", "bootstrap"), ("hand over to 3", "transfer to 3")] {
         assert_eq!(ReplicatedLog::request(former), ReplicatedLog::request(current));
     }
@@ -140,7 +140,7 @@ fn people_ask_in_words_and_parameters_are_checked() {
 }
 
 #[test]
-fn its_messages_come_back_from_their_bytes() {
+fn messages_round_trip_and_truncated_ones_are_rejected() {
     let mut kept = StateMachine::default();
     kept.write(4, ClientEntry { author: 1, number: 1 });
     let members = vec![Member { peer: PeerId(1), incarnation: 0 }, Member { peer: PeerId(2), incarnation: 77 }];

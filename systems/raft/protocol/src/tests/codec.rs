@@ -41,7 +41,7 @@ fn body() -> impl Strategy<Value = Body<u64>> {
 
 proptest! {
     #[test]
-    fn a_message_comes_back(incarnation: u32, term: u64, body in body()) {
+    fn messages_round_trip(incarnation: u32, term: u64, body in body()) {
         let message = Message { incarnation, term, body };
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
@@ -52,14 +52,14 @@ proptest! {
     }
 
     #[test]
-    fn whatever_a_member_is_told_it_goes_on(told in prop::collection::vec((any::<u32>(), any::<u64>(), body()), 1..8)) {
-        let mut group = Group::led(3);
-        for (incarnation, term, body) in told {
+    fn arbitrary_messages_do_not_panic_a_member(messages in prop::collection::vec((any::<u32>(), any::<u64>(), body()), 1..8)) {
+        let mut group = Group::with_leader(3);
+        for (incarnation, term, body) in messages {
             // Small terms and incarnations often match, so that the body is handled too.
-            group.say(2, 1, Message { incarnation: incarnation % 2, term: term % 3, body: body.clone() });
-            group.say(2, 3, Message { incarnation: 0, term: term % 3, body });
+            group.receive(2, 1, Message { incarnation: incarnation % 2, term: term % 3, body: body.clone() });
+            group.receive(2, 3, Message { incarnation: 0, term: term % 3, body });
         }
-        group.mail.clear();
-        group.beat(1);
+        group.in_flight.clear();
+        group.heartbeat(1);
     }
 }

@@ -18,11 +18,11 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 /// A Raft group whose messages stay queued until [`Group::deliver`].
 struct Group {
     peers: Vec<TestPeer<Raft<u64>>>,
-    mail: VecDeque<(u64, u64, Message<u64>)>,
+    in_flight: VecDeque<(u64, u64, Message<u64>)>,
     /// The indications so far, with the peer that reported each.
-    heard: Vec<(u64, Indication<u64>)>,
+    indications: Vec<(u64, Indication<u64>)>,
     /// Isolated peers, which neither send nor receive.
-    cut: BTreeSet<u64>,
+    isolated: BTreeSet<u64>,
 }
 
 fn member(peer: u64, incarnation: u32) -> Member {
@@ -36,23 +36,28 @@ impl Group {
             let others: Vec<PeerId> = (1..=count).filter(|&other| other != peer).map(PeerId).collect();
             TestPeer::new(Raft::default(), Config::new(TIMEOUT), PeerId(peer), &others)
         });
-        let mut group = Self { peers: peers.collect(), mail: VecDeque::new(), heard: Vec::new(), cut: BTreeSet::new() };
+        let mut group = Self {
+            peers: peers.collect(),
+            in_flight: VecDeque::new(),
+            indications: Vec::new(),
+            isolated: BTreeSet::new(),
+        };
         (1..=count).for_each(|peer| group.boot(peer));
         group
     }
 
     /// Starts and bootstraps `count` peers.
-    fn founded(count: u64) -> Self {
+    fn bootstrapped(count: u64) -> Self {
         let mut group = Self::new(count);
         for peer in 1..=count {
-            group.ask(peer, Request::Found { members: (1..=count).map(PeerId).collect() });
+            group.request(peer, Request::Found { members: (1..=count).map(PeerId).collect() });
         }
         group
     }
 
     /// Bootstraps `count` peers and elects peer 1.
-    fn led(count: u64) -> Self {
-        let mut group = Self::founded(count);
+    fn with_leader(count: u64) -> Self {
+        let mut group = Self::bootstrapped(count);
         group.elect(1);
         assert_eq!(group.raft(1).role(), Role::Leader);
         group
@@ -72,7 +77,7 @@ impl Group {
         self.take(peer, effects);
     }
 
-    fn ask(&mut self, peer: u64, request: Request<u64>) {
+    fn request(&mut self, peer: u64, request: Request<u64>) {
         let effects = self.peer(peer).request(request);
         self.take(peer, effects);
     }
@@ -82,7 +87,7 @@ impl Group {
         self.take(peer, effects);
     }
 
-    fn say(&mut self, from: u64, to: u64, message: Message<u64>) {
+    fn receive(&mut self, from: u64, to: u64, message: Message<u64>) {
         let effects = self.peer(to).message(PeerId(from), message);
         self.take(to, effects);
     }
@@ -90,8 +95,8 @@ impl Group {
     fn take(&mut self, peer: u64, effects: Vec<EffectOf<Raft<u64>>>) {
         for effect in effects {
             match effect {
-                Effect::Send { to, message } => self.mail.push_back((peer, to.0, message)),
-                Effect::Indicate(indication) => self.heard.push((peer, indication)),
+                Effect::Send { to, message } => self.in_flight.push_back((peer, to.0, message)),
+                Effect::Indicate(indication) => self.indications.push((peer, indication)),
                 _ => {}
             }
         }
@@ -99,10 +104,10 @@ impl Group {
 
     /// Delivers messages until none are in flight.
     fn deliver(&mut self) {
-        while let Some((from, to, message)) = self.mail.pop_front() {
+        while let Some((from, to, message)) = self.in_flight.pop_front() {
             let exists = to as usize <= self.peers.len();
-            if exists && !self.cut.contains(&from) && !self.cut.contains(&to) {
-                self.say(from, to, message);
+            if exists && !self.isolated.contains(&from) && !self.isolated.contains(&to) {
+                self.receive(from, to, message);
             }
         }
     }
@@ -118,20 +123,20 @@ impl Group {
         self.deliver();
     }
 
-    fn beat(&mut self, leader: u64) {
+    fn heartbeat(&mut self, leader: u64) {
         let term = self.raft(leader).term();
         self.timer(leader, Timer::Beat(term));
         self.deliver();
     }
 
     fn propose(&mut self, leader: u64, commands: impl IntoIterator<Item = u64>) {
-        commands.into_iter().for_each(|command| self.ask(leader, Request::Propose(command)));
+        commands.into_iter().for_each(|command| self.request(leader, Request::Propose(command)));
         self.deliver();
     }
 
     /// Returns the commands that a peer has reported as committed, as (index, command).
     fn committed(&self, peer: u64) -> Vec<(u64, u64)> {
-        let committed = self.heard.iter().filter_map(|(by, indication)| match indication {
+        let committed = self.indications.iter().filter_map(|(by, indication)| match indication {
             Indication::Committed { index, command } if *by == peer => Some((*index, *command)),
             _ => None,
         });
@@ -140,7 +145,7 @@ impl Group {
 
     /// Returns a peer's indications since the last call, and clears those of all peers.
     fn reports(&mut self, peer: u64) -> Vec<Indication<u64>> {
-        let heard = std::mem::take(&mut self.heard);
-        heard.into_iter().filter(|(by, _)| *by == peer).map(|(_, indication)| indication).collect()
+        let indications = std::mem::take(&mut self.indications);
+        indications.into_iter().filter(|(by, _)| *by == peer).map(|(_, indication)| indication).collect()
     }
 }

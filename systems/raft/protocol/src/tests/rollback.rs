@@ -5,14 +5,14 @@ use super::*;
 /// Entry 7 is committed at members 1 and 2 only. Member 2 is rolled back to before it, and 3 stands for election while
 /// 1 cannot be reached.
 fn election_after_a_rollback(guarded: bool) -> Group {
-    let mut group = Group::led(3);
+    let mut group = Group::with_leader(3);
     let copy = group.peer(2).host.disk.borrow().clone();
-    group.cut.insert(3);
+    group.isolated.insert(3);
     group.propose(1, [7]);
     assert_eq!(group.committed(1).len(), 1);
     *group.peer(2).host.disk.borrow_mut() = copy;
-    group.cut = [1].into();
-    group.heard.retain(|(peer, _)| *peer != 2);
+    group.isolated = [1].into();
+    group.indications.retain(|(peer, _)| *peer != 2);
     group.boot(2);
     if guarded {
         // As recorded at a start that reports the rollback.
@@ -31,13 +31,13 @@ fn without_the_guard_a_rolled_back_member_elects_a_leader_that_lacks_a_committed
 }
 
 #[test]
-fn with_the_guard_it_votes_only_for_a_log_as_long_as_all_others() {
+fn with_the_guard_a_rolled_back_member_votes_only_for_an_up_to_date_log() {
     let mut group = election_after_a_rollback(true);
     assert_ne!(group.raft(3).role(), Role::Leader);
-    group.cut.clear();
+    group.isolated.clear();
     for _ in 0..3 {
         [2, 3, 1].into_iter().for_each(|peer| group.elect(peer));
-        (1..=3).for_each(|peer| group.beat(peer));
+        (1..=3).for_each(|peer| group.heartbeat(peer));
     }
     for peer in [2, 3] {
         assert_eq!(group.committed(peer), group.committed(1));

@@ -83,7 +83,7 @@ fn elected(events: &[Event]) -> Result<BTreeMap<String, u64>, String> {
 }
 
 #[test]
-fn whatever_fails_a_term_has_one_leader_and_all_agree_in_the_end() {
+fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
     let mut elections = 0;
     for seed in 0..SEEDS {
         let (outcome, events) = elect(seed, DiskFate::Kept);
@@ -92,19 +92,19 @@ fn whatever_fails_a_term_has_one_leader_and_all_agree_in_the_end() {
         assert_eq!(outcome, Outcome::Completed, "seed {seed}");
         assert!(!events.iter().any(|event| event.name == "Misbehaved"), "seed {seed}");
     }
-    assert!(elections as u64 > 3 * SEEDS, "the faults make work for voters: {elections} elections");
+    assert!(elections as u64 > 3 * SEEDS, "the faults must cause elections: {elections} elections");
 }
 
 /// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
 #[test]
-fn a_peer_that_forgets_its_vote_makes_a_second_leader() {
+fn a_lost_vote_can_elect_a_second_leader() {
     let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, DiskFate::Lost).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }
 
 /// Every state is exited before the next one is entered.
 #[test]
-fn the_trace_tells_every_change_of_state() {
+fn the_trace_records_every_state_change() {
     let (_, events) = elect(7, DiskFate::Kept);
     let mut states: BTreeMap<u64, String> = BTreeMap::new();
     for event in &events {

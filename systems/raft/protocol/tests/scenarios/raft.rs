@@ -17,16 +17,16 @@ const SEEDS: u64 = 120;
 const FAULTS_END: f64 = 20.0;
 
 /// The minimum election timeout in scenarios with frequent elections.
-const PATIENCE: Duration = Duration::from_millis(40);
+const ELECTION_TIMEOUT: Duration = Duration::from_millis(40);
 
-struct Shown {
+struct RunResult {
     outcome: Outcome,
     violations: Vec<Violation>,
     events: Vec<Event>,
 }
 
 /// The fault plan and parameters generated from a seed.
-struct Weather {
+struct Scenario {
     peers: u32,
     plan: Plan,
     parameters: Parameters,
@@ -44,17 +44,17 @@ impl Faults<'_> {
         self.plan.faults.push(Timed { at: Duration::from_secs_f64(seconds), fault });
     }
 
-    fn ask_all(&mut self, seconds: f64, text: String) {
+    fn request_all(&mut self, seconds: f64, text: String) {
         self.at(seconds, Fault::Request { peers: Peers::All, text });
     }
 
-    fn somebody(&mut self) -> u32 {
+    fn random_peer(&mut self) -> u32 {
         1 + self.rng.below(self.peers.into()) as u32
     }
 
     /// Crashes and restarts a random peer. Only a fixed minority ever loses its disk: a quorum must stay intact.
     fn crash(&mut self, start: f64, length: f64, loses_disk: f64) {
-        let peerid = self.somebody();
+        let peerid = self.random_peer();
         let is_lost = peerid <= (self.peers - 1) / 2 && self.rng.chance(loses_disk);
         let peers = Peers::Numbers(vec![peerid]);
         self.at(start, Fault::Crash { peers: peers.clone() });
@@ -68,8 +68,8 @@ impl Faults<'_> {
         self.at(start + length, Fault::Heal);
     }
 
-    fn anything(&mut self, start: f64, length: f64) {
-        let (who, other) = (self.somebody(), self.somebody());
+    fn random_fault(&mut self, start: f64, length: f64) {
+        let (who, other) = (self.random_peer(), self.random_peer());
         let [peers, others] = [who, other].map(|peerid| Peers::Numbers(vec![peerid]));
         match self.rng.below(8) {
             0..=2 => self.crash(start, length, 0.6),
@@ -86,7 +86,7 @@ impl Faults<'_> {
                 let both = self.rng.chance(0.5);
                 self.at(start, Fault::Cut { from: peers, to: others, both });
             }
-            6 => self.ask_all(start, format!("hand over to {who}")),
+            6 => self.request_all(start, format!("hand over to {who}")),
             _ => self.partition(start, length),
         }
     }
@@ -101,17 +101,17 @@ impl Faults<'_> {
 }
 
 /// Generates ten faults of random kinds on a lossy network.
-fn mixed(rng: &mut Rng) -> Weather {
+fn mixed(rng: &mut Rng) -> Scenario {
     let peers = 3 + rng.below(5) as u32;
     let mut faults = Faults { rng, peers, plan: Plan::default() };
-    faults.ask_all(0.01, "found".into());
+    faults.request_all(0.01, "found".into());
     for read in 0..40 {
         let at = 0.3 + faults.rng.unit() * FAULTS_END;
-        faults.ask_all(at, format!("read {read}"));
+        faults.request_all(at, format!("read {read}"));
     }
     for _ in 0..10 {
         let (start, length) = (0.5 + faults.rng.unit() * 15.0, 0.1 + faults.rng.unit() * 4.0);
-        faults.anything(start, length);
+        faults.random_fault(start, length);
     }
     let mut plan = faults.end();
     plan.network.conditions = Conditions {
@@ -128,31 +128,31 @@ fn mixed(rng: &mut Rng) -> Weather {
         ("create_every", Value::Span(Duration::from_millis(50 + rng.below(300)))),
         ("compact_every", Value::Count(5 + rng.below(60))),
     ];
-    weather(rng, peers, plan, parameters.into())
+    scenario(rng, peers, plan, parameters.into())
 }
 
 /// Generates a crash and a partition four times a second, with message delays above the election timeout. This causes
 /// frequent elections and partially replicated entries.
-fn stormy(rng: &mut Rng) -> Weather {
+fn frequent_elections(rng: &mut Rng) -> Scenario {
     let peers = 3 + 2 * rng.below(2) as u32;
     let mut faults = Faults { rng, peers, plan: Plan::default() };
-    faults.ask_all(0.01, "found".into());
+    faults.request_all(0.01, "found".into());
     let (mut start, every) = (0.2, 0.25);
     while start < FAULTS_END - 3.0 {
         let [one, two, three] = [(); 3].map(|()| faults.rng.unit());
         faults.partition(start, every * (0.5 + two));
-        faults.ask_all(start + every * three, "campaign".into());
+        faults.request_all(start + every * three, "campaign".into());
         faults.crash(start + every * one, 0.001 + 0.1 * two * two, 0.03);
         start += every;
     }
     let mut plan = faults.end();
-    plan.network = delaying();
+    plan.network = delaying_network();
     plan.disk.latency = Duration::from_millis(rng.below(3));
-    weather(rng, peers, plan, impatient().into())
+    scenario(rng, peers, plan, short_timeouts().into())
 }
 
 /// A network that delays 30 % of the messages for longer than the election timeout.
-fn delaying() -> Network {
+fn delaying_network() -> Network {
     let reordering_by = Duration::from_millis(200);
     Network {
         latency: Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(9) },
@@ -161,25 +161,25 @@ fn delaying() -> Network {
 }
 
 /// Parameters for a short election timeout and one entry per message.
-fn impatient() -> [(&'static str, Value); 3] {
+fn short_timeouts() -> [(&'static str, Value); 3] {
     [
-        ("timeout", Value::Span(PATIENCE)),
+        ("timeout", Value::Span(ELECTION_TIMEOUT)),
         ("create_every", Value::Span(Duration::from_millis(100))),
         ("batch_bytes", Value::Count(6)),
     ]
 }
 
-fn weather(rng: &mut Rng, peers: u32, plan: Plan, mut parameters: BTreeMap<&str, Value>) -> Weather {
+fn scenario(rng: &mut Rng, peers: u32, plan: Plan, mut parameters: BTreeMap<&str, Value>) -> Scenario {
     let lines: Vec<u64> = (0..peers).map(|_| 10 + rng.below(60)).collect();
     parameters.insert("peers", Value::Count(peers.into()));
     parameters.insert("lines", Value::PerPeer(lines.into()));
     let parameters = Parameters(parameters.into_iter().map(|(name, value)| (name.to_string(), value)).collect());
-    Weather { peers, plan, parameters }
+    Scenario { peers, plan, parameters }
 }
 
-fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<ReplicatedLog, Vec<Event>> {
-    let Weather { peers, plan, mut parameters } = weather;
-    parameters.0.insert("flaw".into(), Value::Text(flaw.into()));
+fn simulation(seed: u64, bug: &str, scenario: Scenario) -> Simulation<ReplicatedLog, Vec<Event>> {
+    let Scenario { peers, plan, mut parameters } = scenario;
+    parameters.0.insert("flaw".into(), Value::Text(bug.into()));
     let settings = Settings {
         topology: Topology::Full,
         plan,
@@ -192,15 +192,15 @@ fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<ReplicatedL
     Simulation::checked(config, settings, &Checks::new(ReplicatedLog::properties()), Vec::new()).unwrap()
 }
 
-fn finish(mut simulation: Simulation<ReplicatedLog, Vec<Event>>) -> Shown {
+fn finish(mut simulation: Simulation<ReplicatedLog, Vec<Event>>) -> RunResult {
     let report = simulation.run();
-    Shown { outcome: report.outcome, violations: report.violations, events: simulation.into_sink() }
+    RunResult { outcome: report.outcome, violations: report.violations, events: simulation.into_sink() }
 }
 
-fn run(seed: u64, flaw: &str) -> Shown {
+fn run(seed: u64, bug: &str) -> RunResult {
     let mut rng = Rng::new(seed);
-    let weather = if seed.is_multiple_of(2) { mixed(&mut rng) } else { stormy(&mut rng) };
-    finish(simulation(seed, flaw, weather))
+    let scenario = if seed.is_multiple_of(2) { mixed(&mut rng) } else { frequent_elections(&mut rng) };
+    finish(simulation(seed, bug, scenario))
 }
 
 /// An adversary that watches the peers. It isolates each leader at or soon after its election and reconnects the
@@ -218,18 +218,18 @@ struct Nemesis {
 }
 
 impl Nemesis {
-    fn new(seed: u64, flaw: &str) -> Self {
+    fn new(seed: u64, bug: &str) -> Self {
         let mut rng = Rng::new(seed);
         let peers = 3;
         let mut faults = Faults { rng: &mut rng, peers, plan: Plan::default() };
-        faults.ask_all(0.01, "found".into());
+        faults.request_all(0.01, "found".into());
         let mut plan = faults.end();
-        (plan.network, plan.disk.latency) = (delaying(), Duration::ZERO);
-        let mut weather = weather(&mut rng, peers, plan, impatient().into());
+        (plan.network, plan.disk.latency) = (delaying_network(), Duration::ZERO);
+        let mut scenario = scenario(&mut rng, peers, plan, short_timeouts().into());
         // Enough entries for the run to outlast the nemesis.
-        weather.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
+        scenario.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
         Self {
-            simulation: simulation(seed, flaw, weather),
+            simulation: simulation(seed, bug, scenario),
             rng,
             now: Duration::ZERO,
             acted: Duration::ZERO,
@@ -238,7 +238,7 @@ impl Nemesis {
         }
     }
 
-    fn hunt(mut self) -> Shown {
+    fn run(mut self) -> RunResult {
         while self.now < Duration::from_secs_f64(FAULTS_END / 2.0) {
             self.now += Duration::from_millis(1);
             if self.simulation.run_until(Instant::ZERO + self.now).is_some() {
@@ -248,7 +248,7 @@ impl Nemesis {
             self.plans = later;
             let due: Vec<(Duration, Fault)> = due;
             due.into_iter().for_each(|(_, fault)| self.inject(fault));
-            self.look();
+            self.observe();
         }
         for fault in [Fault::Heal, Fault::Resume { peers: Peers::All }] {
             self.inject(fault);
@@ -263,7 +263,7 @@ impl Nemesis {
     }
 
     /// Reacts to new votes and new leaders.
-    fn look(&mut self) {
+    fn observe(&mut self) {
         let peers: Vec<u32> = (1..).take_while(|&peerid| self.simulation.state(peerid).is_some()).collect();
         for &voter in &peers {
             let raft = self.simulation.state(voter).unwrap().raft();
@@ -276,7 +276,7 @@ impl Nemesis {
         let leads = |peerid: &&u32| raft(peerid).role() == Role::Leader;
         let leader = peers.iter().copied().filter(|peerid| leads(&peerid)).max_by_key(|peerid| raft(peerid).term());
         let is_new = leader.is_some_and(|leader| self.seen.insert((0, raft(&leader).term())));
-        if is_new || self.now >= self.acted + 8 * PATIENCE {
+        if is_new || self.now >= self.acted + 8 * ELECTION_TIMEOUT {
             self.acted = self.now;
             match leader {
                 Some(leader) => self.depose(leader, &peers),
@@ -294,7 +294,7 @@ impl Nemesis {
         self.inject(Fault::Restart { peers: peers.clone(), disk });
         if self.rng.chance(0.3) {
             self.inject(Fault::Pause { peers: peers.clone() });
-            self.plans.push((self.now + PATIENCE, Fault::Resume { peers }));
+            self.plans.push((self.now + ELECTION_TIMEOUT, Fault::Resume { peers }));
         }
     }
 
@@ -303,12 +303,12 @@ impl Nemesis {
     fn depose(&mut self, leader: u32, peers: &[u32]) {
         let mut end = self.now + Duration::from_millis(if self.rng.chance(0.5) { 0 } else { self.rng.below(40) });
         if self.rng.chance(0.7) {
-            end += 2 * PATIENCE;
-            for heir in peers.iter().filter(|peerid| **peerid != leader) {
-                let text = format!("hand over to {heir}");
+            end += 2 * ELECTION_TIMEOUT;
+            for successor in peers.iter().filter(|peerid| **peerid != leader) {
+                let text = format!("hand over to {successor}");
                 self.plans.push((end, Fault::Request { peers: Peers::All, text }));
             }
-            end += PATIENCE;
+            end += ELECTION_TIMEOUT;
         }
         let from = Peers::Numbers(vec![leader]);
         self.plans.push((end, Fault::Heal));
@@ -316,8 +316,8 @@ impl Nemesis {
         let [from, to] = [(); 2].map(|()| Peers::Numbers(self.rng.choose(peers).copied().into_iter().collect()));
         let conditions = Conditions { delay: Duration::from_millis(self.rng.below(40)), ..Conditions::default() };
         self.plans.push((end, Fault::Link { from, to, conditions: Some(conditions) }));
-        let urge = self.now + Duration::from_millis(self.rng.below(100));
-        self.plans.push((urge, Fault::Request { peers: Peers::All, text: "campaign".into() }));
+        let campaign_at = self.now + Duration::from_millis(self.rng.below(100));
+        self.plans.push((campaign_at, Fault::Request { peers: Peers::All, text: "campaign".into() }));
     }
 }
 
@@ -349,18 +349,18 @@ fn reads_are_fresh(events: &[Event]) -> usize {
 }
 
 #[test]
-fn whatever_fails_the_log_is_one_and_everything_arrives() {
+fn under_faults_logs_agree_and_every_entry_is_applied() {
     let [mut elections, mut reads, mut snapshots, mut incarnations] = [0; 4];
     for seed in seeds(0..SEEDS) {
-        let shown = run(seed, "none");
-        assert_eq!(shown.violations, [], "seed {seed}");
-        assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");
-        let count = |name: &str| shown.events.iter().filter(|event| event.name == name).count();
+        let result = run(seed, "none");
+        assert_eq!(result.violations, [], "seed {seed}");
+        assert_eq!(result.outcome, Outcome::Completed, "seed {seed}");
+        let count = |name: &str| result.events.iter().filter(|event| event.name == name).count();
         assert_eq!(count("Misbehaved"), 0, "seed {seed}");
-        reads += reads_are_fresh(&shown.events);
+        reads += reads_are_fresh(&result.events);
         elections += count("Elected");
-        snapshots += shown.events.iter().filter(|event| event.text.starts_with("installs a snapshot")).count();
-        incarnations += shown.events.iter().filter(|event| event.text.starts_with("catches up ")).count();
+        snapshots += result.events.iter().filter(|event| event.text.starts_with("installs a snapshot")).count();
+        incarnations += result.events.iter().filter(|event| event.text.starts_with("catches up ")).count();
     }
     // The faults must exercise every part of the protocol.
     let work = [elections, reads, snapshots, incarnations];
@@ -369,34 +369,34 @@ fn whatever_fails_the_log_is_one_and_everything_arrives() {
 }
 
 /// Returns the first of 100 seeds that exposes the bug, and its safety violation.
-fn found(flaw: &str) -> (u64, Violation) {
-    let unsafe_one = |violation: &Violation| violation.property != "everyone_has_all";
-    let shown = |seed| Nemesis::new(seed, flaw).hunt().violations.into_iter().find(unsafe_one);
-    (0..100).find_map(|seed| Some((seed, shown(seed)?))).unwrap_or_else(|| panic!("no seed shows {flaw}"))
+fn find_violation(bug: &str) -> (u64, Violation) {
+    let is_safety_violation = |violation: &Violation| violation.property != "everyone_has_all";
+    let result = |seed| Nemesis::new(seed, bug).run().violations.into_iter().find(is_safety_violation);
+    (0..100).find_map(|seed| Some((seed, result(seed)?))).unwrap_or_else(|| panic!("no seed shows {bug}"))
 }
 
 #[test]
-fn nobody_makes_it_fail() {
+fn the_nemesis_finds_no_violation_without_an_injected_bug() {
     for seed in seeds(0..SEEDS / 2) {
-        let shown = Nemesis::new(seed, "none").hunt();
-        assert_eq!(shown.violations, [], "seed {seed}");
-        assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");
+        let result = Nemesis::new(seed, "none").run();
+        assert_eq!(result.violations, [], "seed {seed}");
+        assert_eq!(result.outcome, Outcome::Completed, "seed {seed}");
     }
 }
 
 #[test]
 fn forgotten_votes_are_found() {
-    let (seed, violation) = found("forgets-votes");
+    let (seed, violation) = find_violation("forgets-votes");
     assert!(violation.property.contains("leader"), "seed {seed}: {violation:?}");
 }
 
 #[test]
 fn counting_old_terms_is_found() {
-    let (seed, violation) = found("counts-old-terms");
+    let (seed, violation) = find_violation("counts-old-terms");
     assert_eq!(violation.property, "leader_lacks_committed", "seed {seed}: {violation:?}");
 }
 
 #[test]
 fn reused_incarnations_are_found() {
-    found("reuses-incarnations");
+    find_violation("reuses-incarnations");
 }
