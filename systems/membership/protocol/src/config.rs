@@ -177,13 +177,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn news_is_passed_on_more_often_the_more_members_there_are() {
+    fn retransmissions_grow_with_the_group_size() {
         let config = Config { spread: 3, ..Config::default() };
         assert_eq!([0, 1, 2, 3, 4, 15, 16, 1_000].map(|members| config.times(members)), [3, 3, 6, 6, 9, 12, 15, 30]);
     }
 
     #[test]
-    fn the_time_of_a_suspicion_grows_with_the_logarithm_of_the_members() {
+    fn the_suspicion_timeout_grows_logarithmically_with_the_group_size() {
         let config = Config::default();
         let plain = Config { lifeguard: Lifeguard::NONE, ..Config::default() };
         let seconds = |members| {
@@ -195,11 +195,15 @@ mod tests {
             [1, 3, 7, 127, 1_023].map(seconds),
             [(3, 18, 0), (6, 36, 1), (9, 54, 3), (21, 126, 3), (30, 180, 3)]
         );
-        assert_eq!(config.suspicion_time(2).after(0), config.suspicion_time(2).min, "nobody could confirm it");
+        assert_eq!(
+            config.suspicion_time(2).after(0),
+            config.suspicion_time(2).min,
+            "no other member could confirm the suspicion"
+        );
     }
 
     #[test]
-    fn what_is_out_of_range_is_named() {
+    fn validation_names_the_field_that_is_out_of_range() {
         assert_eq!(Config::default().check(), Ok(()));
         let field = |config: Config| config.check().unwrap_err().field;
         assert_eq!(field(Config::new(Duration::ZERO)), "period");

@@ -28,7 +28,7 @@ struct QueuedUpdate {
 }
 
 impl QueuedUpdate {
-    fn turn(&self) -> (u32, Reverse<u64>, PeerId) {
+    fn priority(&self) -> (u32, Reverse<u64>, PeerId) {
         (self.times, Reverse(self.number), self.rumor.peer)
     }
 }
@@ -39,35 +39,35 @@ impl DisseminationQueue {
         self.latest += 1;
         let news = QueuedUpdate { rumor, times: 0, number: self.latest };
         if let Some(old) = self.news.insert(rumor.peer, news) {
-            self.turns.remove(&old.turn());
+            self.turns.remove(&old.priority());
         }
-        self.turns.insert(news.turn());
+        self.turns.insert(news.priority());
     }
 
     /// Returns up to `count` updates to piggyback: the least often sent first, and among those the newest. An update is
     /// dropped after `times_max` transmissions.
     pub(super) fn take(&mut self, count: usize, times_max: u32) -> Vec<MembershipUpdate> {
         let taken: Vec<_> = self.turns.iter().copied().take(count).collect();
-        taken.into_iter().filter_map(|turn| self.pass_on(turn, times_max)).collect()
+        taken.into_iter().filter_map(|priority| self.transmit(priority, times_max)).collect()
     }
 
     /// Removes an update that other members already know.
     pub(super) fn drop(&mut self, rumor: MembershipUpdate) {
         if let Some(news) = self.news.get(&rumor.peer).copied().filter(|news| news.rumor == rumor) {
             self.news.remove(&rumor.peer);
-            self.turns.remove(&news.turn());
+            self.turns.remove(&news.priority());
         }
     }
 
-    fn pass_on(&mut self, turn: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<MembershipUpdate> {
-        self.turns.remove(&turn);
-        let news = self.news.get_mut(&turn.2)?;
+    fn transmit(&mut self, priority: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<MembershipUpdate> {
+        self.turns.remove(&priority);
+        let news = self.news.get_mut(&priority.2)?;
         news.times += 1;
         let news = *news;
         if news.times < times_max {
-            self.turns.insert(news.turn());
+            self.turns.insert(news.priority());
         } else {
-            self.news.remove(&turn.2);
+            self.news.remove(&priority.2);
         }
         Some(news.rumor)
     }
@@ -88,37 +88,37 @@ mod tests {
         MembershipUpdate::new(PeerId(peer), MemberState::alive(incarnation))
     }
 
-    fn peers(rumors: &[MembershipUpdate]) -> Vec<u64> {
-        rumors.iter().map(|rumor| rumor.peer.0).collect()
+    fn peers(queue: &[MembershipUpdate]) -> Vec<u64> {
+        queue.iter().map(|rumor| rumor.peer.0).collect()
     }
 
     #[test]
-    fn the_least_told_news_goes_first_and_each_is_told_so_many_times() {
-        let mut rumors = DisseminationQueue::default();
-        (1..=3).for_each(|peer| rumors.put(rumor(peer, 0)));
-        assert_eq!(peers(&rumors.take(2, 3)), [3, 2], "the newest first");
-        assert_eq!(peers(&rumors.take(2, 3)), [1, 3]);
-        rumors.put(rumor(4, 0));
-        assert_eq!(peers(&rumors.take(3, 3)), [4, 2, 1]);
-        let mut told = [0, 2, 2, 2, 1];
-        while rumors.len() > 0 {
-            let taken = rumors.take(2, 3);
+    fn the_least_sent_update_goes_first_until_the_retransmit_limit() {
+        let mut queue = DisseminationQueue::default();
+        (1..=3).for_each(|peer| queue.put(rumor(peer, 0)));
+        assert_eq!(peers(&queue.take(2, 3)), [3, 2], "the newest first");
+        assert_eq!(peers(&queue.take(2, 3)), [1, 3]);
+        queue.put(rumor(4, 0));
+        assert_eq!(peers(&queue.take(3, 3)), [4, 2, 1]);
+        let mut transmissions = [0, 2, 2, 2, 1];
+        while queue.len() > 0 {
+            let taken = queue.take(2, 3);
             assert!(!taken.is_empty());
             for rumor in taken {
-                told[rumor.peer.0 as usize] += 1;
+                transmissions[rumor.peer.0 as usize] += 1;
             }
         }
-        assert_eq!(told, [0, 3, 3, 3, 3]);
+        assert_eq!(transmissions, [0, 3, 3, 3, 3]);
     }
 
     #[test]
-    fn later_news_about_a_peer_takes_the_place_of_earlier() {
-        let mut rumors = DisseminationQueue::default();
-        rumors.put(rumor(1, 0));
-        rumors.take(1, 9);
-        rumors.put(rumor(2, 0));
-        rumors.put(rumor(1, 5));
-        assert_eq!(rumors.take(9, 9), [rumor(1, 5), rumor(2, 0)]);
-        assert_eq!(rumors.len(), 2);
+    fn a_later_update_about_a_peer_replaces_the_earlier_one() {
+        let mut queue = DisseminationQueue::default();
+        queue.put(rumor(1, 0));
+        queue.take(1, 9);
+        queue.put(rumor(2, 0));
+        queue.put(rumor(1, 5));
+        assert_eq!(queue.take(9, 9), [rumor(1, 5), rumor(2, 0)]);
+        assert_eq!(queue.len(), 2);
     }
 }

@@ -13,7 +13,7 @@ use super::phi::{Arrivals, PhiConfig};
 use super::{Body, Config, Cx, Detector, Membership, Timer};
 
 /// Number of checks for late heartbeats per protocol period.
-const LOOKS: u32 = 4;
+const CHECKS_PER_PERIOD: u32 = 4;
 
 /// The state of the heartbeat detector.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -34,7 +34,7 @@ impl Heartbeats {
 
 impl Membership {
     /// Sends heartbeats to this member's successors, and a final one to each former successor.
-    pub(super) fn beat(&mut self, cx: Cx<'_, '_>, watchers: usize) {
+    pub(super) fn send_heartbeats(&mut self, cx: Cx<'_, '_>, watchers: usize) {
         let next: BTreeSet<PeerId> = self.table.after(cx.me).take(watchers).collect();
         let before = std::mem::replace(&mut self.heartbeats.watchers, next.clone());
         for peer in before.difference(&next) {
@@ -58,7 +58,7 @@ impl Membership {
     }
 
     /// Updates the set of monitored predecessors, and suspects those whose heartbeats are late.
-    pub(super) fn watch(&mut self, cx: Cx<'_, '_>) {
+    pub(super) fn check_heartbeats(&mut self, cx: Cx<'_, '_>) {
         let Detector::Heartbeats { watchers, phi } = cx.config.detector else { return };
         let expected: BTreeSet<PeerId> = self.table.before(cx.me).take(watchers).collect();
         self.heartbeats.arrivals.retain(|peer, _| expected.contains(peer));
@@ -72,11 +72,11 @@ impl Membership {
                 self.suspect_unresponsive(cx, peer);
             }
         }
-        self.watch_later(cx);
+        self.schedule_heartbeat_check(cx);
     }
 
-    pub(super) fn watch_later(&self, cx: Cx<'_, '_>) {
-        cx.set_timer(cx.config.period / LOOKS, Timer::Watch(self.epoch));
+    pub(super) fn schedule_heartbeat_check(&self, cx: Cx<'_, '_>) {
+        cx.set_timer(cx.config.period / CHECKS_PER_PERIOD, Timer::Watch(self.epoch));
     }
 
     /// Returns the grace period, which is the time that dissemination takes: 2·log2(N + 1) periods.

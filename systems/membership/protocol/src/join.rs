@@ -5,7 +5,7 @@ use rumormill_core::{Duration, PeerId};
 use super::local_health::Health;
 use super::message::PAGE_MAX;
 use super::{
-    Body, CONTACTS_MAX, Cx, Detector, FRESH_PERIODS, Indication, MemberState, Membership, MembershipUpdate,
+    Body, CONTACTS_MAX, Cx, Detector, Indication, MemberState, Membership, MembershipUpdate, NEW_MEMBER_PERIODS,
     STATES_PER_PERIOD, Stage, Status,
 };
 use super::{DisseminationQueue, ProbeOrder, Table, Timer};
@@ -42,11 +42,11 @@ impl Membership {
         let first = cx.rng.between(Duration::ZERO, cx.config.period);
         cx.set_timer(first, Timer::Period(self.epoch));
         // When many peers join at once, the first state that each receives is incomplete, so it soon syncs again.
-        self.fresh_until = cx.now + cx.config.period * FRESH_PERIODS;
-        self.sync_later(cx);
-        self.reconnect_later(cx);
+        self.fresh_until = cx.now + cx.config.period * NEW_MEMBER_PERIODS;
+        self.schedule_sync(cx);
+        self.schedule_reconnect(cx);
         if let Detector::Heartbeats { .. } = cx.config.detector {
-            self.watch_later(cx);
+            self.schedule_heartbeat_check(cx);
         }
     }
 
@@ -73,13 +73,13 @@ impl Membership {
         let all: Vec<MembershipUpdate> = [own].into_iter().chain(others).collect();
         let pages = all.chunks(PAGE_MAX);
         let last = pages.len() - 1;
-        for (place, page) in pages.enumerate() {
-            self.send_with(cx, to, Body::State { wants: wants && place == last }, page.to_vec());
+        for (position, page) in pages.enumerate() {
+            self.send_with(cx, to, Body::State { wants: wants && position == last }, page.to_vec());
         }
     }
 
     /// Handles a page of a peer's full state, which completes a pending join.
-    pub(super) fn synchronized(&mut self, cx: Cx<'_, '_>, from: PeerId, wants: bool) {
+    pub(super) fn on_state_page(&mut self, cx: Cx<'_, '_>, from: PeerId, wants: bool) {
         if self.stage == Stage::Joining {
             self.enter(cx);
         }
@@ -96,7 +96,7 @@ impl Membership {
         if let Some(peer) = cx.rng.choose(peers).copied() {
             self.send_state(cx, peer, true);
         }
-        self.sync_later(cx);
+        self.schedule_sync(cx);
     }
 
     /// Partition recovery: contacts a random failed member or forgotten contact. After a partition, that peer is alive
@@ -108,21 +108,21 @@ impl Membership {
         if let Some(peer) = cx.rng.choose(&lost).copied() {
             self.send(cx, peer, Body::Join);
         }
-        self.reconnect_later(cx);
+        self.schedule_reconnect(cx);
     }
 
     fn has_failed(&self, peer: PeerId) -> bool {
         self.table.get(peer).is_some_and(|standing| standing.status == Status::Failed)
     }
 
-    fn sync_later(&self, cx: Cx<'_, '_>) {
-        let usual = cx.config.sync_every;
-        let mean = if cx.now < self.fresh_until { usual.min(cx.config.period * 2) } else { usual };
-        later(cx, mean, Timer::Sync(self.epoch));
+    fn schedule_sync(&self, cx: Cx<'_, '_>) {
+        let interval = cx.config.sync_every;
+        let mean = if cx.now < self.fresh_until { interval.min(cx.config.period * 2) } else { interval };
+        set_jittered_timer(cx, mean, Timer::Sync(self.epoch));
     }
 
-    fn reconnect_later(&self, cx: Cx<'_, '_>) {
-        later(cx, cx.config.reconnect_every, Timer::Reconnect(self.epoch));
+    fn schedule_reconnect(&self, cx: Cx<'_, '_>) {
+        set_jittered_timer(cx, cx.config.reconnect_every, Timer::Reconnect(self.epoch));
     }
 
     /// Leaves the group: notifies a few members, which disseminate the update, and clears all membership state.
@@ -158,7 +158,7 @@ impl Membership {
 }
 
 /// Sets a timer with jitter around `mean`, so that members do not act in step. A zero `mean` sets none.
-fn later(cx: Cx<'_, '_>, mean: Duration, timer: Timer) {
+fn set_jittered_timer(cx: Cx<'_, '_>, mean: Duration, timer: Timer) {
     if !mean.is_zero() {
         let after = cx.rng.between(mean / 2, mean * 3 / 2);
         cx.set_timer(after, timer);

@@ -60,7 +60,7 @@ const KEY: &[u8] = b"incarnation";
 const CONTACTS_MAX: usize = 64;
 
 /// Number of periods for which a member counts as new after joining.
-const FRESH_PERIODS: u32 = 4;
+const NEW_MEMBER_PERIODS: u32 = 4;
 
 /// Maximum number of full states that a member sends per period. A joining peer that gets none retries.
 const STATES_PER_PERIOD: u32 = 64;
@@ -200,7 +200,7 @@ impl Protocol for Membership {
         if from == cx.me {
             return;
         }
-        if let Err(why) = message.is_sound() {
+        if let Err(why) = message.validate() {
             return cx.indicate(Indication::Misbehaved { peer: from, why });
         }
         match self.stage {
@@ -209,19 +209,19 @@ impl Protocol for Membership {
             Stage::Joining | Stage::Inside => {}
         }
         if let Some(incarnation) = message.incarnation {
-            self.hear(cx, from, MembershipUpdate::new(from, MemberState::alive(incarnation)));
+            self.handle_update(cx, from, MembershipUpdate::new(from, MemberState::alive(incarnation)));
         }
         match message.body {
             Body::State { .. } => self.handle_state_update(cx, from, message.rumors),
-            _ => message.rumors.into_iter().for_each(|rumor| self.hear(cx, from, rumor)),
+            _ => message.rumors.into_iter().for_each(|update| self.handle_update(cx, from, update)),
         }
         match message.body {
             Body::Ping { number } => self.send(cx, from, Body::Ack { number, of: cx.me }),
-            Body::Ack { number, of } => self.acknowledged(cx, from, number, of),
+            Body::Ack { number, of } => self.on_ack(cx, from, number, of),
             Body::PingReq { number, target } => self.relay(cx, from, number, target),
-            Body::Nack { number } => self.no_answer_elsewhere(from, number),
+            Body::Nack { number } => self.on_nack(from, number),
             Body::Join => self.send_state(cx, from, true),
-            Body::State { wants } => self.synchronized(cx, from, wants),
+            Body::State { wants } => self.on_state_page(cx, from, wants),
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
@@ -235,13 +235,13 @@ impl Protocol for Membership {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Period(epoch) if epoch == self.epoch => self.period(cx),
-            Timer::Watch(epoch) if epoch == self.epoch => self.watch(cx),
+            Timer::Watch(epoch) if epoch == self.epoch => self.check_heartbeats(cx),
             Timer::Sync(epoch) if epoch == self.epoch => self.sync(cx),
             Timer::Reconnect(epoch) if epoch == self.epoch => self.reconnect(cx),
             Timer::Period(_) | Timer::Watch(_) | Timer::Sync(_) | Timer::Reconnect(_) => {}
-            Timer::Unanswered(number) => self.unanswered(cx, number),
-            Timer::Relay(number) => self.relay_unanswered(cx, number),
-            Timer::Suspicion { peer, incarnation } => self.suspicion_over(cx, peer, incarnation),
+            Timer::Unanswered(number) => self.on_ping_timeout(cx, number),
+            Timer::Relay(number) => self.on_nack_timeout(cx, number),
+            Timer::Suspicion { peer, incarnation } => self.on_suspicion_timeout(cx, peer, incarnation),
         }
     }
 

@@ -33,8 +33,8 @@ impl Health {
         Self { score: 0, limit }
     }
 
-    pub(super) fn note(&mut self, sign: HealthEvent) {
-        let score = match sign {
+    pub(super) fn note(&mut self, event: HealthEvent) {
+        let score = match event {
             HealthEvent::Answered => self.score.saturating_sub(1),
             HealthEvent::Unanswered | HealthEvent::Refuted => self.score.saturating_add(1),
             HealthEvent::MissedNacks(count) => self.score.saturating_add(count),
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_in_trouble_waits_longer_and_recovers() {
+    fn an_unhealthy_member_waits_longer_and_recovers() {
         let mut health = Health::new(8);
         let second = Duration::from_secs(1);
         health.note(HealthEvent::Answered);
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_limit_there_is_no_multiplier() {
+    fn a_limit_of_zero_disables_the_multiplier() {
         let mut health = Health::new(0);
         health.note(HealthEvent::Unanswered);
         assert_eq!(health.stretch(Duration::from_secs(1)), Duration::from_secs(1));

@@ -81,14 +81,14 @@ mod tests {
 
     use super::*;
 
-    fn any_standing() -> impl Strategy<Value = MemberState> {
+    fn any_state() -> impl Strategy<Value = MemberState> {
         let status = prop_oneof![Just(Status::Alive), Just(Status::Suspect), Just(Status::Failed), Just(Status::Left)];
         (0_u32..4, status).prop_map(|(incarnation, status)| MemberState { incarnation, status })
     }
 
     proptest! {
         #[test]
-        fn merging_is_a_join(one in any_standing(), two in any_standing(), three in any_standing()) {
+        fn merging_is_a_lattice_join(one in any_state(), two in any_state(), three in any_state()) {
             prop_assert_eq!(one.merge(one), one);
             prop_assert_eq!(one.merge(two), two.merge(one));
             prop_assert_eq!(one.merge(two).merge(three), one.merge(two.merge(three)));
@@ -98,7 +98,7 @@ mod tests {
 
     /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation to allow rejoining.
     #[test]
-    fn the_papers_order_of_preference_holds() {
+    fn states_follow_the_papers_precedence() {
         let of = |incarnation, status| MemberState { incarnation, status };
         let beats = |winner: MemberState, loser: MemberState| winner != loser && winner.merge(loser) == winner;
         for incarnation in 1..4 {

@@ -94,12 +94,12 @@ pub enum Body {
 
 impl Message {
     /// Checks that a correct member could have sent this message.
-    pub(super) fn is_sound(&self) -> Result<(), &'static str> {
+    pub(super) fn validate(&self) -> Result<(), &'static str> {
         let most = if matches!(self.body, Body::State { .. }) { PAGE_MAX } else { PIGGYBACK_MAX };
         if self.rumors.len() > most {
             return Err("too many updates in one message");
         }
-        if self.rumors.iter().any(|rumor| rumor.by == Some(rumor.peer)) {
+        if self.rumors.iter().any(|update| update.by == Some(update.peer)) {
             return Err("a member that suspects itself");
         }
         Ok(())
@@ -128,9 +128,9 @@ impl Wire for Message {
             Body::Ack { of: peer, .. } | Body::PingReq { target: peer, .. } => visit(peer),
             _ => {}
         }
-        for rumor in &self.rumors {
-            visit(rumor.peer);
-            rumor.by.into_iter().for_each(&mut *visit);
+        for update in &self.rumors {
+            visit(update.peer);
+            update.by.into_iter().for_each(&mut *visit);
         }
     }
 

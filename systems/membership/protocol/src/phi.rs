@@ -106,7 +106,7 @@ mod tests {
 
     /// Compares with tabulated tail probabilities of the normal distribution, to six digits.
     #[test]
-    fn phi_is_the_closed_form() {
+    fn phi_matches_the_tail_of_the_normal_distribution() {
         let tails = [
             (0.0, 0.5),
             (1.0, 0.158_655_254),
@@ -121,14 +121,14 @@ mod tests {
             let ours = phi(10.0 + 2.0 * z, 10.0, 2.0);
             assert!((ours - expected).abs() < 1e-6, "{z}: {ours} for {expected}");
         }
-        assert_eq!(phi(0.0, 100.0, 1.0), 0.0, "it came the moment before");
+        assert_eq!(phi(0.0, 100.0, 1.0), 0.0, "a heartbeat has just arrived");
     }
 
     #[test]
-    fn phi_goes_on_where_probabilities_end() {
+    fn phi_stays_monotonic_and_finite_where_the_probability_underflows() {
         let steps: Vec<f64> = (0..2_000).map(|step| phi(1.0 + f64::from(step) * 0.1, 1.0, 1.0)).collect();
-        assert!(steps.windows(2).all(|pair| pair[0] <= pair[1]), "it only grows");
-        assert!(steps.windows(2).all(|pair| pair[1] - pair[0] < 10.0), "without a leap");
+        assert!(steps.windows(2).all(|pair| pair[0] <= pair[1]), "phi is monotonic");
+        assert!(steps.windows(2).all(|pair| pair[1] - pair[0] < 10.0), "phi is continuous");
         assert!(phi(1e9, 1.0, 1e-3).is_finite());
     }
 
@@ -163,7 +163,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn phi_is_a_number_and_the_window_is_bounded(
+        fn phi_is_finite_and_the_window_is_bounded(
             beats in prop::collection::vec(0_u64..10_000_000_000, 0..300),
             silence in 0_u64..1_000_000_000_000,
             window in 4_usize..64,

@@ -13,7 +13,7 @@ use super::{Body, Config, Cx, Detector, Indication, Membership, Stage, Timer};
 const RELAYS_MAX: usize = 256;
 
 /// Number of contacts to which a joining member repeats its request in each period.
-const ASKED_TO_JOIN: usize = 2;
+const JOIN_FANOUT: usize = 2;
 
 /// This period's probe, until it is acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -43,17 +43,17 @@ pub(super) struct Relay {
 impl Membership {
     /// Ends a protocol period and starts the next.
     pub(super) fn period(&mut self, cx: Cx<'_, '_>) {
-        self.conclude(cx);
+        self.finish_probe(cx);
         self.states = 0;
         let period = self.health.stretch(cx.config.period);
         self.relays.retain(|_, relay| cx.now.since(relay.since) < period);
         self.table.forget_before(Instant::ZERO + cx.now.since(Instant::ZERO + cx.config.remember));
         if self.stage == Stage::Joining {
-            self.request_join(cx, ASKED_TO_JOIN);
+            self.request_join(cx, JOIN_FANOUT);
         }
         match cx.config.detector {
             Detector::Probes => self.probe_next(cx),
-            Detector::Heartbeats { watchers, .. } => self.beat(cx, watchers),
+            Detector::Heartbeats { watchers, .. } => self.send_heartbeats(cx, watchers),
         }
         cx.set_timer(period, Timer::Period(self.epoch));
     }
@@ -67,7 +67,7 @@ impl Membership {
     }
 
     /// Handles the timeout of a direct ping by sending ping-reqs.
-    pub(super) fn unanswered(&mut self, cx: Cx<'_, '_>, number: u32) {
+    pub(super) fn on_ping_timeout(&mut self, cx: Cx<'_, '_>, number: u32) {
         let Some(probe) = self.probe.as_mut().filter(|probe| probe.number == number) else { return };
         let target = probe.target;
         // Sample one extra member, because the sample may include the target.
@@ -79,7 +79,7 @@ impl Membership {
     }
 
     /// Handles an ack for this member's probe, or forwards one for an indirect ping.
-    pub(super) fn acknowledged(&mut self, cx: Cx<'_, '_>, from: PeerId, number: u32, of: PeerId) {
+    pub(super) fn on_ack(&mut self, cx: Cx<'_, '_>, from: PeerId, number: u32, of: PeerId) {
         let is_answer =
             |probe: &Probe| probe.number == number && probe.target == of && (from == of || probe.asked.contains(&from));
         if self.probe.as_ref().is_some_and(is_answer) {
@@ -94,7 +94,7 @@ impl Membership {
     }
 
     /// Handles a nack: its sender is alive, but has no ack from the target.
-    pub(super) fn no_answer_elsewhere(&mut self, from: PeerId, number: u32) {
+    pub(super) fn on_nack(&mut self, from: PeerId, number: u32) {
         let Some(probe) = self.probe.as_mut().filter(|probe| probe.number == number) else { return };
         if probe.asked.contains(&from) && !probe.nacks.contains(&from) {
             probe.nacks.push(from);
@@ -102,7 +102,7 @@ impl Membership {
     }
 
     /// At the end of a period: suspects the probe's target if no ack has arrived.
-    fn conclude(&mut self, cx: Cx<'_, '_>) {
+    fn finish_probe(&mut self, cx: Cx<'_, '_>) {
         let Some(probe) = self.probe.take() else { return };
         self.health.note(HealthEvent::Unanswered);
         if cx.config.has_nacks() {
@@ -138,7 +138,7 @@ impl Membership {
     }
 
     /// Sends a nack for an indirect ping that is still unanswered. A late ack is forwarded anyway.
-    pub(super) fn relay_unanswered(&mut self, cx: Cx<'_, '_>, number: u32) {
+    pub(super) fn on_nack_timeout(&mut self, cx: Cx<'_, '_>, number: u32) {
         if let Some(relay) = self.relays.get(&number).copied().filter(|_| self.is_active()) {
             self.send(cx, relay.origin, Body::Nack { number: relay.number });
         }

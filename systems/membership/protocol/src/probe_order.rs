@@ -24,14 +24,14 @@ impl ProbeOrder {
     }
 
     pub(super) fn remove(&mut self, peer: PeerId) {
-        let Some(place) = self.order.iter().position(|&other| other == peer) else { return };
+        let Some(position) = self.order.iter().position(|&other| other == peer) else { return };
         // Order matters only in that every other member must stay on its side of `next`.
-        if place < self.next {
+        if position < self.next {
             self.next -= 1;
-            self.order.swap(place, self.next);
+            self.order.swap(position, self.next);
             self.order.swap_remove(self.next);
         } else {
-            self.order.swap_remove(place);
+            self.order.swap_remove(position);
         }
     }
 
@@ -78,7 +78,7 @@ mod tests {
     proptest! {
         /// In a fixed group, at most 2N - 2 other probes separate two probes of a member.
         #[test]
-        fn nobody_waits_longer_than_the_bound(seed: u64, members in 1_u64..40) {
+        fn the_gap_between_probes_of_a_member_is_bounded(seed: u64, members in 1_u64..40) {
             let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(seed));
             (1..=members).for_each(|peer| order.insert(&mut rng, PeerId(peer)));
             let mut last: BTreeMap<PeerId, u64> = BTreeMap::new();
@@ -91,7 +91,7 @@ mod tests {
 
         /// Each member that joins lengthens a pass by one probe.
         #[test]
-        fn whoever_comes_and_goes_the_others_have_their_turn(seed: u64, steps in prop::collection::vec(0_u8..8, 1..400)) {
+        fn every_member_is_probed_despite_joins_and_leaves(seed: u64, steps in prop::collection::vec(0_u8..8, 1..400)) {
             let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(seed));
             let mut waits: BTreeMap<PeerId, u64> = BTreeMap::new();
             let mut came = 0;

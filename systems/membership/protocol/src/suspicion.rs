@@ -50,11 +50,11 @@ impl Suspicion {
 
     /// Records a confirmation. Returns whether it counted and should be disseminated.
     pub(super) fn confirm(&mut self, by: PeerId) -> bool {
-        let is_news = self.confirmations() < self.time.wanted && !self.by.contains(&by);
-        if is_news {
+        let is_new = self.confirmations() < self.time.wanted && !self.by.contains(&by);
+        if is_new {
             self.by.push(by);
         }
-        is_news
+        is_new
     }
 
     pub(super) fn deadline(&self) -> Instant {
@@ -78,7 +78,7 @@ mod tests {
     const TIME: SuspicionTime = SuspicionTime { min: Duration::from_secs(5), max: Duration::from_secs(30), wanted: 3 };
 
     #[test]
-    fn the_time_falls_with_the_logarithm_of_the_confirmations() {
+    fn the_timeout_falls_logarithmically_with_confirmations() {
         // 30 - 25 · log(1 + c) / log(4).
         let expected = [30.0, 17.5, 10.188, 5.0, 5.0];
         for (confirmations, expected) in (0..).zip(expected) {
@@ -90,14 +90,14 @@ mod tests {
     }
 
     #[test]
-    fn only_different_peers_shorten_it_and_only_so_many() {
+    fn only_distinct_confirmations_up_to_the_limit_shorten_the_timeout() {
         let mut suspicion = Suspicion::new(Instant::from_nanos(7), 2, PeerId(1), TIME);
-        assert!(!suspicion.confirm(PeerId(1)), "it said so before");
+        assert!(!suspicion.confirm(PeerId(1)), "the same member cannot confirm its own suspicion");
         assert_eq!(suspicion.deadline(), Instant::from_nanos(7) + TIME.max);
         assert!(suspicion.confirm(PeerId(2)));
         assert!(!suspicion.confirm(PeerId(2)));
         assert!(suspicion.confirm(PeerId(3)) && suspicion.confirm(PeerId(4)));
-        assert!(!suspicion.confirm(PeerId(5)), "enough");
+        assert!(!suspicion.confirm(PeerId(5)), "further confirmations do not count");
         assert_eq!(suspicion.deadline(), Instant::from_nanos(7) + TIME.min);
         assert_eq!(suspicion.first(), Some(PeerId(1)));
     }

@@ -25,19 +25,19 @@ impl Table {
     }
 
     pub(super) fn is_live(&self, peer: PeerId) -> bool {
-        self.get(peer).is_some_and(|standing| standing.status.is_live())
+        self.get(peer).is_some_and(|state| state.status.is_live())
     }
 
     /// Sets a peer's state. Returns false if the table is full.
-    pub(super) fn set(&mut self, now: Instant, peer: PeerId, standing: MemberState, members_max: usize) -> bool {
+    pub(super) fn set(&mut self, now: Instant, peer: PeerId, state: MemberState, members_max: usize) -> bool {
         if !self.peers.contains_key(&peer) && self.peers.len() >= members_max && !self.forget_oldest() {
             return false;
         }
-        self.peers.insert(peer, standing);
+        self.peers.insert(peer, state);
         if let Some(before) = self.gone_at.remove(&peer) {
             self.gone.remove(&(before, peer));
         }
-        if !standing.status.is_live() {
+        if !state.status.is_live() {
             self.gone_at.insert(peer, now);
             self.gone.insert((now, peer));
         }
@@ -70,24 +70,24 @@ impl Table {
 
     /// Returns all entries in ascending order.
     pub(super) fn all(&self) -> impl Iterator<Item = (PeerId, MemberState)> {
-        self.peers.iter().map(|(peer, standing)| (*peer, *standing))
+        self.peers.iter().map(|(peer, state)| (*peer, *state))
     }
 
     /// Returns the current members in ascending order.
     pub(super) fn members(&self) -> impl Iterator<Item = PeerId> {
-        self.all().filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| peer)
+        self.all().filter(|(_, state)| state.status.is_live()).map(|(peer, _)| peer)
     }
 
     /// Returns a peer's successors on the ring of members ordered by ID, nearest first.
     pub(super) fn after(&self, peer: PeerId) -> impl Iterator<Item = PeerId> {
         let (above, below) = (self.peers.range((Excluded(peer), Unbounded)), self.peers.range(..peer));
-        above.chain(below).filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| *peer)
+        above.chain(below).filter(|(_, state)| state.status.is_live()).map(|(peer, _)| *peer)
     }
 
     /// Returns a peer's predecessors on that ring, nearest first.
     pub(super) fn before(&self, peer: PeerId) -> impl Iterator<Item = PeerId> {
         let (below, above) = (self.peers.range(..peer), self.peers.range((Excluded(peer), Unbounded)));
-        below.rev().chain(above.rev()).filter(|(_, standing)| standing.status.is_live()).map(|(peer, _)| *peer)
+        below.rev().chain(above.rev()).filter(|(_, state)| state.status.is_live()).map(|(peer, _)| *peer)
     }
 }
 
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_gone_is_forgotten_in_time() {
+    fn former_members_expire() {
         let mut table = Table::default();
         for peer in 1..=4 {
             table.set(at(0), PeerId(peer), of(Status::Alive), 10);
@@ -121,18 +121,18 @@ mod tests {
     }
 
     #[test]
-    fn there_is_a_place_for_so_many_and_members_keep_theirs() {
+    fn a_full_table_evicts_only_former_members() {
         let mut table = Table::default();
         assert!(table.set(at(0), PeerId(1), of(Status::Alive), 2));
         assert!(table.set(at(0), PeerId(2), of(Status::Failed), 2));
-        assert!(table.set(at(1), PeerId(3), of(Status::Alive), 2), "in the place of 2");
+        assert!(table.set(at(1), PeerId(3), of(Status::Alive), 2), "peer 2 is evicted");
         assert!(!table.set(at(1), PeerId(4), of(Status::Alive), 2));
-        assert!(table.set(at(2), PeerId(1), of(Status::Suspect), 2), "it has one");
+        assert!(table.set(at(2), PeerId(1), of(Status::Suspect), 2), "peer 1 already has an entry");
         assert_eq!(table.all().count(), 2);
     }
 
     #[test]
-    fn members_stand_in_a_circle() {
+    fn successors_and_predecessors_wrap_around_the_ring() {
         let mut table = Table::default();
         for peer in [10, 20, 40, 50] {
             table.set(at(0), PeerId(peer), of(Status::Alive), 10);

@@ -11,10 +11,10 @@ use rumormill_core::{Duration, PeerId};
 
 use super::*;
 
-type One = TestPeer<Membership>;
+type TestMember = TestPeer<Membership>;
 
 /// Returns a member that knows these others, all in incarnation 0, before its first period.
-fn member(others: &[u64], config: Config) -> One {
+fn member(others: &[u64], config: Config) -> TestMember {
     let mut peer = TestPeer::new(Membership::default(), config, PeerId(1), &[]);
     peer.start();
     peer.request(Request::Join { contacts: others.iter().copied().map(PeerId).take(1).collect() });
@@ -30,7 +30,7 @@ fn member(others: &[u64], config: Config) -> One {
 }
 
 /// The default configuration without background synchronization and partition recovery.
-fn usual() -> Config {
+fn quiet_config() -> Config {
     Config { sync_every: Duration::ZERO, reconnect_every: Duration::ZERO, ..Config::default() }
 }
 
@@ -50,7 +50,7 @@ fn gossip(rumors: &[MembershipUpdate]) -> Message {
     Message { incarnation: Some(0), body: Body::Gossip, rumors: rumors.to_vec() }
 }
 
-fn said(body: Body) -> Message {
+fn plain_message(body: Body) -> Message {
     Message { incarnation: Some(0), body, rumors: Vec::new() }
 }
 
@@ -82,7 +82,7 @@ fn timers(effects: &[EffectOf<Membership>]) -> Vec<(Duration, Timer)> {
     timers.collect()
 }
 
-fn misbehaves(peer: &mut One, from: u64, message: Message) {
+fn misbehaves(peer: &mut TestMember, from: u64, message: Message) {
     let effects = peer.message(PeerId(from), message.clone());
     let reported = reported(&effects);
     assert!(matches!(reported.as_slice(), [Indication::Misbehaved { .. }]), "{message:?}: {reported:?}");

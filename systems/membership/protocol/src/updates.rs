@@ -15,13 +15,13 @@ impl Membership {
     /// system as suspect, that update goes first so that the receiver can refute it.
     pub(super) fn piggyback(&mut self, cx: Cx<'_, '_>, to: PeerId) -> Vec<MembershipUpdate> {
         let (count, times) = (cx.config.piggyback, cx.config.times(self.group()));
-        let urgent = self.update_for(to).filter(|rumor| match rumor.standing.status {
+        let urgent = self.update_for(to).filter(|update| match update.standing.status {
             Status::Alive => false,
             Status::Suspect => cx.config.lifeguard.buddy,
             Status::Failed | Status::Left => true,
         });
         let rest = self.rumors.take(count - usize::from(urgent.is_some()), times);
-        let rest = rest.into_iter().filter(|rumor| urgent.is_none() || rumor.peer != to);
+        let rest = rest.into_iter().filter(|update| urgent.is_none() || update.peer != to);
         urgent.into_iter().chain(rest).collect()
     }
 
@@ -33,17 +33,17 @@ impl Membership {
     }
 
     /// Handles a membership update from a peer.
-    pub(super) fn hear(&mut self, cx: Cx<'_, '_>, from: PeerId, rumor: MembershipUpdate) {
-        if rumor.peer == cx.me {
-            return self.refute(cx, from, rumor.standing);
+    pub(super) fn handle_update(&mut self, cx: Cx<'_, '_>, from: PeerId, update: MembershipUpdate) {
+        if update.peer == cx.me {
+            return self.refute(cx, from, update.standing);
         }
-        let by = rumor.by.unwrap_or(from);
-        let known = self.table.get(rumor.peer);
-        if known == Some(rumor.standing) && rumor.standing.status == Status::Suspect {
-            return self.confirm(cx, rumor, by);
+        let by = update.by.unwrap_or(from);
+        let known = self.table.get(update.peer);
+        if known == Some(update.standing) && update.standing.status == Status::Suspect {
+            return self.confirm(cx, update, by);
         }
-        if known.is_none_or(|known| known.merge(rumor.standing) != known) {
-            self.learn(cx, rumor, known, by);
+        if known.is_none_or(|known| known.merge(update.standing) != known) {
+            self.apply_update(cx, update, known, by);
         }
     }
 
@@ -51,28 +51,28 @@ impl Membership {
     /// peers that failed or left are ignored. A live member that the page lists as failed is only notified, so that it
     /// can refute that; if it really has failed, this member's own detector will notice.
     pub(super) fn handle_state_update(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<MembershipUpdate>) {
-        let mut told = 0;
-        for rumor in page {
-            match (rumor.standing.status, self.table.get(rumor.peer)) {
-                (Status::Failed | Status::Left, None) if rumor.peer != cx.me => {}
+        let mut notified = 0;
+        for update in page {
+            match (update.standing.status, self.table.get(update.peer)) {
+                (Status::Failed | Status::Left, None) if update.peer != cx.me => {}
                 (Status::Failed, Some(known)) if known.status.is_live() => {
-                    if known < rumor.standing && told < NOTIFIED_MAX {
-                        told += 1;
-                        self.send_with(cx, rumor.peer, Body::Gossip, vec![rumor]);
+                    if known < update.standing && notified < NOTIFIED_MAX {
+                        notified += 1;
+                        self.send_with(cx, update.peer, Body::Gossip, vec![update]);
                     }
                 }
-                _ => self.hear(cx, from, rumor),
+                _ => self.handle_update(cx, from, update),
             }
             // A new member does not gossip what the group already knows. Updates about the sender or itself may be new.
-            if cx.now < self.fresh_until && rumor.peer != from && rumor.peer != cx.me {
-                self.rumors.drop(rumor);
+            if cx.now < self.fresh_until && update.peer != from && update.peer != cx.me {
+                self.rumors.drop(update);
             }
         }
     }
 
     /// Applies an update that overrides the known state, and queues it for dissemination.
-    fn learn(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, known: Option<MemberState>, by: PeerId) {
-        let MembershipUpdate { peer, standing, .. } = rumor;
+    fn apply_update(&mut self, cx: Cx<'_, '_>, update: MembershipUpdate, known: Option<MemberState>, by: PeerId) {
+        let MembershipUpdate { peer, standing, .. } = update;
         if !self.table.set(cx.now, peer, standing, cx.config.members_max) {
             return;
         }
@@ -99,9 +99,9 @@ impl Membership {
             _ => {}
         }
         self.rumors.put(if standing.status == Status::Suspect {
-            MembershipUpdate { by: Some(by), ..rumor }
+            MembershipUpdate { by: Some(by), ..update }
         } else {
-            rumor
+            update
         });
     }
 
@@ -114,17 +114,17 @@ impl Membership {
     }
 
     /// Handles an independent confirmation of a suspicion: shortens the timeout and disseminates the confirmation.
-    fn confirm(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, by: PeerId) {
-        let Some(suspicion) = self.suspicions.get_mut(&rumor.peer) else { return };
+    fn confirm(&mut self, cx: Cx<'_, '_>, update: MembershipUpdate, by: PeerId) {
+        let Some(suspicion) = self.suspicions.get_mut(&update.peer) else { return };
         if suspicion.confirm(by) {
-            let timer = Timer::Suspicion { peer: rumor.peer, incarnation: suspicion.incarnation };
+            let timer = Timer::Suspicion { peer: update.peer, incarnation: suspicion.incarnation };
             cx.set_timer(suspicion.deadline() - cx.now, timer);
-            self.rumors.put(MembershipUpdate { by: Some(by), ..rumor });
+            self.rumors.put(MembershipUpdate { by: Some(by), ..update });
         }
     }
 
     /// Declares a suspect failed if its deadline has passed. After the clock was set back, the timer is set again.
-    pub(super) fn suspicion_over(&mut self, cx: Cx<'_, '_>, peer: PeerId, incarnation: u32) {
+    pub(super) fn on_suspicion_timeout(&mut self, cx: Cx<'_, '_>, peer: PeerId, incarnation: u32) {
         let Some(suspicion) = self.suspicions.get(&peer).filter(|suspicion| suspicion.incarnation == incarnation)
         else {
             return;
@@ -132,7 +132,7 @@ impl Membership {
         if suspicion.deadline() > cx.now {
             return cx.set_timer(suspicion.deadline() - cx.now, Timer::Suspicion { peer, incarnation });
         }
-        self.hear(cx, cx.me, MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }));
+        self.handle_update(cx, cx.me, MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }));
     }
 
     /// Suspects a peer that did not respond to this member itself.
@@ -141,29 +141,29 @@ impl Membership {
         if !status.is_live() {
             return;
         }
-        let rumor = match cx.config.suspicion {
+        let update = match cx.config.suspicion {
             true => MembershipUpdate::suspect(peer, incarnation, cx.me),
             false => MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }),
         };
-        self.hear(cx, cx.me, rumor);
+        self.handle_update(cx, cx.me, update);
     }
 
     /// Handles a claim about this member, and refutes it with a higher incarnation number unless it is true.
-    fn refute(&mut self, cx: Cx<'_, '_>, from: PeerId, said: MemberState) {
-        if said <= MemberState::alive(self.incarnation) {
+    fn refute(&mut self, cx: Cx<'_, '_>, from: PeerId, claim: MemberState) {
+        if claim <= MemberState::alive(self.incarnation) {
             return;
         }
         // The claim may name a higher incarnation than the current one, which this member had before it lost its disk.
-        let Some(next) = said.incarnation.checked_add(1) else {
+        let Some(next) = claim.incarnation.checked_add(1) else {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,
                 why: "an incarnation number that cannot be incremented",
             });
         };
-        if self.stage == Stage::Inside && said.status != Status::Alive {
+        if self.stage == Stage::Inside && claim.status != Status::Alive {
             self.health.note(HealthEvent::Refuted);
         }
-        cx.note(format_args!("refutes {said} with incarnation {next}"));
+        cx.note(format_args!("refutes {claim} with incarnation {next}"));
         self.incarnation = next;
         self.save_incarnation(cx);
         self.rumors.put(MembershipUpdate::new(cx.me, MemberState::alive(next)));

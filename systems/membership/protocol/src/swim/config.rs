@@ -23,16 +23,16 @@ impl SwimConfig {
     /// Reads `peers` and the optional parameters of `experiments/swim.star`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let has = |name: &str| parameters.0.contains_key(name);
-        let span = |name: &str, usual: Duration| if has(name) { parameters.span(name) } else { Ok(usual) };
-        let flag = |name: &str, usual: bool| if has(name) { parameters.flag(name) } else { Ok(usual) };
-        let number = |name: &str, usual: f64| if has(name) { parameters.number(name) } else { Ok(usual) };
-        let count = |name: &str, usual: u64| if has(name) { parameters.count(name) } else { Ok(usual) };
-        let size = |name: &str, usual: usize| {
-            let count = count(name, usual as u64)?;
+        let span = |name: &str, default: Duration| if has(name) { parameters.span(name) } else { Ok(default) };
+        let flag = |name: &str, default: bool| if has(name) { parameters.flag(name) } else { Ok(default) };
+        let number = |name: &str, default: f64| if has(name) { parameters.number(name) } else { Ok(default) };
+        let count = |name: &str, default: u64| if has(name) { parameters.count(name) } else { Ok(default) };
+        let size = |name: &str, default: usize| {
+            let count = count(name, default as u64)?;
             Ok(usize::try_from(count).unwrap_or(usize::MAX))
         };
-        let small = |name: &str, usual: u32| {
-            let count = count(name, usual.into())?;
+        let small = |name: &str, default: u32| {
+            let count = count(name, default.into())?;
             Ok(u32::try_from(count).unwrap_or(u32::MAX))
         };
         let mut config = Config::new(span("period", Duration::from_secs(1))?);
@@ -56,8 +56,8 @@ impl SwimConfig {
         config.detector = match detector {
             "probes" => Detector::Probes,
             "heartbeats" => {
-                let usual = PhiConfig { deviation_min: config.period / 10, ..PhiConfig::default() };
-                let phi = PhiConfig { threshold: number("threshold", usual.threshold)?, ..usual };
+                let default = PhiConfig { deviation_min: config.period / 10, ..PhiConfig::default() };
+                let phi = PhiConfig { threshold: number("threshold", default.threshold)?, ..default };
                 Detector::Heartbeats { watchers: size("watchers", 4)?, phi }
             }
             _ => return Err(range("detector", "must be probes or heartbeats")),

@@ -92,13 +92,13 @@ impl Launch for Swim {
 
     fn chart() -> Option<Chart> {
         let chart = Chart::new("swim", "joining").state("joining").state("member").state("left");
-        let ways = [
+        let transitions = [
             ("joining", "member", "state"),
             ("joining", "left", "request"),
             ("member", "left", "request"),
             ("left", "joining", "request"),
         ];
-        Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
+        Some(transitions.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
     }
 }
 
@@ -163,10 +163,10 @@ impl Swim {
             cx.indicate(indication);
             belief.into_iter().for_each(|(peer, status)| cx.show_matrix("Membership", peer, status.name()));
         }
-        self.tell(cx);
+        self.trace_changes(cx);
     }
 
-    fn tell(&mut self, cx: &mut Context<'_, Self>) {
+    fn trace_changes(&mut self, cx: &mut Context<'_, Self>) {
         let now = Reported {
             members: Some(self.membership.count() as u64 + u64::from(self.membership.stage() == Stage::Inside)),
             suspects: self.membership.suspects().count() as u64,

@@ -13,7 +13,7 @@ fn any_number() -> impl Strategy<Value = u32> {
     prop_oneof![0_u32..6, any::<u32>()]
 }
 
-fn any_rumor() -> impl Strategy<Value = MembershipUpdate> {
+fn any_update() -> impl Strategy<Value = MembershipUpdate> {
     let status = prop_oneof![Just(Status::Alive), Just(Status::Suspect), Just(Status::Failed), Just(Status::Left)];
     (any_peer(), any_number(), status, prop::option::of(any_peer())).prop_map(|(peer, incarnation, status, by)| {
         MembershipUpdate { peer, standing: MemberState { incarnation, status }, by }
@@ -34,7 +34,7 @@ fn any_body() -> impl Strategy<Value = Body> {
 }
 
 fn any_message() -> impl Strategy<Value = Message> {
-    (prop::option::of(any_number()), any_body(), prop::collection::vec(any_rumor(), 0..12))
+    (prop::option::of(any_number()), any_body(), prop::collection::vec(any_update(), 0..12))
         .prop_map(|(incarnation, body, rumors)| Message { incarnation, body, rumors })
 }
 
@@ -46,7 +46,7 @@ fn encoded(message: &Message) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn every_message_comes_back_from_its_bytes(message in any_message()) {
+    fn messages_round_trip(message in any_message()) {
         let bytes = encoded(&message);
         prop_assert_eq!(message.measure().bytes as usize, bytes.len());
         prop_assert_eq!(Message::decode(&bytes).unwrap(), message);
@@ -54,7 +54,7 @@ proptest! {
 
     /// The probe order, the suspicions and the membership table agree after any messages.
     #[test]
-    fn no_messages_bring_a_member_into_disorder(
+    fn arbitrary_messages_keep_a_members_state_consistent(
         messages in prop::collection::vec((2_u64..9, any_message()), 0..60),
         heartbeats: bool,
     ) {
@@ -77,12 +77,12 @@ proptest! {
             probed.sort_unstable();
             prop_assert_eq!(&probed, &members);
             let suspects: Vec<PeerId> = state.suspects().collect();
-            let standing_so: Vec<PeerId> = members
+            let listed_as_suspect: Vec<PeerId> = members
                 .iter()
                 .copied()
                 .filter(|&peer| state.member_state(peer).unwrap().status == Status::Suspect)
                 .collect();
-            prop_assert_eq!(suspects, standing_so);
+            prop_assert_eq!(suspects, listed_as_suspect);
             prop_assert!(state.table.all().count() <= 20 && !state.is_alive(PeerId(1)));
             prop_assert!(state.incarnation() >= before);
         }
@@ -90,32 +90,32 @@ proptest! {
 
     /// Members that received the same updates agree, regardless of order and duplicates.
     #[test]
-    fn the_order_of_news_does_not_matter(
+    fn the_order_of_updates_does_not_matter(
         rumors in prop::collection::vec((2_u64..6, 0_u32..4, 0_usize..4), 1..20),
         seed: u64,
     ) {
         let status = [Status::Alive, Status::Suspect, Status::Failed, Status::Left];
-        let news: Vec<MembershipUpdate> = rumors
+        let updates: Vec<MembershipUpdate> = rumors
             .into_iter()
-            .map(|(peer, incarnation, place)| {
-                MembershipUpdate::new(PeerId(peer), MemberState { incarnation, status: status[place] })
+            .map(|(peer, incarnation, position)| {
+                MembershipUpdate::new(PeerId(peer), MemberState { incarnation, status: status[position] })
             })
             .collect();
-        let mut shuffled: Vec<MembershipUpdate> = news.iter().chain(&news).copied().collect();
+        let mut shuffled: Vec<MembershipUpdate> = updates.iter().chain(&updates).copied().collect();
         rumormill_core::Rng::new(seed).shuffle(&mut shuffled);
-        let standings = |news: &[MembershipUpdate]| {
-            let mut peer = member(&[9], usual());
-            for rumor in news {
+        let states_after = |updates: &[MembershipUpdate]| {
+            let mut peer = member(&[9], quiet_config());
+            for rumor in updates {
                 peer.message(PeerId(9), gossip(&[*rumor]));
             }
             (2..6).map(|other| peer.state.member_state(PeerId(other))).collect::<Vec<_>>()
         };
-        prop_assert_eq!(standings(&news), standings(&shuffled));
+        prop_assert_eq!(states_after(&updates), states_after(&shuffled));
     }
 }
 
 #[test]
-fn a_full_page_fits_into_a_message_and_no_more_is_taken() {
+fn a_full_page_fits_in_a_message_and_malformed_messages_are_rejected() {
     let far = PeerId(u64::MAX);
     let rumor = |nth: usize| MembershipUpdate::suspect(PeerId(u64::MAX - 1 - nth as u64), u32::MAX, far);
     let page = |count| Message {
@@ -125,7 +125,7 @@ fn a_full_page_fits_into_a_message_and_no_more_is_taken() {
     };
     let bytes = encoded(&page(PAGE_MAX)).len();
     assert!(bytes <= Message::MAX_BYTES, "{bytes}");
-    let mut peer = member(&[2], usual());
+    let mut peer = member(&[2], quiet_config());
     misbehaves(&mut peer, 2, page(PAGE_MAX + 1));
     misbehaves(&mut peer, 2, Message { body: Body::Join, ..page(PIGGYBACK_MAX + 1) });
     misbehaves(&mut peer, 2, gossip(&[suspect(3, 0, 3)]));
@@ -133,7 +133,7 @@ fn a_full_page_fits_into_a_message_and_no_more_is_taken() {
 }
 
 #[test]
-fn a_message_names_everybody_in_it() {
+fn mentions_visits_every_peer_in_a_message() {
     let mut named = Vec::new();
     let message = Message { body: Body::PingReq { number: 1, target: PeerId(5) }, ..gossip(&[suspect(3, 0, 2)]) };
     message.mentions(&mut |peer| named.push(peer.0));

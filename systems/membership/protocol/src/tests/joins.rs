@@ -3,18 +3,18 @@
 use super::*;
 
 #[test]
-fn the_first_of_a_group_is_a_member_at_once() {
-    let mut peer = member(&[], usual());
+fn a_peer_without_contacts_joins_immediately() {
+    let mut peer = member(&[], quiet_config());
     assert_eq!(peer.state.count(), 0);
     let epoch = peer.state.epoch;
     assert!(sent(&peer.timer(Timer::Period(epoch))).is_empty());
 }
 
 #[test]
-fn who_joins_asks_until_it_gets_an_answer() {
-    let mut peer = TestPeer::new(Membership::default(), usual(), PeerId(1), &[]);
+fn a_joining_peer_retries_until_it_receives_a_state() {
+    let mut peer = TestPeer::new(Membership::default(), quiet_config(), PeerId(1), &[]);
     peer.start();
-    assert!(peer.message(PeerId(2), said(Body::Ping { number: 1 })).is_empty(), "it was not asked to join");
+    assert!(peer.message(PeerId(2), plain_message(Body::Ping { number: 1 })).is_empty(), "it was not asked to join");
     let effects = peer.request(Request::Join { contacts: vec![PeerId(2), PeerId(1), PeerId(2)] });
     assert_eq!(bodies(&effects), [(2, Body::Join)]);
     let epoch = peer.state.epoch;
@@ -28,8 +28,8 @@ fn who_joins_asks_until_it_gets_an_answer() {
             other => panic!("{other:?}"),
         })
         .collect();
-    assert_eq!(joined, [2, 3, 1], "of itself last");
-    assert_eq!(peer.state.member_state(PeerId(4)), None, "that may be long ago");
+    assert_eq!(joined, [2, 3, 1], "its own join is reported last");
+    assert_eq!(peer.state.member_state(PeerId(4)), None, "unknown failed peers are ignored");
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!(answer.body, Body::State { wants: false });
     assert_eq!(answer.rumors, [alive(1, 0), alive(2, 3), alive(3, 0)]);
@@ -37,13 +37,13 @@ fn who_joins_asks_until_it_gets_an_answer() {
 }
 
 #[test]
-fn a_large_state_takes_several_messages_and_only_the_last_asks_back() {
-    let mut peer = member(&[2], usual());
+fn a_large_state_is_paged_and_only_the_last_page_requests_a_reply() {
+    let mut peer = member(&[2], quiet_config());
     for base in 0..30 {
         let crowd: Vec<MembershipUpdate> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
         peer.message(PeerId(2), gossip(&crowd));
     }
-    let pages = sent(&peer.message(PeerId(2), said(Body::Join)));
+    let pages = sent(&peer.message(PeerId(2), plain_message(Body::Join)));
     let sizes: Vec<usize> = pages.iter().map(|(_, page)| page.rumors.len()).collect();
     assert_eq!(sizes, [512, 512, 478]);
     let wants: Vec<Body> = pages.iter().map(|(_, page)| page.body).collect();
@@ -51,31 +51,31 @@ fn a_large_state_takes_several_messages_and_only_the_last_asks_back() {
 }
 
 #[test]
-fn states_are_not_sent_without_end() {
-    let mut peer = member(&[2], usual());
-    let answered = (0..1_000).filter(|_| !sent(&peer.message(PeerId(2), said(Body::Join))).is_empty()).count();
+fn full_states_are_rate_limited() {
+    let mut peer = member(&[2], quiet_config());
+    let answered = (0..1_000).filter(|_| !sent(&peer.message(PeerId(2), plain_message(Body::Join))).is_empty()).count();
     assert_eq!(answered, 64);
     let epoch = peer.state.epoch;
     peer.timer(Timer::Period(epoch));
-    assert_eq!(sent(&peer.message(PeerId(2), said(Body::Join))).len(), 1, "in the next period");
+    assert_eq!(sent(&peer.message(PeerId(2), plain_message(Body::Join))).len(), 1, "in the next period");
 }
 
 #[test]
-fn whoever_failed_elsewhere_is_told_so_and_may_refute_it() {
-    let mut peer = member(&[2, 3], usual());
+fn a_member_listed_as_failed_in_a_state_is_notified_and_can_refute_it() {
+    let mut peer = member(&[2, 3], quiet_config());
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0), failed(9, 0)]) };
     let effects = peer.message(PeerId(2), state);
-    assert!(reported(&effects).is_empty(), "here it is up");
+    assert!(reported(&effects).is_empty(), "the member is alive in this view");
     let [(3, told)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!((told.body, &told.rumors[..]), (Body::Gossip, &[failed(3, 0)][..]));
-    peer.message(PeerId(3), Message { incarnation: Some(1), ..said(Body::Gossip) });
+    peer.message(PeerId(3), Message { incarnation: Some(1), ..plain_message(Body::Gossip) });
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0)]) };
     assert!(sent(&peer.message(PeerId(2), state)).is_empty(), "it has refuted that");
 }
 
 #[test]
-fn who_leaves_says_so_and_may_come_back() {
-    let mut peer = member(&[2, 3, 4, 5, 6, 7], usual());
+fn a_member_announces_its_leave_and_can_rejoin() {
+    let mut peer = member(&[2, 3, 4, 5, 6, 7], quiet_config());
     let effects = peer.request(Request::Leave);
     assert_eq!(reported(&effects), [Indication::Left { peer: PeerId(1) }]);
     let told = sent(&effects);
@@ -83,28 +83,28 @@ fn who_leaves_says_so_and_may_come_back() {
     let left = MembershipUpdate::new(PeerId(1), MemberState { incarnation: 0, status: Status::Left });
     assert!(told.iter().all(|(_, message)| message.rumors == [left] && message.incarnation.is_none()));
     assert_eq!((peer.state.stage(), peer.state.count()), (Stage::Left, 0));
-    let effects = peer.message(PeerId(9), said(Body::Ping { number: 3 }));
-    assert_eq!(bodies(&effects), [(9, Body::Gossip)], "whoever does not know hears of it");
+    let effects = peer.message(PeerId(9), plain_message(Body::Ping { number: 3 }));
+    assert_eq!(bodies(&effects), [(9, Body::Gossip)], "a ping is answered with the leave");
     assert!(peer.timer(Timer::Period(1)).is_empty() && peer.request(Request::Leave).is_empty());
     peer.request(Request::Join { contacts: vec![PeerId(2)] });
     assert_eq!((peer.state.stage(), peer.state.incarnation()), (Stage::Joining, 1));
 }
 
 #[test]
-fn a_leave_is_no_failure() {
-    let mut peer = member(&[2, 3], usual());
+fn a_leave_is_not_reported_as_a_failure() {
+    let mut peer = member(&[2, 3], quiet_config());
     let left = MembershipUpdate::new(PeerId(3), MemberState { incarnation: 0, status: Status::Left });
     assert_eq!(reported(&peer.message(PeerId(2), gossip(&[left]))), [Indication::Left { peer: PeerId(3) }]);
     assert!(reported(&peer.message(PeerId(2), gossip(&[failed(3, 0), suspect(3, 0, 2)]))).is_empty());
-    assert_eq!(reported(&peer.message(PeerId(3), said(Body::Gossip))), [], "sent before it left");
+    assert_eq!(reported(&peer.message(PeerId(3), plain_message(Body::Gossip))), [], "sent before it left");
 }
 
 #[test]
-fn failed_members_and_unknown_contacts_are_sought() {
-    let config = Config { reconnect_every: Duration::from_secs(10), ..usual() };
+fn partition_recovery_contacts_failed_members() {
+    let config = Config { reconnect_every: Duration::from_secs(10), ..quiet_config() };
     let mut peer = member(&[2, 3], config);
     let epoch = peer.state.epoch;
-    assert!(sent(&peer.timer(Timer::Reconnect(epoch))).is_empty(), "nobody is lost");
+    assert!(sent(&peer.timer(Timer::Reconnect(epoch))).is_empty(), "no member has failed");
     peer.message(PeerId(2), gossip(&[failed(3, 0)]));
     let effects = peer.timer(Timer::Reconnect(epoch));
     let [(3, message)] = &sent(&effects)[..] else { panic!("{effects:?}") };

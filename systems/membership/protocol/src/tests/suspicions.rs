@@ -3,8 +3,8 @@
 use super::*;
 
 #[test]
-fn a_suspicion_that_is_not_refuted_is_a_failure() {
-    let mut peer = member(&[2, 3, 4, 5, 6], usual());
+fn an_unrefuted_suspicion_becomes_a_failure() {
+    let mut peer = member(&[2, 3, 4, 5, 6], quiet_config());
     let effects = peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]));
     assert_eq!(reported(&effects), [Indication::Suspected { peer: PeerId(3) }]);
     let timer = Timer::Suspicion { peer: PeerId(3), incarnation: 0 };
@@ -16,13 +16,16 @@ fn a_suspicion_that_is_not_refuted_is_a_failure() {
     peer.now = peer.now + Duration::from_secs(1);
     assert_eq!(reported(&peer.timer(timer)), [Indication::Failed { peer: PeerId(3) }]);
     assert_eq!((peer.state.is_alive(PeerId(3)), peer.state.count()), (false, 4));
-    assert!(reported(&peer.message(PeerId(2), gossip(&[suspect(3, 0, 4), alive(3, 0)]))).is_empty(), "old news");
+    assert!(
+        reported(&peer.message(PeerId(2), gossip(&[suspect(3, 0, 4), alive(3, 0)]))).is_empty(),
+        "the updates are stale"
+    );
     assert_eq!(reported(&peer.message(PeerId(2), gossip(&[alive(3, 1)]))), [Indication::Joined { peer: PeerId(3) }]);
 }
 
 #[test]
-fn a_refuted_suspicion_is_over() {
-    let mut peer = member(&[2, 3], usual());
+fn a_refutation_cancels_the_suspicion() {
+    let mut peer = member(&[2, 3], quiet_config());
     peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]));
     assert_eq!(reported(&peer.message(PeerId(2), gossip(&[alive(3, 1)]))), [Indication::Alive { peer: PeerId(3) }]);
     peer.now = peer.now + Duration::from_secs(99);
@@ -32,8 +35,8 @@ fn a_refuted_suspicion_is_over() {
 }
 
 #[test]
-fn independent_suspicions_leave_less_time_and_are_passed_on() {
-    let mut peer = member(&[2, 3, 4, 5, 6], usual());
+fn confirmations_shorten_the_timeout_and_are_disseminated() {
+    let mut peer = member(&[2, 3, 4, 5, 6], quiet_config());
     peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]));
     let timer = Timer::Suspicion { peer: PeerId(3), incarnation: 0 };
     assert!(timers(&peer.message(PeerId(4), gossip(&[suspect(3, 0, 2)]))).is_empty(), "the same one");
@@ -49,33 +52,33 @@ fn independent_suspicions_leave_less_time_and_are_passed_on() {
 }
 
 #[test]
-fn a_member_refutes_what_is_said_of_it() {
-    let mut peer = member(&[2, 3], usual());
+fn a_member_refutes_claims_about_itself() {
+    let mut peer = member(&[2, 3], quiet_config());
     let effects = peer.message(PeerId(2), Message { body: Body::Ping { number: 4 }, ..gossip(&[suspect(1, 0, 3)]) });
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!((answer.body, answer.incarnation), (Body::Ack { number: 4, of: PeerId(1) }, Some(1)));
     assert!(answer.rumors.contains(&alive(1, 1)));
-    assert_eq!(peer.state.health(), 1, "somebody thought that it failed");
+    assert_eq!(peer.state.health(), 1, "a refutation raises the health score");
     peer.message(PeerId(2), gossip(&[suspect(1, 0, 3)]));
     assert_eq!(peer.state.incarnation(), 1, "that is refuted already");
     peer.message(PeerId(2), gossip(&[failed(1, 6)]));
     assert_eq!(peer.state.incarnation(), 7);
     misbehaves(&mut peer, 2, gossip(&[failed(1, u32::MAX)]));
     assert_eq!(peer.state.incarnation(), 7);
-    let reboot = |peer: &mut One| {
+    let reboot = |peer: &mut TestMember| {
         peer.state = Membership::default();
         peer.start();
         peer.state.incarnation()
     };
-    assert_eq!([reboot(&mut peer), reboot(&mut peer)], [8, 9], "every life has its own");
+    assert_eq!([reboot(&mut peer), reboot(&mut peer)], [8, 9], "each restart raises the incarnation number");
 }
 
 #[test]
-fn whoever_is_suspected_or_failed_is_told_first() {
-    let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..usual() });
-    let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..usual() });
-    let told = |peer: &mut One, from| {
-        let effects = peer.message(PeerId(from), said(Body::Ping { number: 1 }));
+fn a_suspected_or_failed_receiver_gets_its_own_update_first() {
+    let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..quiet_config() });
+    let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
+    let told = |peer: &mut TestMember, from| {
+        let effects = peer.message(PeerId(from), plain_message(Body::Ping { number: 1 }));
         sent(&effects).pop().unwrap().1.rumors
     };
     for one in [&mut peer, &mut plain] {
@@ -86,15 +89,15 @@ fn whoever_is_suspected_or_failed_is_told_first() {
     }
     assert_eq!(told(&mut peer, 3), [suspect(3, 0, 2)], "the buddy system");
     assert_eq!(told(&mut plain, 3), [alive(8, 0)], "the newest, without it");
-    assert_eq!(told(&mut plain, 4), [failed(4, 0)], "or it would never know");
+    assert_eq!(told(&mut plain, 4), [failed(4, 0)], "a failed member is always notified");
     // A failed member is also notified after an ack, which normally gets no reply.
-    let effects = peer.message(PeerId(4), said(Body::Ack { number: 99, of: PeerId(4) }));
+    let effects = peer.message(PeerId(4), plain_message(Body::Ack { number: 99, of: PeerId(4) }));
     assert_eq!(bodies(&effects), [(4, Body::Gossip)]);
 }
 
 #[test]
-fn who_failed_is_remembered_for_a_while_only() {
-    let mut peer = member(&[2, 3], Config { remember: Duration::from_secs(60), ..usual() });
+fn a_failed_member_is_eventually_forgotten() {
+    let mut peer = member(&[2, 3], Config { remember: Duration::from_secs(60), ..quiet_config() });
     peer.message(PeerId(2), gossip(&[failed(3, 0)]));
     let epoch = peer.state.epoch;
     peer.now = peer.now + Duration::from_secs(59);
@@ -106,10 +109,10 @@ fn who_failed_is_remembered_for_a_while_only() {
 }
 
 #[test]
-fn there_are_no_more_members_than_it_has_a_place_for() {
-    let mut peer = member(&[2, 3], Config { members_max: 4, ..usual() });
+fn a_full_table_admits_no_new_members() {
+    let mut peer = member(&[2, 3], Config { members_max: 4, ..quiet_config() });
     let crowd: Vec<MembershipUpdate> = (10..40).map(|other| alive(other, 0)).collect();
     let effects = peer.message(PeerId(2), gossip(&crowd));
     assert_eq!((peer.state.count(), reported(&effects).len()), (4, 2));
-    assert!(peer.state.is_alive(PeerId(3)), "who is in stays in");
+    assert!(peer.state.is_alive(PeerId(3)), "existing members are kept");
 }

@@ -3,11 +3,11 @@
 use rumormill_core::Value;
 use rumormill_core::plan::{DiskFate, Fault, Peers};
 
-use super::world::{Group, PERIOD, Seen};
+use super::harness::{PERIOD, RunResult, Scenario};
 
 /// A scenario in which peers crash one at a time, and each restarts long after its crash was detected.
 struct Crashes {
-    group: Group,
+    group: Scenario,
     /// The crashes, as (peer, time in seconds).
     crashes: Vec<(u32, f64)>,
 }
@@ -19,11 +19,11 @@ const FIRST: f64 = 40.0;
 const EVERY: f64 = 26.3;
 
 impl Crashes {
-    fn new(group: Group, count: u32) -> Self {
+    fn new(group: Scenario, count: u32) -> Self {
         let crashes: Vec<(u32, f64)> =
             (0..count).map(|nth| (2 + nth % (group.peers - 1), FIRST + f64::from(nth) * EVERY)).collect();
         let seconds = (FIRST + f64::from(count) * EVERY) as u64 + 20;
-        let group = crashes.iter().fold(Group { seconds, ..group }, |group, &(peer, at)| {
+        let group = crashes.iter().fold(Scenario { seconds, ..group }, |group, &(peer, at)| {
             let peers = Peers::Numbers(vec![peer]);
             let back = Fault::Restart { peers: peers.clone(), disk: DiskFate::Kept };
             group.crash(at, peers).at(at + EVERY - 1.0, back)
@@ -32,9 +32,9 @@ impl Crashes {
     }
 
     /// Returns the delays from each crash to its first and last indication called `what`. All others must report it.
-    fn delays(&self, what: &str, seen: &Seen) -> Vec<(f64, f64)> {
+    fn delays(&self, what: &str, result: &RunResult) -> Vec<(f64, f64)> {
         let delays = self.crashes.iter().map(|&(peer, at)| {
-            let reports = seen.reports(what, peer, at);
+            let reports = result.reports(what, peer, at);
             let times: Vec<f64> = reports.values().map(|time| time - at).filter(|&delay| delay < EVERY - 1.0).collect();
             assert_eq!(times.len() as u32, self.group.peers - 1, "peer {peer} at {at}: {what} by {reports:?}");
             (times.iter().copied().fold(f64::INFINITY, f64::min), times.iter().copied().fold(0.0, f64::max))
@@ -49,14 +49,14 @@ fn mean(numbers: impl IntoIterator<Item = f64>) -> f64 {
 }
 
 /// SWIM without suspicion, as analyzed in section 3 of the paper.
-fn base(peers: u32) -> Group {
-    Group::new(peers, 0).lifeguard(false).flag("suspicion", false)
+fn base(peers: u32) -> Scenario {
+    Scenario::new(peers, 0).lifeguard(false).flag("suspicion", false)
 }
 
 /// The mean number of whole periods until a crash is first detected is e/(e - 1) = 1.58 for any group size (SWIM,
 /// section 3.1). The maximum is 2N - 1 periods, plus one to declare the failure.
 #[test]
-fn the_first_detection_takes_as_long_however_many_there_are() {
+fn the_time_to_first_detection_is_independent_of_the_group_size() {
     let expected = std::f64::consts::E / (std::f64::consts::E - 1.0);
     for (peers, seeds) in [(16, 10), (64, 8), (256, 4)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
         let crashes = Crashes::new(base(peers), 15);
@@ -73,28 +73,28 @@ fn the_first_detection_takes_as_long_however_many_there_are() {
 
 /// A failure is disseminated to all members in O(log N) periods (section 4.1).
 #[test]
-fn everybody_hears_of_it_after_a_logarithm_of_periods() {
+fn dissemination_takes_logarithmic_time() {
     for (peers, most) in [(16, 6.0), (64, 8.0), (256, 10.0)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
         let crashes = Crashes::new(base(peers), 8);
         let spread: Vec<f64> =
             crashes.delays("Failed", &crashes.group.run(5)).into_iter().map(|(first, last)| last - first).collect();
         assert!(spread.iter().all(|&spread| spread < most * PERIOD), "{peers} peers: {spread:.1?}");
-        assert!(mean(spread.iter().copied()) > 1.0, "news does not travel at once: {spread:.1?}");
+        assert!(mean(spread.iter().copied()) > 1.0, "dissemination takes time: {spread:.1?}");
     }
 }
 
 /// In each period a member sends one ping, one ack and occasional indirect probes, at any group size (section 3.2).
 #[test]
-fn the_load_of_a_member_does_not_depend_on_how_many_there_are() {
+fn the_load_per_member_is_independent_of_the_group_size() {
     let rates: Vec<f64> = [16, 64, 256]
         .into_iter()
         .map(|peers| {
-            let group = Group::new(peers, 120).loss(0.01).with("sync_every", Value::Span(std::time::Duration::ZERO));
-            let mut seen = group.run(3);
-            let bytes = seen.simulation.sink().bytes_max;
+            let group = Scenario::new(peers, 120).loss(0.01).with("sync_every", Value::Span(std::time::Duration::ZERO));
+            let mut result = group.run(3);
+            let bytes = result.simulation.sink().bytes_max;
             assert!(bytes < 128 || peers > 16, "{bytes} bytes");
-            let busiest = *seen.simulation.sink().sent.values().max().unwrap() as f64;
-            let rate = seen.report.messages.sent as f64 / f64::from(peers) / 120.0 * PERIOD;
+            let busiest = *result.simulation.sink().sent.values().max().unwrap() as f64;
+            let rate = result.report.messages.sent as f64 / f64::from(peers) / 120.0 * PERIOD;
             assert!(busiest / 120.0 < 2.0 * rate, "{peers} peers: the busiest sends {busiest}, on average {rate}");
             rate
         })
@@ -105,17 +105,17 @@ fn the_load_of_a_member_does_not_depend_on_how_many_there_are() {
 
 /// With phi accrual, a crash is detected at the first check after phi passes the threshold.
 #[test]
-fn silence_is_noticed_by_its_phi() {
-    let group = Group::new(24, 0).with("detector", Value::Text("heartbeats".into())).flag("suspicion", false);
+fn phi_accrual_detects_a_crash_soon_after_the_threshold() {
+    let group = Scenario::new(24, 0).with("detector", Value::Text("heartbeats".into())).flag("suspicion", false);
     let crashes = Crashes::new(group, 12);
     for seed in 0..3 {
-        let seen = crashes.group.run(seed);
-        let delays = crashes.delays("Failed", &seen);
+        let result = crashes.group.run(seed);
+        let delays = crashes.delays("Failed", &result);
         let first = mean(delays.iter().map(|(first, _)| *first));
         // On average the next heartbeat was due half a period after the crash. Phi reaches 8 about 0.6 periods later.
         assert!((0.6..1.6).contains(&first), "seed {seed}: {first} s of {delays:.2?}");
         assert!(delays.iter().all(|(first, _)| *first < 2.5), "seed {seed}: {delays:.2?}");
         let down: Vec<u32> = crashes.crashes.iter().map(|(peer, _)| *peer).collect();
-        assert_eq!(seen.false_failures(&down), 0, "seed {seed}");
+        assert_eq!(result.false_failures(&down), 0, "seed {seed}");
     }
 }

@@ -7,21 +7,21 @@ use rumormill_core::{Rng, Value};
 use rumormill_membership_protocol::Config;
 use rumormill_test_kit::seeds;
 
-use super::world::Group;
+use super::harness::Scenario;
 
 fn numbers(peers: &[u32]) -> Peers {
     Peers::Numbers(peers.to_vec())
 }
 
 /// Returns three variants: probes with Lifeguard, probes without it, and heartbeats.
-fn kinds(peers: u32, seconds: u64) -> [Group; 3] {
-    let group = || Group::new(peers, seconds);
+fn kinds(peers: u32, seconds: u64) -> [Scenario; 3] {
+    let group = || Scenario::new(peers, seconds);
     let heartbeats = Value::Text("heartbeats".into());
     [group(), group().lifeguard(false), group().with("detector", heartbeats)]
 }
 
 #[test]
-fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
+fn all_members_detect_every_crash_in_time_without_false_positives() {
     for seed in seeds(0..30) {
         let mut rng = Rng::new(seed);
         let peers = 4 + rng.below(20) as u32;
@@ -31,9 +31,9 @@ fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
         let at = 20.0 + rng.unit() * 5.0;
         for (group, (slowest, rounds)) in kinds(peers, 400).into_iter().zip([(9, 1.0), (1, 1.0), (1, 3.0)]) {
             // Checks all properties, including the absence of false positives.
-            let seen = group.crash(at, numbers(&who)).checked().run(seed);
+            let result = group.crash(at, numbers(&who)).checked().run(seed);
             for &gone in &who {
-                let failed = seen.reports("Failed", gone, at);
+                let failed = result.reports("Failed", gone, at);
                 let up = (1..=peers).filter(|peer| !who.contains(peer));
                 assert!(up.clone().all(|peer| failed.contains_key(&peer)), "seed {seed}: {gone} by {failed:?}");
                 let last = failed.values().copied().fold(0.0, f64::max) - at;
@@ -49,14 +49,14 @@ fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
 }
 
 #[test]
-fn lost_messages_make_nobody_fail() {
+fn message_loss_causes_no_false_positives() {
     for seed in seeds(0..20) {
         for (kind, group) in kinds(20, 150).into_iter().enumerate() {
-            let seen = group.loss(0.05).checked().run(seed);
-            assert_eq!(seen.false_failures(&[]), 0, "seed {seed}");
-            assert!((1..=20).all(|peer| seen.counted(peer) == 19), "seed {seed}");
-            let suspected = seen.heard.iter().filter(|heard| heard.what == "Suspected").count();
-            let refuted = seen.heard.iter().filter(|heard| heard.what == "Alive").count();
+            let result = group.loss(0.05).checked().run(seed);
+            assert_eq!(result.false_failures(&[]), 0, "seed {seed}");
+            assert!((1..=20).all(|peer| result.member_count(peer) == 19), "seed {seed}");
+            let suspected = result.reported.iter().filter(|reported| reported.what == "Suspected").count();
+            let refuted = result.reported.iter().filter(|reported| reported.what == "Alive").count();
             assert!(refuted <= suspected, "kind {kind} seed {seed}: {refuted} of {suspected}");
         }
     }
@@ -67,46 +67,47 @@ fn lost_messages_make_nobody_fail() {
 fn suspicions_are_refuted() {
     let (mut suspected, mut refuted) = (0, 0);
     for seed in 0..10 {
-        let seen = Group::new(16, 120).loss(0.2).run(seed);
-        let count = |what: &str| seen.heard.iter().filter(|heard| heard.what == what).count();
+        let result = Scenario::new(16, 120).loss(0.2).run(seed);
+        let count = |what: &str| result.reported.iter().filter(|reported| reported.what == what).count();
         (suspected, refuted) = (suspected + count("Suspected"), refuted + count("Alive"));
-        assert_eq!(seen.false_failures(&[]), 0, "seed {seed}");
-        assert!((1..=16).any(|peer| seen.simulation.state(peer).unwrap().membership().incarnation() > 0));
+        assert_eq!(result.false_failures(&[]), 0, "seed {seed}");
+        assert!((1..=16).any(|peer| result.simulation.state(peer).unwrap().membership().incarnation() > 0));
     }
     assert!(suspected > 100 && refuted * 10 > suspected * 8, "{refuted} of {suspected}");
 }
 
 #[test]
-fn halves_of_a_split_group_find_together() {
+fn a_partitioned_group_merges_after_healing() {
     for seed in seeds(0..12) {
         for (kind, group) in kinds(20, 360).into_iter().enumerate() {
             let halves = vec![Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
             let group = group.at(15.0, Fault::Partition { groups: halves }).at(220.0, Fault::Heal);
             let checks = ["crashes_are_noticed", "members_are_known", "nobody_speaks_for_others", "lists_agree"];
-            let seen = group.check(&checks).run(seed);
-            let failed = seen.reports("Failed", 20, 15.0);
+            let result = group.check(&checks).run(seed);
+            let failed = result.reports("Failed", 20, 15.0);
             assert!(
                 (1..=10).all(|peer| failed.contains_key(&peer)),
                 "seed {seed}: the split was noticed by {failed:?}"
             );
-            let split = seen.heard.iter().filter(|heard| heard.at > 220.0 && heard.what == "Failed").count();
+            let split =
+                result.reported.iter().filter(|reported| reported.at > 220.0 && reported.what == "Failed").count();
             // Merging the ring changes the monitors, so a member may still expect heartbeats that are no longer sent.
             let most = if kind == 2 { 20 } else { 0 };
-            assert!(split <= most, "kind {kind} seed {seed}: coming together makes {split} fail");
+            assert!(split <= most, "kind {kind} seed {seed}: {split} failures after the merge");
         }
     }
 }
 
 #[test]
-fn without_anybody_who_looks_for_lost_members_they_do_not() {
+fn without_partition_recovery_the_halves_stay_apart() {
     let halves = vec![Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
-    let group = Group::new(20, 240).with("reconnect_every", Value::Span(Duration::ZERO));
-    let seen = group.at(15.0, Fault::Partition { groups: halves }).at(100.0, Fault::Heal).run(1);
-    assert!((1..=20).all(|peer| seen.counted(peer) == 9));
+    let group = Scenario::new(20, 240).with("reconnect_every", Value::Span(Duration::ZERO));
+    let result = group.at(15.0, Fault::Partition { groups: halves }).at(100.0, Fault::Heal).run(1);
+    assert!((1..=20).all(|peer| result.member_count(peer) == 9));
 }
 
 #[test]
-fn whoever_comes_and_goes_all_agree_in_the_end() {
+fn membership_converges_after_churn() {
     for seed in seeds(0..10) {
         for mut group in kinds(24, 400) {
             let disk = if seed % 2 == 0 { DiskFate::Kept } else { DiskFate::Lost };
@@ -115,28 +116,28 @@ fn whoever_comes_and_goes_all_agree_in_the_end() {
             group.plan.churn =
                 Some(Churn::Exponential { mean_up: secs(60), mean_down: secs(20), peers, disk, until: secs(250) });
             let checks = ["crashes_are_noticed", "members_are_known", "nobody_speaks_for_others", "lists_agree"];
-            let seen = group.loss(0.02).check(&checks).run(seed);
-            let crashes = seen.heard.iter().filter(|heard| heard.what == "Failed").count();
+            let result = group.loss(0.02).check(&checks).run(seed);
+            let crashes = result.reported.iter().filter(|reported| reported.what == "Failed").count();
             assert!(crashes > 30, "seed {seed}: {crashes} reports");
         }
     }
 }
 
 #[test]
-fn a_leave_is_told_and_is_no_failure() {
+fn a_leave_is_disseminated_and_not_reported_as_a_failure() {
     for seed in seeds(0..10) {
         for group in kinds(16, 120) {
             let ask = |text: &str| Fault::Request { peers: numbers(&[3, 9]), text: text.into() };
             // Peer 9 stops right after leaving, without waiting for the update to spread.
             let group = group.at(20.0, ask("leave")).crash(20.3, numbers(&[9])).at(60.0, ask("join"));
-            let seen = group.check(&["crashes_are_noticed", "members_are_known", "lists_agree"]).run(seed);
+            let result = group.check(&["crashes_are_noticed", "members_are_known", "lists_agree"]).run(seed);
             for gone in [3, 9] {
-                let left = seen.reports("Left", gone, 20.0);
+                let left = result.reports("Left", gone, 20.0);
                 assert!(left.len() >= 14, "seed {seed}: {gone} by {left:?}");
                 assert!(left.values().all(|&at| at < 30.0), "seed {seed}: {left:?}");
             }
-            assert_eq!(seen.reports("Joined", 3, 60.0).len(), 15, "seed {seed}: 9 is down");
-            assert_eq!(seen.false_failures(&[]), 0, "seed {seed}");
+            assert_eq!(result.reports("Joined", 3, 60.0).len(), 15, "seed {seed}: 9 is down");
+            assert_eq!(result.false_failures(&[]), 0, "seed {seed}");
         }
     }
 }
@@ -145,8 +146,8 @@ fn a_leave_is_told_and_is_no_failure() {
 #[test]
 fn hundreds_join_at_once() {
     let peers = rumormill_test_kit::scaled(300, 1_000);
-    let group = Group::new(peers, 30).with("sync_every", Value::Span(Duration::from_secs(10)));
-    let seen = group.run(1);
-    let counted = (1..=peers).filter(|&peer| seen.counted(peer) + 1 == peers as usize).count();
-    assert_eq!(counted, peers as usize);
+    let group = Scenario::new(peers, 30).with("sync_every", Value::Span(Duration::from_secs(10)));
+    let result = group.run(1);
+    let member_count = (1..=peers).filter(|&peer| result.member_count(peer) + 1 == peers as usize).count();
+    assert_eq!(member_count, peers as usize);
 }

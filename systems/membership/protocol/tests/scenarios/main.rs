@@ -3,5 +3,5 @@
 
 mod detection;
 mod faults;
+mod harness;
 mod slow;
-mod world;

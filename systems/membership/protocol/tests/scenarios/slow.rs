@@ -4,18 +4,18 @@
 use rumormill_core::plan::{Fault, Peers};
 use rumormill_test_kit::seeds;
 
-use super::world::Group;
+use super::harness::Scenario;
 
 /// Runs a group in which some members are repeatedly slow. Returns the number of false positives about healthy members,
 /// and about all members.
 fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
     let slow: Vec<u32> = (1..=4).collect();
-    let mut group = Group::new(32, 300).lifeguard(lifeguard);
+    let mut group = Scenario::new(32, 300).lifeguard(lifeguard);
     for cycle in 0..8 {
         group = group.slow(30.0 + f64::from(cycle) * 32.0, 16.0, &slow, 8.0);
     }
-    let seen = group.run(seed);
-    (seen.false_failures(&slow), seen.false_failures(&[]))
+    let result = group.run(seed);
+    (result.false_failures(&slow), result.false_failures(&[]))
 }
 
 #[test]
@@ -26,24 +26,24 @@ fn lifeguard_has_several_times_fewer_false_failures() {
     };
     let (plain, guarded) = (total(false), total(true));
     println!("about members that are well: {} and {}; about all: {} and {}", plain.0, guarded.0, plain.1, guarded.1);
-    assert!(plain.0 > 25, "slow members make work: {plain:?}");
+    assert!(plain.0 > 25, "slow members must cause false positives: {plain:?}");
     assert!(guarded.0 * 5 <= plain.0, "{guarded:?} of {plain:?}");
 }
 
 /// Paused members may be declared failed, but do not declare healthy members failed when they resume.
 #[test]
-fn frozen_members_hold_nobody_to_have_failed() {
+fn paused_members_do_not_declare_healthy_members_failed() {
     for lifeguard in [true, false] {
         for seed in seeds(0..6) {
             let frozen: Vec<u32> = (1..=4).collect();
-            let mut group = Group::new(24, 200).lifeguard(lifeguard);
+            let mut group = Scenario::new(24, 200).lifeguard(lifeguard);
             for cycle in 0..4 {
                 let at = 30.0 + f64::from(cycle) * 30.0;
                 let peers = || Peers::Numbers(frozen.clone());
                 group = group.at(at, Fault::Pause { peers: peers() }).at(at + 12.0, Fault::Resume { peers: peers() });
             }
-            let seen = group.check(&["crashes_are_noticed", "members_are_known", "lists_agree"]).run(seed);
-            assert_eq!(seen.false_failures(&frozen), 0, "seed {seed}");
+            let result = group.check(&["crashes_are_noticed", "members_are_known", "lists_agree"]).run(seed);
+            assert_eq!(result.false_failures(&frozen), 0, "seed {seed}");
         }
     }
 }

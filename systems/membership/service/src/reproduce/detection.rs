@@ -13,16 +13,16 @@ fn expected(peers: u32) -> f64 {
 }
 
 /// Tolerance of the detection time, in standard errors.
-const ERRORS: f64 = 3.0;
+const STANDARD_ERRORS: f64 = 3.0;
 
 /// Periods added to the bound: one to declare the failure, and the one in which the crash occurs.
-const VERDICT: f64 = 2.0;
+const EXTRA_PERIODS: f64 = 2.0;
 
 /// Expected messages per member and period: one ping and one ack.
 const MESSAGES: f64 = 2.0;
 
 /// Tolerance of the message load, in percent.
-const NEAR: f64 = 15.0;
+const LOAD_TOLERANCE: f64 = 15.0;
 
 /// Crashes per run.
 const CRASHES: u32 = 15;
@@ -62,8 +62,8 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         let whole: Vec<f64> = firsts.iter().map(|first| first.floor()).collect();
         let (mean, error) = mean_and_error(&whole);
         let longest = firsts.iter().copied().fold(0.0, f64::max);
-        let bound = f64::from(2 * peers - 1) + VERDICT;
-        near &= (mean - expected).abs() <= ERRORS * error;
+        let bound = f64::from(2 * peers - 1) + EXTRA_PERIODS;
+        near &= (mean - expected).abs() <= STANDARD_ERRORS * error;
         bounded &= longest <= bound && firsts.len() == crashes.len();
         // A peer that was itself restarting may learn of the crash too late.
         known &= spreads.len() * 10 >= crashes.len() * 9;
@@ -82,7 +82,10 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
             mean_and_error(&spreads).0.into(),
         ]);
     }
-    table.claim(&format!("within {ERRORS} standard errors of the paper's value, which tends to e/(e-1) = 1.58"), near);
+    table.claim(
+        &format!("within {STANDARD_ERRORS} standard errors of the paper's value, which tends to e/(e-1) = 1.58"),
+        near,
+    );
     table.claim("independent of the number of peers: no two means differ by more than their errors", alike(&means));
     table.claim("every crash is detected within 2N-1 periods, plus two to declare the failure", bounded);
     table.claim("nine in ten crashes are known to every other peer before the next crash", known);
@@ -92,7 +95,7 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
 /// Whether all means agree within the tolerance, given as (mean, standard error).
 fn alike(means: &[(f64, f64)]) -> bool {
     let differ = |one: &(f64, f64), other: &(f64, f64)| {
-        (one.0 - other.0).abs() > ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()
+        (one.0 - other.0).abs() > STANDARD_ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()
     };
     !means.iter().any(|one| means.iter().any(|other| differ(one, other)))
 }
@@ -109,12 +112,12 @@ pub(super) fn load_table(measured: &[(Setting, Tally)]) -> Table {
         let rates: Vec<f64> = group.iter().map(|(_, tally)| tally.load(peers)).collect();
         let (load, _) = mean_and_error(&rates);
         let off = deviation(load, MESSAGES);
-        near &= off.abs() <= NEAR;
+        near &= off.abs() <= LOAD_TOLERANCE;
         loads.push(load);
         table.row([Cell::from(u64::from(peers)), load.into(), MESSAGES.into(), off.into()]);
     }
-    let grows = loads.last().zip(loads.first()).is_some_and(|(last, first)| deviation(*last, *first) > NEAR);
-    table.claim(&format!("within {NEAR} % of one ping and one ack"), near);
+    let grows = loads.last().zip(loads.first()).is_some_and(|(last, first)| deviation(*last, *first) > LOAD_TOLERANCE);
+    table.claim(&format!("within {LOAD_TOLERANCE} % of one ping and one ack"), near);
     table.claim("the load does not grow with the number of peers", !grows);
     table
 }
@@ -124,14 +127,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_expected_is_the_papers() {
+    fn the_expected_detection_time_matches_the_paper() {
         assert_eq!(expected(2), 1.0, "one member pings the other in each period");
         assert!((expected(16) - 1.551).abs() < 1e-3, "{}", expected(16));
         assert!((expected(100_000) - 1.582).abs() < 1e-3, "{}", expected(100_000));
     }
 
     #[test]
-    fn times_that_grow_with_the_peers_are_seen() {
+    fn means_that_differ_significantly_are_detected() {
         assert!(alike(&[(1.5, 0.05), (1.6, 0.05), (1.65, 0.1)]));
         assert!(!alike(&[(1.5, 0.05), (1.6, 0.05), (2.0, 0.1)]));
     }

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_error_of_a_mean_falls_with_the_root_of_the_numbers() {
+    fn the_standard_error_falls_with_the_square_root_of_the_sample_size() {
         assert_eq!(mean_and_error(&[]), (0.0, 0.0));
         assert_eq!(mean_and_error(&[7.0]), (7.0, 0.0));
         assert_eq!(mean_and_error(&[1.0, 3.0]), (2.0, 1.0));

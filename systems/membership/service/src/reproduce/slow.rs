@@ -6,7 +6,7 @@ use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
 /// The factor by which Lifeguard must at least reduce false positives. The paper reports more than 50.
-const FEWER: f64 = 10.0;
+const REDUCTION_MIN: f64 = 10.0;
 
 const PEERS: u32 = 32;
 
@@ -46,29 +46,29 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         ],
     );
     let rows: Vec<&[(Setting, Tally)]> = measured.chunks(measured.len() / VARIANTS.len()).collect();
-    let about_well = |row: &[(Setting, Tally)]| {
-        mean_and_error(&row.iter().map(|(_, tally)| tally.false_about_well as f64).collect::<Vec<_>>())
+    let about_healthy = |row: &[(Setting, Tally)]| {
+        mean_and_error(&row.iter().map(|(_, tally)| tally.false_about_healthy as f64).collect::<Vec<_>>())
     };
-    let swim = about_well(rows[0]).0;
+    let swim = about_healthy(rows[0]).0;
     for ((name, _), row) in VARIANTS.iter().zip(&rows) {
-        let (well, error) = about_well(row);
+        let (healthy, error) = about_healthy(row);
         let slow: Vec<f64> = row.iter().map(|(_, tally)| tally.false_about_slow as f64).collect();
         let loads: Vec<f64> = row.iter().map(|(_, tally)| tally.load(PEERS)).collect();
         table.row([
             Cell::from(*name),
             (row.len() as u64).into(),
-            well.into(),
+            healthy.into(),
             error.into(),
-            (well / swim.max(f64::MIN_POSITIVE)).into(),
+            (healthy / swim.max(f64::MIN_POSITIVE)).into(),
             mean_and_error(&slow).0.into(),
             mean_and_error(&loads).0.into(),
         ]);
     }
-    let lifeguard = rows.last().map_or(swim, |row| about_well(row).0);
+    let lifeguard = rows.last().map_or(swim, |row| about_healthy(row).0);
     table.claim("slow members cause false positives in SWIM", swim >= 1.0);
     table.claim(
-        &format!("Lifeguard has at least {FEWER} times fewer false positives about healthy peers"),
-        lifeguard * FEWER <= swim,
+        &format!("Lifeguard has at least {REDUCTION_MIN} times fewer false positives about healthy peers"),
+        lifeguard * REDUCTION_MIN <= swim,
     );
     table
 }

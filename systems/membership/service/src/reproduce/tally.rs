@@ -23,7 +23,7 @@ pub(super) struct Tally {
     /// Messages sent since `BEGIN`.
     pub(super) sent: u64,
     /// False positives about healthy peers, and below about slow peers.
-    pub(super) false_about_well: u64,
+    pub(super) false_about_healthy: u64,
     pub(super) false_about_slow: u64,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Tally {
 #[derive(Clone, Debug)]
 pub(super) struct Crash {
     at: Instant,
-    heard: BTreeSet<PeerId>,
+    detected_by: BTreeSet<PeerId>,
     first: Option<Instant>,
     last: Option<Instant>,
 }
@@ -44,7 +44,7 @@ impl Crash {
 
     /// Returns the periods from the first detection to the last, or `None` unless all `others` detected the crash.
     pub(super) fn spread(&self, others: u32) -> Option<f64> {
-        let is_known = self.heard.len() as u64 == u64::from(others);
+        let is_known = self.detected_by.len() as u64 == u64::from(others);
         Some(periods(self.last.filter(|_| is_known)?.since(self.first?)))
     }
 }
@@ -62,7 +62,7 @@ impl Tally {
             crashes: Vec::new(),
             down: BTreeMap::new(),
             sent: 0,
-            false_about_well: 0,
+            false_about_healthy: 0,
             false_about_slow: 0,
         }
     }
@@ -79,12 +79,12 @@ impl Tally {
         let Ok(about) = digits.parse::<u64>() else { return };
         match self.down.get(&about).and_then(|place| self.crashes.get_mut(*place)) {
             Some(crash) => {
-                crash.heard.insert(event.peer);
+                crash.detected_by.insert(event.peer);
                 crash.first.get_or_insert(event.time);
                 crash.last = Some(event.time);
             }
             None if about <= self.slow.into() => self.false_about_slow += 1,
-            None => self.false_about_well += 1,
+            None => self.false_about_healthy += 1,
         }
     }
 }
@@ -95,7 +95,7 @@ impl Sink for Tally {
             Kind::Sent if event.time >= Instant::ZERO + BEGIN => self.sent += 1,
             Kind::Crashed => {
                 self.down.insert(event.peer.0, self.crashes.len());
-                self.crashes.push(Crash { at: event.time, heard: BTreeSet::new(), first: None, last: None });
+                self.crashes.push(Crash { at: event.time, detected_by: BTreeSet::new(), first: None, last: None });
             }
             Kind::Restarted => _ = self.down.remove(&event.peer.0),
             Kind::Indicated if event.name == "Failed" => self.failed(event),
@@ -110,7 +110,7 @@ mod tests {
 
     use super::*;
 
-    fn told(tally: &mut Tally, seconds: u64, peer: u64, kind: Kind, about: u64) {
+    fn record(tally: &mut Tally, seconds: u64, peer: u64, kind: Kind, about: u64) {
         let at = Instant::from_nanos(seconds * 1_000_000_000);
         let mut event = Event::new(EventId::new(peer as u32, seconds), at, PeerId(peer), kind);
         if kind == Kind::Indicated {
@@ -122,16 +122,16 @@ mod tests {
     #[test]
     fn crashes_are_timed_and_other_failures_are_false() {
         let mut tally = Tally::new(2, Duration::from_secs(130));
-        told(&mut tally, 40, 7, Kind::Crashed, 0);
-        told(&mut tally, 42, 5, Kind::Indicated, 7);
-        told(&mut tally, 45, 6, Kind::Indicated, 7);
-        told(&mut tally, 46, 6, Kind::Indicated, 1);
-        told(&mut tally, 50, 7, Kind::Restarted, 0);
-        told(&mut tally, 51, 6, Kind::Indicated, 7);
+        record(&mut tally, 40, 7, Kind::Crashed, 0);
+        record(&mut tally, 42, 5, Kind::Indicated, 7);
+        record(&mut tally, 45, 6, Kind::Indicated, 7);
+        record(&mut tally, 46, 6, Kind::Indicated, 1);
+        record(&mut tally, 50, 7, Kind::Restarted, 0);
+        record(&mut tally, 51, 6, Kind::Indicated, 7);
         let crash = &tally.crashes[0];
         assert_eq!((crash.first(), crash.spread(2), crash.spread(3)), (Some(2.0), Some(3.0), None));
-        assert_eq!((tally.false_about_well, tally.false_about_slow), (1, 1));
-        (0..130).for_each(|second| told(&mut tally, second, 3, Kind::Sent, 0));
+        assert_eq!((tally.false_about_healthy, tally.false_about_slow), (1, 1));
+        (0..130).for_each(|second| record(&mut tally, second, 3, Kind::Sent, 0));
         assert_eq!(tally.load(2), 0.5);
     }
 }

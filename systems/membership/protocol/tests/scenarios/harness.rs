@@ -15,7 +15,7 @@ pub const PERIOD: f64 = 1.0;
 
 /// A scenario: a group of peers, its parameters and its faults.
 #[derive(Clone)]
-pub struct Group {
+pub struct Scenario {
     pub peers: u32,
     pub parameters: BTreeMap<String, Value>,
     pub plan: Plan,
@@ -26,7 +26,7 @@ pub struct Group {
 
 /// An indication that one peer reported about another.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Heard {
+pub struct Reported {
     /// Seconds since the start.
     pub at: f64,
     pub by: u32,
@@ -35,16 +35,16 @@ pub struct Heard {
     pub what: String,
 }
 
-pub struct Seen {
+pub struct RunResult {
     pub report: Report,
-    pub heard: Vec<Heard>,
+    pub reported: Vec<Reported>,
     pub simulation: Simulation<Swim, Reports>,
 }
 
 /// A trace sink that collects indications and counts each peer's messages.
 #[derive(Default)]
 pub struct Reports {
-    heard: Vec<Heard>,
+    reported: Vec<Reported>,
     pub sent: BTreeMap<u64, u64>,
     pub misbehaved: u64,
     /// The size of the largest message.
@@ -62,7 +62,7 @@ impl Sink for Reports {
                 self.misbehaved += u64::from(event.name == "Misbehaved");
                 let digits = event.text.split("peer: #").nth(1).unwrap_or_default();
                 let digits: String = digits.chars().take_while(char::is_ascii_digit).collect();
-                self.heard.push(Heard {
+                self.reported.push(Reported {
                     at: event.time.as_secs_f64(),
                     by: event.peer.0 as u32,
                     about: digits.parse().unwrap(),
@@ -74,7 +74,7 @@ impl Sink for Reports {
     }
 }
 
-impl Group {
+impl Scenario {
     /// Returns a scenario without faults on the default network.
     pub fn new(peers: u32, seconds: u64) -> Self {
         Self { peers, parameters: BTreeMap::new(), plan: Plan::default(), seconds, checks: Vec::new() }
@@ -135,13 +135,13 @@ impl Group {
     }
 
     /// Runs the scenario and asserts that no property is violated.
-    pub fn run(&self, seed: u64) -> Seen {
-        let seen = self.look(seed);
-        assert!(seen.report.violations.is_empty(), "seed {seed}: {:?}", seen.report.violations);
-        seen
+    pub fn run(&self, seed: u64) -> RunResult {
+        let result = self.simulate(seed);
+        assert!(result.report.violations.is_empty(), "seed {seed}: {:?}", result.report.violations);
+        result
     }
 
-    pub fn look(&self, seed: u64) -> Seen {
+    pub fn simulate(&self, seed: u64) -> RunResult {
         let mut parameters = self.parameters.clone();
         parameters.insert("peers".into(), Value::Count(self.peers.into()));
         let parameters = Parameters(parameters);
@@ -161,29 +161,33 @@ impl Group {
         let checks = Checks::new(Swim::properties().into_iter().filter(is_wanted).collect());
         let mut simulation = Simulation::checked(config, settings, &checks, Reports::default()).unwrap();
         let report = simulation.run();
-        let heard = std::mem::take(&mut simulation.sink().heard);
+        let reported = std::mem::take(&mut simulation.sink().reported);
         assert_eq!(simulation.sink().misbehaved, 0, "seed {seed}");
-        Seen { report, heard, simulation }
+        RunResult { report, reported, simulation }
     }
 }
 
-impl Seen {
+impl RunResult {
     /// Returns when each peer first reported the indication `what` about a peer, from time `after` on.
     pub fn reports(&self, what: &str, about: u32, after: f64) -> BTreeMap<u32, f64> {
         let mut first = BTreeMap::new();
-        for heard in self.heard.iter().filter(|heard| heard.what == what && heard.about == about && heard.at >= after) {
-            first.entry(heard.by).or_insert(heard.at);
+        for reported in self
+            .reported
+            .iter()
+            .filter(|reported| reported.what == what && reported.about == about && reported.at >= after)
+        {
+            first.entry(reported.by).or_insert(reported.at);
         }
         first
     }
 
     /// Counts the failure reports about peers that are not in `down`.
     pub fn false_failures(&self, down: &[u32]) -> usize {
-        self.heard.iter().filter(|heard| heard.what == "Failed" && !down.contains(&heard.about)).count()
+        self.reported.iter().filter(|reported| reported.what == "Failed" && !down.contains(&reported.about)).count()
     }
 
     /// Returns the number of other members that a peer knows.
-    pub fn counted(&self, peerid: u32) -> usize {
+    pub fn member_count(&self, peerid: u32) -> usize {
         self.simulation.state(peerid).unwrap().membership().count()
     }
 }
