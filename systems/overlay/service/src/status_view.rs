@@ -26,7 +26,7 @@ const NODES_MAX: usize = 1_000;
 const LINKS_MAX: usize = 10_000;
 
 /// Maximum numbers of events and of removed nodes sent to the page. The most recent are kept.
-const HAPPENED_MAX: usize = 400;
+const EVENTS_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
 /// An event's age in seconds, the event, and the node that reported it, if that was another node.
@@ -60,7 +60,7 @@ struct Link {
 
 /// An overlay as it is sent to the page.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct OverlayView {
     /// The numbers of nodes, suspects and links before truncation.
     totals: Totals,
     /// The nodes: suspects first, then by address.
@@ -70,7 +70,7 @@ struct Shown {
     /// Recently removed nodes with the seconds since their removal, newest first.
     gone: Vec<(String, f64)>,
     /// The events, newest first.
-    log: Vec<Happened>,
+    log: Vec<LogEntry>,
     /// The seconds of silence after which a node is suspected.
     silence_s: f64,
 }
@@ -95,7 +95,7 @@ struct Node {
 }
 
 #[derive(Debug, Serialize)]
-struct Happened {
+struct LogEntry {
     ago_s: f64,
     node: String,
     event: Event,
@@ -111,11 +111,11 @@ async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> 
         path: "/v1/overlay".into(),
         body: String::new(),
     };
-    client.status(&address, call, Overlay::shown).await
+    client.status(&address, call, Overlay::view).await
 }
 
 impl Overlay {
-    fn shown(mut self) -> Shown {
+    fn view(mut self) -> OverlayView {
         let is_suspect = |member: &Member| member.standing == MemberState::Suspect;
         let suspects = self.nodes.iter().filter(|member| is_suspect(member)).count();
         let totals = Totals { nodes: self.nodes.len(), suspects, links: self.links.len() };
@@ -125,7 +125,7 @@ impl Overlay {
         let links = self.links_between();
         self.gone.sort_by(|(_, one, _), (_, other, _)| one.total_cmp(other));
         let gone = self.gone.into_iter().take(GONE_MAX).map(|(node, ago, _)| (node, ago));
-        Shown {
+        OverlayView {
             totals,
             nodes: self.nodes.into_iter().map(Node::from).collect(),
             links,
@@ -136,19 +136,19 @@ impl Overlay {
     }
 
     /// Merges the events of all nodes. Updates are left out, because `silent_s` already shows each node's latest.
-    fn log(&mut self) -> Vec<Happened> {
+    fn log(&mut self) -> Vec<LogEntry> {
         let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));
-        let mut log: Vec<Happened> = all
+        let mut log: Vec<LogEntry> = all
             .flat_map(|(node, events)| {
                 // Reversed, so that the stable sort also puts simultaneous events newest first.
                 let events = std::mem::take(events).into_iter().rev();
                 let events = events.filter(|(_, event, _)| *event != Event::Update);
-                events.map(|(ago_s, event, by)| Happened { ago_s, node: node.clone(), event, by })
+                events.map(|(ago_s, event, by)| LogEntry { ago_s, node: node.clone(), event, by })
             })
             .collect();
         log.sort_by(|one, other| one.ago_s.total_cmp(&other.ago_s));
-        log.truncate(HAPPENED_MAX);
+        log.truncate(EVENTS_MAX);
         log
     }
 
@@ -186,25 +186,25 @@ mod tests {
     }
 
     #[test]
-    fn what_happened_is_one_story_with_its_latest_first() {
+    fn events_of_all_nodes_are_merged_newest_first() {
         let past = vec![(90.0, Event::Register, None), (2.0, Event::Update, None)];
         let reported = vec![(80.0, Event::Register, None), (5.0, Event::Remove, Some("10.0.0.1:1".into()))];
         let gone = vec![(100.0, Event::Register, None), (7.0, Event::ProbeFail, None), (7.0, Event::Gone, None)];
         let nodes = vec![member(1, MemberState::Alive, past), member(2, MemberState::Suspect, reported)];
         let links = vec![link(1, 2), link(2, 1), link(1, 3)];
-        let shown = Overlay { nodes, links, gone: vec![("10.0.0.1:3".into(), 7.0, gone)], silence_s: 180.0 }.shown();
-        let log: Vec<_> = shown.log.iter().map(|one| (&one.node[9..], one.event)).collect();
+        let view = Overlay { nodes, links, gone: vec![("10.0.0.1:3".into(), 7.0, gone)], silence_s: 180.0 }.view();
+        let log: Vec<_> = view.log.iter().map(|one| (&one.node[9..], one.event)).collect();
         let late = [("2", Event::Remove), ("3", Event::Gone), ("3", Event::ProbeFail)];
         let early = ["2", "1", "3"].map(|node| (node, Event::Register));
         assert_eq!(log, [late, early].concat());
-        assert_eq!(shown.log[0].by.as_deref(), Some("10.0.0.1:1"));
-        assert_eq!(shown.nodes[0].node, "10.0.0.1:2", "who may be gone comes first");
-        assert_eq!(shown.links, [(1, 0, 20.5), (0, 1, 20.5)], "the third one leads to nobody who is there");
-        assert_eq!((shown.totals.nodes, shown.totals.suspects, shown.totals.links), (2, 1, 3));
+        assert_eq!(view.log[0].by.as_deref(), Some("10.0.0.1:1"));
+        assert_eq!(view.nodes[0].node, "10.0.0.1:2", "suspects come first");
+        assert_eq!(view.links, [(1, 0, 20.5), (0, 1, 20.5)], "the link to a removed node is dropped");
+        assert_eq!((view.totals.nodes, view.totals.suspects, view.totals.links), (2, 1, 3));
     }
 
     #[test]
-    fn of_a_huge_overlay_the_page_gets_a_part_and_true_counts() {
+    fn a_huge_overlay_is_truncated_but_keeps_its_totals() {
         let nodes = (1..=5_000).map(|number| {
             let standing = if number == 4_000 { MemberState::Suspect } else { MemberState::Alive };
             member(number, standing, vec![(number as f64, Event::Register, None); 16])
@@ -213,9 +213,9 @@ mod tests {
         let gone = (1..=5_000).map(|number| (format!("10.0.0.2:{number}"), number as f64, Vec::new()));
         let overlay =
             Overlay { nodes: nodes.collect(), links: links.collect(), gone: gone.collect(), silence_s: 180.0 };
-        let shown = overlay.shown();
-        assert_eq!((shown.totals.nodes, shown.totals.links), (5_000, 50_000));
-        assert_eq!((shown.nodes.len(), &*shown.nodes[0].node), (NODES_MAX, "10.0.0.1:4000"));
-        assert!(serde_json::to_string(&shown).unwrap().len() < 512 << 10, "half of what a page gets in a second");
+        let view = overlay.view();
+        assert_eq!((view.totals.nodes, view.totals.links), (5_000, 50_000));
+        assert_eq!((view.nodes.len(), &*view.nodes[0].node), (NODES_MAX, "10.0.0.1:4000"));
+        assert!(serde_json::to_string(&view).unwrap().len() < 512 << 10, "half of what a page gets in a second");
     }
 }

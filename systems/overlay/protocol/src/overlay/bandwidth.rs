@@ -14,7 +14,7 @@ pub(super) const PADDING: usize = 8 << 10;
 const SAMPLES: usize = 3;
 
 /// Maximum number of pairs in flight. The oldest is dropped first.
-const OPEN_MAX: usize = 64;
+const IN_FLIGHT_MAX: usize = 64;
 
 /// The estimated bandwidth to other nodes.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -35,14 +35,14 @@ impl BandwidthEstimates {
     pub(super) fn begin(&mut self, to: PeerId) -> u32 {
         self.next = self.next.wrapping_add(1);
         self.open.insert(self.next, (to, None));
-        if self.open.len() > OPEN_MAX {
+        if self.open.len() > IN_FLIGHT_MAX {
             self.open.pop_first();
         }
         self.next
     }
 
     /// Handles the acknowledgement of one probe of a pair.
-    pub(super) fn hear(&mut self, from: PeerId, pair: u32, is_large: bool, now: Instant) {
+    pub(super) fn on_ack(&mut self, from: PeerId, pair: u32, is_large: bool, now: Instant) {
         let Some((_, first)) = self.open.get_mut(&pair).filter(|(to, _)| *to == from) else { return };
         if !is_large {
             *first = Some(now);
@@ -78,20 +78,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_later_the_large_one_is_answered_the_narrower_is_the_way() {
-        let (mut widths, there, at) =
+    fn bandwidth_is_the_median_estimate_from_the_gap_between_acks() {
+        let (mut estimates, there, at) =
             (BandwidthEstimates::default(), PeerId(2), |us: u64| Instant::from_nanos(us * 1_000));
         // 8 KiB take 6,554 µs at 10 Mbit/s. One sample is an outlier.
         for (turn, behind) in [6_554, 65_540, 6_554].into_iter().enumerate() {
-            let (pair, sent) = (widths.begin(there), turn as u64 * 1_000_000);
-            widths.hear(PeerId(3), pair, false, at(sent));
-            widths.hear(there, pair, false, at(sent + 40_000));
-            widths.hear(there, pair, true, at(sent + 40_000 + behind));
-            widths.hear(there, pair, true, at(sent + 900_000));
+            let (pair, sent) = (estimates.begin(there), turn as u64 * 1_000_000);
+            estimates.on_ack(PeerId(3), pair, false, at(sent));
+            estimates.on_ack(there, pair, false, at(sent + 40_000));
+            estimates.on_ack(there, pair, true, at(sent + 40_000 + behind));
+            estimates.on_ack(there, pair, true, at(sent + 900_000));
         }
-        assert_eq!((widths.kbits(there), widths.kbits(PeerId(3)), widths.taken()), (Some(9_999), None, 3));
-        let lost = widths.begin(there);
-        (0..OPEN_MAX).for_each(|_| _ = widths.begin(there));
-        assert!(widths.open.len() == OPEN_MAX && !widths.open.contains_key(&lost));
+        assert_eq!((estimates.kbits(there), estimates.kbits(PeerId(3)), estimates.taken()), (Some(9_999), None, 3));
+        let lost = estimates.begin(there);
+        (0..IN_FLIGHT_MAX).for_each(|_| _ = estimates.begin(there));
+        assert!(estimates.open.len() == IN_FLIGHT_MAX && !estimates.open.contains_key(&lost));
     }
 }

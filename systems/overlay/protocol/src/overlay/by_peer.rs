@@ -15,7 +15,7 @@ impl<T> Default for ByPeer<T> {
 
 impl<T> ByPeer<T> {
     /// Returns a peer's position or insertion point. Consecutive IDs, as in simulations, take constant time.
-    fn place(&self, peer: PeerId) -> Result<usize, usize> {
+    fn position(&self, peer: PeerId) -> Result<usize, usize> {
         let first = self.0.first().map_or(peer, |(first, _)| *first);
         let guess = peer.0.wrapping_sub(first.0) as usize;
         match self.0.get(guess) {
@@ -33,11 +33,11 @@ impl<T> ByPeer<T> {
     }
 
     pub fn get(&self, peer: PeerId) -> Option<&T> {
-        self.place(peer).ok().map(|place| &self.0[place].1)
+        self.position(peer).ok().map(|position| &self.0[position].1)
     }
 
     pub fn get_mut(&mut self, peer: PeerId) -> Option<&mut T> {
-        self.place(peer).ok().map(|place| &mut self.0[place].1)
+        self.position(peer).ok().map(|position| &mut self.0[position].1)
     }
 
     /// Returns a peer's value, inserting the default if there is none.
@@ -45,15 +45,15 @@ impl<T> ByPeer<T> {
     where
         T: Default,
     {
-        let place = self.place(peer).unwrap_or_else(|place| {
-            self.0.insert(place, (peer, T::default()));
-            place
+        let position = self.position(peer).unwrap_or_else(|position| {
+            self.0.insert(position, (peer, T::default()));
+            position
         });
-        &mut self.0[place].1
+        &mut self.0[position].1
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (PeerId, &T)> {
-        self.0.iter().map(|(peer, thing)| (*peer, thing))
+        self.0.iter().map(|(peer, value)| (*peer, value))
     }
 }
 
@@ -73,14 +73,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map_whatever_the_ids_are(peers in proptest::collection::vec(prop_oneof![0_u64..20, any::<u64>()], 0..60)) {
+        fn behaves_like_a_btree_map_for_any_ids(peers in proptest::collection::vec(prop_oneof![0_u64..20, any::<u64>()], 0..60)) {
             let (mut ours, mut map) = (ByPeer::<usize>::default(), BTreeMap::<PeerId, usize>::new());
             for (nth, &peer) in peers.iter().enumerate() {
                 prop_assert_eq!(ours.get(PeerId(peer)), map.get(&PeerId(peer)));
                 *ours.entry(PeerId(peer)) += nth;
                 *map.entry(PeerId(peer)).or_default() += nth;
             }
-            prop_assert!(ours.iter().eq(map.iter().map(|(peer, thing)| (*peer, thing))));
+            prop_assert!(ours.iter().eq(map.iter().map(|(peer, value)| (*peer, value))));
             prop_assert_eq!((ours.len(), ours.is_empty()), (map.len(), map.is_empty()));
         }
     }

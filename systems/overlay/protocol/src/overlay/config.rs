@@ -62,9 +62,9 @@ impl Config {
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let peers = parameters.peers()?;
         let has = |name: &str| parameters.0.contains_key(name);
-        let flag = |name: &str, usual: bool| if has(name) { parameters.flag(name) } else { Ok(usual) };
-        let number = |name: &str, usual: f64| if has(name) { parameters.number(name) } else { Ok(usual) };
-        let text = |name: &str, usual: &'static str| if has(name) { parameters.text(name) } else { Ok(usual) };
+        let flag = |name: &str, default: bool| if has(name) { parameters.flag(name) } else { Ok(default) };
+        let number = |name: &str, default: f64| if has(name) { parameters.number(name) } else { Ok(default) };
+        let text = |name: &str, default: &'static str| if has(name) { parameters.text(name) } else { Ok(default) };
         let donated = count(parameters, "donated", 0, 0..=64)? as usize;
         let metric = match text("metric", "delay")? {
             "delay" => Metric::Delay,

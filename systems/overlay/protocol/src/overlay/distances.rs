@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_is_the_least_of_the_last_ones_and_the_silent_are_down() {
+    fn a_delay_is_the_minimum_of_recent_samples_and_silent_nodes_are_down() {
         let (near, gone) = (PeerId(1), PeerId(2));
         let mut distances = Distances::default();
         for (turn, round_trip) in [100, 20, 40, 60].into_iter().enumerate() {

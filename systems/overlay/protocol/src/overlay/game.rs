@@ -55,7 +55,7 @@ impl Game {
     /// Replaces the true and the measured link costs.
     pub fn change(&mut self, truth: Vec<Vec<f64>>, measured: Vec<Vec<f64>>) {
         (self.truth, self.measured) = (truth, measured);
-        (0..self.players.len()).for_each(|node| self.say(node));
+        (0..self.players.len()).for_each(|node| self.announce(node));
     }
 
     /// Sets a node's policy.
@@ -66,7 +66,7 @@ impl Game {
     /// Makes a node inflate its announced link costs by this factor.
     pub fn exaggerate(&mut self, node: usize, times: f64) {
         self.players[node].exaggerates = times;
-        self.say(node);
+        self.announce(node);
     }
 
     /// Marks a node as up or down. Either way, all links from and to it are removed immediately.
@@ -75,7 +75,7 @@ impl Game {
         self.players[node].links.clear();
         for other in 0..self.players.len() {
             self.players[other].links.retain(|&link| link != node);
-            self.say(other);
+            self.announce(other);
         }
     }
 
@@ -100,7 +100,7 @@ impl Game {
         let links = player.policy.choose(&view, &mut self.rng);
         let new = links.iter().filter(|link| !player.links.contains(link)).count();
         self.players[node].links = links;
-        self.say(node);
+        self.announce(node);
         new
     }
 
@@ -176,7 +176,7 @@ impl Game {
     }
 
     /// Announces a node's links.
-    fn say(&mut self, node: usize) {
+    fn announce(&mut self, node: usize) {
         let player = &self.players[node];
         let cost = |&to: &usize| (to, self.measured[node][to] * player.exaggerates);
         self.said.set(node, player.links.iter().map(cost));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn the_selfish_are_better_off_than_others_with_as_many_links() {
+    fn best_response_beats_the_baselines_of_equal_degree() {
         for seed in rumormill_test_kit::seeds(1..=5) {
             let selfish = mean_cost(BestResponse::default(), seed);
             assert!(mean_cost(FullMesh, seed) < selfish);
@@ -214,11 +214,11 @@ mod tests {
     }
 
     #[test]
-    fn searches_find_more_through_links_chosen_for_them() {
+    fn the_coverage_policy_reaches_more_nodes_than_the_baselines() {
         for seed in 1..=5 {
             let found = |policy: Arc<dyn Policy>| {
                 let mut game = Game::new(Metric::Delay, square(60, seed), &policy, 3, seed);
-                assert!(game.settle(60).is_some(), "seed {seed}: {policy:?} goes on");
+                assert!(game.settle(60).is_some(), "seed {seed}: {policy:?} does not converge");
                 (0..60).map(|node| game.found(node, 3)).sum::<usize>()
             };
             let chosen = found(Arc::new(Coverage { hops: 3, epsilon: 0.1 }));
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_wants_to_change_anything_in_the_end() {
+    fn the_game_converges_to_a_nash_equilibrium() {
         let policy: Arc<dyn Policy> = Arc::new(BestResponse::default());
         let mut game = Game::new(Metric::Delay, square(20, 7), &policy, 2, 7);
         assert!(game.settle(100).is_some());

@@ -113,7 +113,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn who_has_heard_the_same_has_the_same_sum(heard in proptest::collection::vec((0_u64..8, 1_u64..20), 0..40), seed: u64) {
+        fn the_digest_is_independent_of_the_order_of_updates(heard in proptest::collection::vec((0_u64..8, 1_u64..20), 0..40), seed: u64) {
             let (mut one, mut other, mut shuffled) = (States::default(), States::default(), heard.clone());
             rumormill_core::Rng::new(seed).shuffle(&mut shuffled);
             heard.into_iter().for_each(|it| _ = one.take(&state(it)));
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_lacks_the_other_knows() {
+    fn comparing_summaries_finds_the_missing_link_states() {
         let (mut one, mut other) = (States::default(), States::default());
         assert!([(1, 5), (2, 1)].into_iter().all(|it| one.take(&state(it))));
         assert!([(1, 6), (3, 1)].into_iter().all(|it| other.take(&state(it))));

@@ -45,14 +45,14 @@ impl Map {
         let (graph, direct, weights) = (Graph::new(count), vec![f64::INFINITY; count], vec![1.0; count]);
         let mut map = Self { nodes, by_id, me, graph, direct, weights, links: Vec::new() };
         for state in overlay.states.iter() {
-            map.learn(cx.config.metric, state);
+            map.set_links(cx.config.metric, state);
         }
         for (peer, micros) in overlay.distances.iter() {
-            if let (Some(node), Some(cost)) = (map.place(peer), overlay.cost_at(cx, peer, micros)) {
+            if let (Some(node), Some(cost)) = (map.index_of(peer), overlay.cost_at(cx, peer, micros)) {
                 map.direct[node] = cost;
             }
         }
-        map.links = overlay.links.iter().filter_map(|&link| map.place(link)).collect();
+        map.links = overlay.links.iter().filter_map(|&link| map.index_of(link)).collect();
         map
     }
 
@@ -62,21 +62,21 @@ impl Map {
     }
 
     /// Returns a peer's index. Consecutive IDs, as in simulations, take constant time.
-    fn place(&self, peer: PeerId) -> Option<usize> {
+    fn index_of(&self, peer: PeerId) -> Option<usize> {
         let guess = peer.0.wrapping_sub(self.nodes[0].0) as usize;
         if self.nodes.get(guess) == Some(&peer) {
             Some(guess)
         } else if self.by_id.is_empty() {
             self.nodes.binary_search(&peer).ok()
         } else {
-            self.by_id.binary_search_by_key(&peer, |(there, _)| *there).ok().map(|place| self.by_id[place].1)
+            self.by_id.binary_search_by_key(&peer, |(there, _)| *there).ok().map(|position| self.by_id[position].1)
         }
     }
 
     /// Replaces a node's links with those of its link state.
-    pub(super) fn learn(&mut self, metric: Metric, state: &LinkState) {
-        let Some(node) = self.place(state.node) else { return };
-        let links = state.links.iter().filter_map(|&(to, said)| Some((self.place(to)?, metric.heard(said))));
+    pub(super) fn set_links(&mut self, metric: Metric, state: &LinkState) {
+        let Some(node) = self.index_of(state.node) else { return };
+        let links = state.links.iter().filter_map(|&(to, said)| Some((self.index_of(to)?, metric.heard(said))));
         let links: SmallVec<[(usize, f64); 4]> = links.collect();
         self.graph.set(node, links);
     }
@@ -102,11 +102,11 @@ impl Map {
     /// Returns the hops of the best path to `to` that passes through none of `avoided`, ending with `to`. If `to`
     /// itself is in `avoided`, only the direct link to it is excluded.
     pub(super) fn path(&mut self, cx: &Context<'_, Overlay>, to: PeerId, avoided: &[PeerId]) -> Option<Vec<PeerId>> {
-        let to = self.place(to)?;
+        let to = self.index_of(to)?;
         let first = self.graph.links(self.me).iter().copied();
         let first: Vec<(usize, f64)> = first.filter(|&(by, _)| !avoided.contains(&self.nodes[by])).collect();
         self.graph.set(self.me, first);
-        let avoided: Vec<usize> = avoided.iter().filter_map(|&node| self.place(node)).collect();
+        let avoided: Vec<usize> = avoided.iter().filter_map(|&node| self.index_of(node)).collect();
         for node in avoided.into_iter().filter(|node| *node != to) {
             self.graph.set(node, []);
         }

@@ -57,13 +57,13 @@ impl Overlay {
     }
 
     /// Reports the cost of reaching all nodes, if any link state has changed. `map` is the view of the last rewiring.
-    pub(super) fn judge(&mut self, cx: &mut Context<'_, Self>, map: Option<Map>) {
+    pub(super) fn report_cost(&mut self, cx: &mut Context<'_, Self>, map: Option<Map>) {
         if std::mem::replace(&mut self.judged, self.states.sum()) == self.states.sum() {
             return;
         }
         let (mut map, metric) = (map.unwrap_or_else(|| Map::of(self, cx)), cx.config.metric);
         if let Some(own) = self.states.get(cx.me) {
-            map.learn(metric, own);
+            map.set_links(metric, own);
         }
         let mut costs = map.graph.costs(metric, map.me, None);
         costs.swap_remove(map.me);

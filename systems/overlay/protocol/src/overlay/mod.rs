@@ -56,19 +56,19 @@ const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
 /// Number of initial epochs in which a node rewires for any gain. Its first choices rest on poor data: delays measured
 /// during connection setup are too long, and so are those that other nodes announced.
-const YOUNG: u64 = 10;
+const WARM_UP_EPOCHS: u64 = 10;
 
 /// Backoff of a stable node: the number of times that it measures and rewires while its stable time doubles.
-const QUIET_PARTS: u64 = 4;
+const REWIRINGS_PER_DOUBLING: u64 = 4;
 
 /// Maximum interval between rewirings, in epochs. Must be a power of two.
 const PAUSE_MAX: u64 = 64;
 
 /// Maximum number of discovered nodes, which limits the pings that forged link states can cause.
-const STRANGERS_MAX: usize = 1_024;
+const DISCOVERED_MAX: usize = 1_024;
 
 /// The radius of the network's drawing, in milliseconds.
-const RIM_MS: f64 = 200.0;
+const RADIUS_MS: f64 = 200.0;
 
 /// A node of the overlay.
 #[derive(Clone, Debug, Serialize)]
@@ -227,8 +227,8 @@ impl Overlay {
 
     /// Whether this node is in its warm-up epochs. A sampling node has none: it keeps finding new candidates, and would
     /// never converge.
-    fn is_young(&self, cx: &Context<'_, Self>) -> bool {
-        self.age <= YOUNG && cx.config.probes.is_none()
+    fn is_warming_up(&self, cx: &Context<'_, Self>) -> bool {
+        self.age <= WARM_UP_EPOCHS && cx.config.probes.is_none()
     }
 
     /// Returns all other known nodes.
@@ -237,7 +237,7 @@ impl Overlay {
     }
 
     /// Drops the links to nodes that are down. They are replaced immediately or in the next epoch.
-    fn lose(&mut self, cx: &mut Context<'_, Self>, down: &[PeerId]) {
+    fn drop_links(&mut self, cx: &mut Context<'_, Self>, down: &[PeerId]) {
         let before = self.links.len();
         self.links.retain(|link| !down.contains(link));
         if self.links.len() < before {
@@ -245,7 +245,7 @@ impl Overlay {
             if cx.config.repairs_at_once {
                 self.choose(cx);
             } else {
-                self.tell(cx);
+                self.announce(cx);
             }
         }
     }
@@ -254,15 +254,15 @@ impl Overlay {
     fn choose(&mut self, cx: &mut Context<'_, Self>) -> Option<Map> {
         let known = [self.states.sum(), self.distances.sum(), self.widths.taken()];
         let weighed = known.into_iter().fold(1, |sum, part| mix(sum ^ part));
-        let is_news = std::mem::replace(&mut self.weighed, weighed) != weighed;
-        let map = is_news.then(|| {
+        let has_changed = std::mem::replace(&mut self.weighed, weighed) != weighed;
+        let map = has_changed.then(|| {
             let mut map = Map::of(self, cx);
             // The first nodes to respond are the nearest. Once more are known, choose from scratch to avoid that bias.
             let known = map.known();
-            if std::mem::replace(&mut self.known, known) < known && self.is_young(cx) {
+            if std::mem::replace(&mut self.known, known) < known && self.is_warming_up(cx) {
                 map.links.clear();
             }
-            let policy = if self.is_young(cx) { &cx.config.first_policy } else { &cx.config.policy };
+            let policy = if self.is_warming_up(cx) { &cx.config.first_policy } else { &cx.config.policy };
             let chosen = policy.choose(&map.view(cx), &mut cx.rng);
             let links = map.ids(chosen.iter().copied());
             let new = links.iter().filter(|link| !self.links.contains(link)).count();
@@ -277,18 +277,18 @@ impl Overlay {
             }
             map
         });
-        self.tell(cx);
+        self.announce(cx);
         map
     }
 
     /// Announces this node's link state, if it has changed significantly.
-    fn tell(&mut self, cx: &mut Context<'_, Self>) {
+    fn announce(&mut self, cx: &mut Context<'_, Self>) {
         let (metric, times) = (cx.config.metric, cx.config.exaggeration(self.seat));
         // For bandwidth, a higher cost is a lower value.
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
-        let news = if self.is_young(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
+        let news = if self.is_warming_up(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
         let is_same = |(old, new): (&(PeerId, u32), &(PeerId, u32))| {
             old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= news * f64::from(old.1)
         };
@@ -307,8 +307,8 @@ impl Overlay {
     }
 
     /// Records a discovered node. Returns whether it is new and was admitted.
-    fn meet(&mut self, cx: &Context<'_, Self>, peer: PeerId) -> bool {
-        let has_room = cx.config.open && self.strangers.len() < STRANGERS_MAX;
+    fn discover(&mut self, cx: &Context<'_, Self>, peer: PeerId) -> bool {
+        let has_room = cx.config.open && self.strangers.len() < DISCOVERED_MAX;
         has_room && !cx.neighbors.contains(&peer) && self.strangers.insert(peer)
     }
 
@@ -320,7 +320,7 @@ impl Overlay {
                 self.past = self.past.max(state.number);
             } else if self.states.take(&state) {
                 self.audit(cx, &state);
-                if self.meet(cx, state.node) {
+                if self.discover(cx, state.node) {
                     new.push(state.node);
                 }
                 news.push(state);
@@ -332,7 +332,7 @@ impl Overlay {
         self.ping(cx, new, false);
         // The clock was ahead before a restart, so others would discard this node's link state as stale.
         if self.past > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.past) {
-            self.tell(cx);
+            self.announce(cx);
         }
         if !news.is_empty() {
             let others = self.links.iter().copied().filter(|link| *link != from);
@@ -355,15 +355,15 @@ impl Overlay {
         self.age += 1;
         self.calm += 1;
         self.quiet += 1;
-        if chooses_after(self.quiet) {
+        if rewires_after(self.quiet) {
             let map = self.choose(cx);
-            self.judge(cx, map);
+            self.report_cost(cx, map);
         }
         let (x, y) = self.coordinates.plane();
-        let [x, y] = [x, y].map(|ms| (0.5 + ms / (2.0 * RIM_MS)).clamp(0.0, 1.0));
+        let [x, y] = [x, y].map(|ms| (0.5 + ms / (2.0 * RADIUS_MS)).clamp(0.0, 1.0));
         cx.place(x, y);
         self.report(cx);
-        if chooses_after(self.quiet + 1) {
+        if rewires_after(self.quiet + 1) {
             self.ping_candidates(cx);
         }
         cx.set_timer(cx.config.epoch, Timer::Epoch);
@@ -371,9 +371,9 @@ impl Overlay {
 }
 
 /// Whether a node rewires after this many stable epochs.
-fn chooses_after(quiet: u64) -> bool {
+fn rewires_after(quiet: u64) -> bool {
     // Each interval is a power of two and so divides the longer ones, which avoids irregular gaps where it grows.
-    let pause = 1 << (quiet / QUIET_PARTS).clamp(1, PAUSE_MAX).ilog2();
+    let pause = 1 << (quiet / REWIRINGS_PER_DOUBLING).clamp(1, PAUSE_MAX).ilog2();
     quiet.is_multiple_of(pause)
 }
 
@@ -449,7 +449,7 @@ impl Protocol for Overlay {
             Message::Ping { round, sum } => {
                 cx.send(from, Message::Pong { round, coordinates: self.coordinates });
                 // The sender may be new, or may have been forgotten after a long absence.
-                if self.meet(cx, from) {
+                if self.discover(cx, from) {
                     self.ping(cx, vec![from], false);
                 }
                 if self.distances.is_down(from) {
@@ -470,7 +470,7 @@ impl Protocol for Overlay {
             Message::Probe { pair, filling } => {
                 cx.send(from, Message::Probed { pair, is_large: !filling.is_empty() });
             }
-            Message::Probed { pair, is_large } => self.widths.hear(from, pair, is_large, cx.now),
+            Message::Probed { pair, is_large } => self.widths.on_ack(from, pair, is_large, cx.now),
             Message::Links(states) => self.handle_links(cx, from, states),
             Message::Have { states: have, is_answer } => {
                 let (lacking, has_newer) = self.states.compare(have);
@@ -500,7 +500,7 @@ impl Protocol for Overlay {
             }
             Timer::Late(round) => {
                 let down = self.distances.close(round);
-                self.lose(cx, &down);
+                self.drop_links(cx, &down);
                 // A forgotten node is rediscovered when it pings again.
                 self.strangers.retain(|peer| !self.distances.is_gone(*peer));
             }

@@ -12,7 +12,7 @@ use super::map::Map;
 use super::{Indication, Message, Overlay, Timer};
 
 /// Maximum number of a node's packets in flight. Further ones are reported as lost.
-const OPEN_MAX: usize = 4_096;
+const IN_FLIGHT_MAX: usize = 4_096;
 
 /// Maximum number of transmissions of a packet.
 const TRIES_MAX: u32 = 10;
@@ -30,9 +30,9 @@ const HOPS_MAX: usize = 64;
 type Path = SmallVec<[PeerId; 4]>;
 
 /// Returns a path's intermediate nodes, or the destination if the path is a direct link.
-fn between(way: &[PeerId]) -> &[PeerId] {
+fn intermediates(way: &[PeerId]) -> &[PeerId] {
     match way {
-        [between @ .., _] if !between.is_empty() => between,
+        [intermediates @ .., _] if !intermediates.is_empty() => intermediates,
         direct => direct,
     }
 }
@@ -74,11 +74,11 @@ impl Traffic {
     }
 
     /// Records a received packet, and returns whether it is not a duplicate.
-    fn is_new(&mut self, parcel: (PeerId, u64)) -> bool {
-        if !self.seen.insert(parcel) {
+    fn is_new(&mut self, packet: (PeerId, u64)) -> bool {
+        if !self.seen.insert(packet) {
             return false;
         }
-        self.order.push_back(parcel);
+        self.order.push_back(packet);
         if self.order.len() > SEEN_MAX
             && let Some(oldest) = self.order.pop_front()
         {
@@ -91,7 +91,7 @@ impl Traffic {
 impl Overlay {
     /// Sends a packet over the best path.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Self>, to: PeerId, bytes: Vec<u8>, is_load: bool) {
-        if self.traffic.open.len() >= OPEN_MAX {
+        if self.traffic.open.len() >= IN_FLIGHT_MAX {
             return cx.indicate(Indication::Lost { to });
         }
         self.traffic.next += 1;
@@ -109,7 +109,7 @@ impl Overlay {
             cx.indicate(Indication::Lost { to: open.to });
             return self.finish_packet(cx, open.is_load);
         }
-        open.avoided.extend(between(&std::mem::take(&mut open.way)));
+        open.avoided.extend(intermediates(&std::mem::take(&mut open.way)));
         let mut way = self.best_path(cx, open.to, &open.avoided);
         if way.is_none() && !open.avoided.is_empty() {
             // Every path has been tried. Start over, because a failed node may have recovered.
@@ -119,8 +119,8 @@ impl Overlay {
         let mut used = open.avoided.clone();
         for copy in 1..=cx.config.copies {
             let Some(next) = way.take() else { break };
-            open.way.extend(between(&next).iter().copied());
-            used.extend(between(&next));
+            open.way.extend(intermediates(&next).iter().copied());
+            used.extend(intermediates(&next));
             self.forward(cx, (cx.me, number), next, open.bytes.clone());
             if copy < cx.config.copies {
                 way = self.best_path(cx, open.to, &used);

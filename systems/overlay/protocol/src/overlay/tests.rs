@@ -11,7 +11,7 @@ use rumormill_sim::{Checks, Report, Settings, Simulation, StopRule};
 use super::*;
 
 /// A scenario: an overlay, its parameters and its faults.
-struct World {
+struct Scenario {
     seed: u64,
     peers: u32,
     parameters: BTreeMap<String, Value>,
@@ -19,7 +19,7 @@ struct World {
     seconds: u64,
 }
 
-fn world(seed: u64, peers: u32, seconds: u64) -> World {
+fn scenario(seed: u64, peers: u32, seconds: u64) -> Scenario {
     // Delays are distances between random points in a plane.
     let mut rng = Rng::new(seed ^ 0x0e1a);
     let places: Vec<[f64; 2]> = (0..peers).map(|_| [rng.unit(), rng.unit()]).collect();
@@ -29,10 +29,10 @@ fn world(seed: u64, peers: u32, seconds: u64) -> World {
     let round_trip_us = places.iter().flat_map(|one| places.iter().map(move |other| micros(one, other))).collect();
     let latency = Latency::Matrix(Arc::new(Matrix { sites: peers, round_trip_us }));
     let plan = Plan { network: Network { latency, conditions: Conditions::default() }, ..Plan::default() };
-    World { seed, peers, parameters: [("peers".into(), Value::Count(peers.into()))].into(), plan, seconds }
+    Scenario { seed, peers, parameters: [("peers".into(), Value::Count(peers.into()))].into(), plan, seconds }
 }
 
-impl World {
+impl Scenario {
     fn with(mut self, name: &str, value: Value) -> Self {
         self.parameters.insert(name.into(), value);
         self
@@ -74,10 +74,11 @@ fn one(number: u32) -> Peers {
 }
 
 #[test]
-fn nodes_come_to_rest_and_carry_parcels_for_each_other() {
+fn every_policy_converges_and_routes_packets() {
     for (seed, policy) in (1..).zip(["best-response", "min-max", "random", "regular", "closest", "mesh", "coverage"]) {
-        let world = world(seed, 16, 3_600).with("parcels", Value::Count(5)).with("policy", Value::Text(policy.into()));
-        let (simulation, report) = world.run(StopRule::TargetsMet);
+        let scenario =
+            scenario(seed, 16, 3_600).with("parcels", Value::Count(5)).with("policy", Value::Text(policy.into()));
+        let (simulation, report) = scenario.run(StopRule::TargetsMet);
         assert_eq!((report.outcome, &report.violations[..]), (Outcome::Completed, &[][..]), "{policy}");
         let links = (1..=16).map(|peer| simulation.state(peer).unwrap().links().len()).max();
         assert_eq!(links, Some(if policy == "mesh" { 15 } else { 3 }));
@@ -87,24 +88,24 @@ fn nodes_come_to_rest_and_carry_parcels_for_each_other() {
 #[test]
 fn an_overlay_heals_after_crashes_partitions_and_loss() {
     for seed in 1..=12 {
-        let mut world = world(seed, 20, 900);
-        world.plan.network.conditions.loss = 0.02;
+        let mut scenario = scenario(seed, 20, 900);
+        scenario.plan.network.conditions.loss = 0.02;
         let (left, right) = (Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 });
-        let world = world
+        let scenario = scenario
             .at(130, Fault::Crash { peers: one(3) })
             .at(170, Fault::Crash { peers: one(4) })
             .at(290, Fault::Restart { peers: one(3), disk: DiskFate::Lost })
             .at(300, Fault::Partition { groups: vec![left, right] })
             .at(500, Fault::Heal)
             .at(600, Fault::Conditions(Conditions::default()));
-        let simulation = if seed % 2 == 0 { world.with("donated", Value::Count(2)) } else { world }.holds();
+        let simulation = if seed % 2 == 0 { scenario.with("donated", Value::Count(2)) } else { scenario }.holds();
         assert!((1..=20).all(|peer| !simulation.state(peer).unwrap().links().contains(&PeerId(4))));
     }
 }
 
 #[test]
-fn whoever_exaggerates_is_doubted_by_those_it_has_links_to() {
-    let (simulation, _) = world(3, 20, 600).with("cheaters", Value::Count(2)).run(StopRule::TimeLimit);
+fn a_cheater_fails_the_audit_of_its_neighbors() {
+    let (simulation, _) = scenario(3, 20, 600).with("cheaters", Value::Count(2)).run(StopRule::TimeLimit);
     for cheater in [19, 20] {
         let linked = simulation.state(cheater).unwrap().links().to_vec();
         let doubts = linked
@@ -113,23 +114,23 @@ fn whoever_exaggerates_is_doubted_by_those_it_has_links_to() {
         assert!(doubts.count() > 0);
     }
     let mut doubted = (1..=20).flat_map(|peer| simulation.state(peer).unwrap().doubted.keys());
-    assert!(doubted.all(|peer| peer.0 > 18), "others say the truth");
+    assert!(doubted.all(|peer| peer.0 > 18), "honest nodes pass the audit");
 }
 
 #[test]
-fn nodes_measure_what_ways_carry_and_take_the_wide_ones() {
+fn nodes_measure_bandwidth_and_choose_the_widest_paths() {
     let reached = |policy: &str| {
-        let mut world = world(5, 12, 900).with("metric", Value::Text("bandwidth".into()));
+        let mut scenario = scenario(5, 12, 900).with("metric", Value::Text("bandwidth".into()));
         // Every third node has a 2 Mbit/s access link. Links between the others have 20 Mbit/s.
         let narrow = || Peers::Numbers(vec![3, 6, 9, 12]);
         let carries = |bits| Conditions { bandwidth: Some(bits), ..Conditions::default() };
-        world.plan.network.conditions = carries(20_000_000);
+        scenario.plan.network.conditions = carries(20_000_000);
         for (from, to) in [(narrow(), Peers::All), (Peers::All, narrow())] {
-            world = world.at(0, Fault::Link { from, to, conditions: Some(carries(2_000_000)) });
+            scenario = scenario.at(0, Fault::Link { from, to, conditions: Some(carries(2_000_000)) });
         }
-        let simulation = world.with("policy", Value::Text(policy.into())).holds();
+        let simulation = scenario.with("policy", Value::Text(policy.into())).holds();
         let wide = |peer: u64| !peer.is_multiple_of(3);
-        let mut ways: BTreeSet<(u64, u64)> = (1..=12).map(|peer| (peer, peer)).collect();
+        let mut paths: BTreeSet<(u64, u64)> = (1..=12).map(|peer| (peer, peer)).collect();
         let mut links = Vec::new();
         for peer in 1..=12_u32 {
             for &(to, kbits) in &simulation.state(peer).unwrap().states().get(PeerId(peer.into())).unwrap().links {
@@ -141,31 +142,31 @@ fn nodes_measure_what_ways_carry_and_take_the_wide_ones() {
         // The transitive closure of the fast links.
         for _ in 0..12 {
             for &(from, by) in &links {
-                let further: Vec<_> = ways.iter().filter(|way| way.0 == by).map(|way| (from, way.1)).collect();
-                ways.extend(further);
+                let further: Vec<_> = paths.iter().filter(|way| way.0 == by).map(|way| (from, way.1)).collect();
+                paths.extend(further);
             }
         }
-        ways.len() - 12
+        paths.len() - 12
     };
-    assert_eq!(reached("best-response"), 8 * 7, "all that have wide accesses reach each other by wide ways");
+    assert_eq!(reached("best-response"), 8 * 7, "all fast nodes reach each other over fast links");
     assert!(reached("random") < 8 * 7);
 }
 
 #[test]
-fn a_young_node_takes_small_gains_and_an_old_one_does_not() {
+fn a_node_rewires_for_small_gains_only_during_warm_up() {
     let rewired = |seconds| {
-        let world = world(2, 16, seconds).with("epsilon", Value::Number(10.0));
-        let (simulation, _) = world.run(StopRule::TimeLimit);
+        let scenario = scenario(2, 16, seconds).with("epsilon", Value::Number(10.0));
+        let (simulation, _) = scenario.run(StopRule::TimeLimit);
         (1..=16).map(|peer| simulation.state(peer).unwrap().rewired).sum::<u64>()
     };
     // Each node's first three links also count as new.
-    let young = rewired(60 * (YOUNG + 1));
+    let young = rewired(60 * (WARM_UP_EPOCHS + 1));
     assert!(young > 16 * 3, "{young}");
-    assert_eq!(rewired(60 * 3 * YOUNG), young);
+    assert_eq!(rewired(60 * 3 * WARM_UP_EPOCHS), young);
 }
 
 #[test]
-fn who_answered_first_has_no_claim_to_a_link() {
+fn links_are_not_biased_towards_the_first_responders() {
     let policy = ("policy".into(), Value::Text("random".into()));
     let parameters = Parameters([("peers".into(), Value::Count(40)), policy].into());
     let config = <Overlay as Launch>::config(&parameters).unwrap();
@@ -186,7 +187,7 @@ fn who_answered_first_has_no_claim_to_a_link() {
 }
 
 #[test]
-fn a_node_whose_clock_went_back_is_heard_again() {
+fn a_node_whose_clock_went_back_overrides_its_old_link_state() {
     let config = <Overlay as Launch>::config(&Parameters([("peers".into(), Value::Count(3))].into())).unwrap();
     let state = Overlay::peer(&config, Seat { peerid: 1, peers: 3 });
     let mut node = TestPeer::new(state, config, PeerId(1), &[2, 3].map(PeerId));
@@ -207,7 +208,7 @@ fn a_node_whose_clock_went_back_is_heard_again() {
 
 /// Node 1 reaches node 4 through 2 and through 3, but has no direct link to it.
 #[test]
-fn copies_go_by_ways_that_have_no_node_in_common_and_so_does_who_is_sent_again() {
+fn copies_and_retransmissions_take_node_disjoint_paths() {
     let node = |copies: u64| {
         let parameters = [("peers".into(), Value::Count(4)), ("copies".into(), Value::Count(copies))];
         let config = <Overlay as Launch>::config(&Parameters(parameters.into())).unwrap();
@@ -220,12 +221,12 @@ fn copies_go_by_ways_that_have_no_node_in_common_and_so_does_who_is_sent_again()
         }
         node
     };
-    let ways = |effects: Vec<EffectOf<Overlay>>| -> Vec<Vec<u64>> {
-        let parcels = effects.into_iter().filter_map(|effect| match effect {
+    let paths = |effects: Vec<EffectOf<Overlay>>| -> Vec<Vec<u64>> {
+        let packets = effects.into_iter().filter_map(|effect| match effect {
             Effect::Send { message: Message::Parcel { path, .. }, .. } => Some(path),
             _ => None,
         });
-        parcels.map(|path| path.iter().map(|peer| peer.0).collect()).collect()
+        packets.map(|path| path.iter().map(|peer| peer.0).collect()).collect()
     };
     let carry = || Request::Carry { to: PeerId(4), bytes: b"hello".to_vec() };
     let mut one = node(1);
@@ -235,14 +236,14 @@ fn copies_go_by_ways_that_have_no_node_in_common_and_so_does_who_is_sent_again()
         _ => None,
     });
     let number = number.unwrap();
-    assert_eq!(ways(sent), [[2, 4]]);
-    let again: Vec<_> = (0..3).map(|_| ways(one.timer(Timer::Parcel(number)))).collect();
+    assert_eq!(paths(sent), [[2, 4]]);
+    let again: Vec<_> = (0..3).map(|_| paths(one.timer(Timer::Parcel(number)))).collect();
     assert_eq!(again, [[[3, 4]], [[2, 4]], [[3, 4]]]);
-    assert_eq!(ways(node(3).request(carry())), [[2, 4], [3, 4]]);
+    assert_eq!(paths(node(3).request(carry())), [[2, 4], [3, 4]]);
 }
 
 #[test]
-fn whoever_pings_an_open_node_is_known_to_it_also_after_it_was_forgotten() {
+fn with_open_membership_a_ping_reintroduces_a_forgotten_node() {
     let parameters = [("peers".into(), Value::Count(1)), ("open".into(), Value::Flag(true))];
     let config = <Overlay as Launch>::config(&Parameters(parameters.into())).unwrap();
     let state = Overlay::peer(&config, Seat { peerid: 1, peers: 1 });
@@ -267,7 +268,7 @@ fn whoever_pings_an_open_node_is_known_to_it_also_after_it_was_forgotten() {
 }
 
 #[test]
-fn real_peers_have_the_circle_of_simulated_ones_whatever_their_ids_are() {
+fn the_ring_order_follows_peer_numbers_and_not_ids() {
     let parameters =
         [("peers", Value::Count(4)), ("degree", Value::Count(1)), ("policy", Value::Text("regular".into()))];
     let parameters = Parameters(parameters.map(|(name, value)| (name.to_string(), value)).into());
@@ -288,17 +289,17 @@ fn real_peers_have_the_circle_of_simulated_ones_whatever_their_ids_are() {
 }
 
 #[test]
-fn nodes_at_rest_look_around_less_often_and_notice_who_returns() {
-    let looks = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| chooses_after(quiet)).count();
+fn stable_nodes_measure_less_often_and_notice_a_returning_node() {
+    let looks = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| rewires_after(quiet)).count();
     assert_eq!([looks(0..8), looks(64..128), looks(600..1_200)], [8, 4, 9]);
     let hour = 3_600;
-    let world = world(5, 20, 5 * hour + 180).at(4 * hour, Fault::Crash { peers: one(3) });
-    let simulation = world.at(5 * hour, Fault::Restart { peers: one(3), disk: DiskFate::Lost }).holds();
+    let scenario = scenario(5, 20, 5 * hour + 180).at(4 * hour, Fault::Crash { peers: one(3) });
+    let simulation = scenario.at(5 * hour, Fault::Restart { peers: one(3), disk: DiskFate::Lost }).holds();
     assert!((1..=20).any(|peer| simulation.state(peer).unwrap().links().contains(&PeerId(3))));
 }
 
 #[test]
-fn typed_requests_are_understood() {
+fn text_requests_are_parsed() {
     assert_eq!(Overlay::request("explain"), Some(Request::Explain));
     assert_eq!(Overlay::request("send 7 hello there"), Some(Request::Send { to: 7, bytes: b"hello there".to_vec() }));
     assert_eq!(["", "send", "send x", "explain 3"].map(Overlay::request), [const { None }; 4]);

@@ -77,25 +77,25 @@ impl Router {
     }
 
     fn drive(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Overlay, &mut Context<'_, Overlay>)) {
-        for heard in cx.embed(|cx| activate(&mut self.overlay, cx)) {
-            match heard {
-                overlay::Indication::Got { from, bytes } => self.hear(cx, from, &bytes),
-                overlay::Indication::Lost { to } => self.lose(cx, to),
+        for indication in cx.embed(|cx| activate(&mut self.overlay, cx)) {
+            match indication {
+                overlay::Indication::Got { from, bytes } => self.on_frame(cx, from, &bytes),
+                overlay::Indication::Lost { to } => self.break_streams(cx, to),
                 overlay::Indication::Arrived { .. } => {}
-                heard => cx.indicate(Indication::Overlay(heard)),
+                indication => cx.indicate(Indication::Overlay(indication)),
             }
         }
     }
 
-    fn say(&mut self, cx: &mut Context<'_, Self>, to: PeerId, frame: &Frame) {
+    fn send_frame(&mut self, cx: &mut Context<'_, Self>, to: PeerId, frame: &Frame) {
         if to == cx.me {
-            return self.hear(cx, to, &frame.to_bytes());
+            return self.on_frame(cx, to, &frame.to_bytes());
         }
         let request = overlay::Request::Carry { to, bytes: frame.to_bytes() };
         self.drive(cx, |overlay, cx| rumormill_core::Protocol::on_request(overlay, cx, request));
     }
 
-    fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, bytes: &[u8]) {
+    fn on_frame(&mut self, cx: &mut Context<'_, Self>, from: PeerId, bytes: &[u8]) {
         match Frame::read(bytes) {
             Some(Frame::Open(id, service)) => self.handle_open(cx, from, id, service),
             Some(Frame::Accept(id)) => self.opened(cx, from, id),
@@ -113,14 +113,14 @@ impl Router {
             Some(Frame::End(id, at)) => {
                 self.opened(cx, from, id);
                 match self.stream(from, id).map(|stream| stream.end_at(at)) {
-                    Some(Ok(())) => self.look_at_end(cx, id),
+                    Some(Ok(())) => self.check_end(cx, id),
                     _ => self.reset(cx, from, id),
                 }
             }
             Some(Frame::Reset(id)) => self.close(cx, from, id, Indication::Broken { stream: id }),
             Some(Frame::Why(ticket)) => {
                 let account = self.wiring_report(cx);
-                self.say(cx, from, &Frame::Because(ticket, account));
+                self.send_frame(cx, from, &Frame::Because(ticket, account));
             }
             Some(Frame::Because(ticket, account)) => {
                 if self.asked.get(&ticket) == Some(&from) && account.node == from {
@@ -140,10 +140,10 @@ impl Router {
     fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
         // A stream to this node itself is refused, because both endpoints would have the same ID.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
-            return self.say(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
+            return self.send_frame(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
         }
         if self.streams.len() >= STREAMS_MAX {
-            return self.say(cx, from, &Frame::Refuse(id, "the node has reached its stream limit".into()));
+            return self.send_frame(cx, from, &Frame::Refuse(id, "the node has reached its stream limit".into()));
         }
         self.streams.insert(id, Stream::new(from));
         cx.indicate(Indication::Wanted { stream: id, service });
@@ -164,7 +164,7 @@ impl Router {
                 for bytes in ready {
                     cx.indicate(Indication::Data { stream: id, bytes });
                 }
-                self.look_at_end(cx, id);
+                self.check_end(cx, id);
             }
             // The stream is unknown here, or the sender violated flow control.
             _ => self.reset(cx, from, id),
@@ -172,7 +172,7 @@ impl Router {
     }
 
     /// Reports the end of a stream once all data has arrived, and removes the stream if both directions are finished.
-    fn look_at_end(&mut self, cx: &mut Context<'_, Self>, id: StreamId) {
+    fn check_end(&mut self, cx: &mut Context<'_, Self>, id: StreamId) {
         let Some(stream) = self.streams.get(&id).filter(|stream| stream.is_at_end()) else { return };
         if stream.is_finished {
             self.streams.remove(&id);
@@ -183,7 +183,7 @@ impl Router {
     /// Aborts a stream at both endpoints.
     fn reset(&mut self, cx: &mut Context<'_, Self>, with: PeerId, id: StreamId) {
         self.close(cx, with, id, Indication::Broken { stream: id });
-        self.say(cx, with, &Frame::Reset(id));
+        self.send_frame(cx, with, &Frame::Reset(id));
     }
 
     fn close(&mut self, cx: &mut Context<'_, Self>, with: PeerId, id: StreamId, indication: Indication) {
@@ -194,7 +194,7 @@ impl Router {
     }
 
     /// Breaks all streams to a node after the overlay has given up on a packet to it.
-    fn lose(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
+    fn break_streams(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
         let lost: Vec<StreamId> =
             self.streams.iter().filter(|(_, stream)| stream.with == to).map(|(id, _)| *id).collect();
         for id in lost {
@@ -208,7 +208,7 @@ impl Router {
         let ask = |overlay: &mut Overlay, cx: &mut Context<'_, Overlay>| {
             rumormill_core::Protocol::on_request(overlay, cx, overlay::Request::Explain);
         };
-        let explained = cx.embed(|cx| ask(&mut self.overlay, cx)).into_iter().find_map(|heard| match heard {
+        let explained = cx.embed(|cx| ask(&mut self.overlay, cx)).into_iter().find_map(|indication| match indication {
             overlay::Indication::Explained { nodes, explanation } => Some((nodes, explanation)),
             _ => None,
         });
@@ -216,14 +216,14 @@ impl Router {
             explained.unwrap_or_else(|| (Vec::new(), Explanation { cost: 0.0, links: Vec::new() }));
         // A total includes a large penalty for each unreachable node.
         let finite = |cost: f64| (cost < overlay::wiring::UNREACHABLE / 2.0).then_some(cost);
-        let worth = |reason: Reason| LinkUtility {
+        let utility = |reason: Reason| LinkUtility {
             to: nodes[reason.to],
             direct: reason.direct,
             carries: reason.carries as u32,
             without: finite(reason.without),
             instead: reason.instead.and_then(|(node, cost)| Some((nodes[node], finite(cost)?))),
         };
-        WiringReport { node: cx.me, cost: finite(cost), links: links.into_iter().map(worth).collect() }
+        WiringReport { node: cx.me, cost: finite(cost), links: links.into_iter().map(utility).collect() }
     }
 }
 

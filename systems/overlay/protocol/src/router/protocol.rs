@@ -125,7 +125,7 @@ impl Router {
             () => {
                 service.truncate(service.floor_char_boundary(NAME_MAX));
                 self.streams.insert(stream, Stream::new(to));
-                return self.say(cx, to, &Frame::Open(stream, service));
+                return self.send_frame(cx, to, &Frame::Open(stream, service));
             }
         };
         cx.indicate(Indication::Refused { stream, why: why.into() });
@@ -135,7 +135,7 @@ impl Router {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let with = stream.with;
         match stream.send(bytes.len()).filter(|_| bytes.len() <= WRITE_MAX) {
-            Some(offset) => self.say(cx, with, &Frame::Data(id, offset, bytes)),
+            Some(offset) => self.send_frame(cx, with, &Frame::Data(id, offset, bytes)),
             None => self.reset(cx, with, id),
         }
     }
@@ -147,7 +147,7 @@ impl Router {
         if stream.is_at_end() {
             self.streams.remove(&id);
         }
-        self.say(cx, with, &Frame::End(id, at));
+        self.send_frame(cx, with, &Frame::End(id, at));
     }
 
     fn answer(&mut self, cx: &mut Context<'_, Self>, id: StreamId, refusal: Option<String>) {
@@ -162,14 +162,14 @@ impl Router {
                 Frame::Refuse(id, why)
             }
         };
-        self.say(cx, with, &answer);
+        self.send_frame(cx, with, &answer);
     }
 
     fn read(&mut self, cx: &mut Context<'_, Self>, id: StreamId, bytes: u64) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let with = stream.with;
         if let Some(upto) = stream.read(bytes) {
-            self.say(cx, with, &Frame::Room(id, upto));
+            self.send_frame(cx, with, &Frame::Room(id, upto));
         }
     }
 }
@@ -203,7 +203,7 @@ impl Protocol for Router {
             Request::Finish(id) => self.finish(cx, id),
             Request::Reset(id) => {
                 if let Some(stream) = self.streams.remove(&id) {
-                    self.say(cx, stream.with, &Frame::Reset(id));
+                    self.send_frame(cx, stream.with, &Frame::Reset(id));
                 }
             }
             Request::Map { call } => cx.indicate(Indication::Mapped { call, neighbors: self.neighbors() }),
@@ -213,7 +213,7 @@ impl Protocol for Router {
             }
             Request::Explain { node, call } => {
                 self.asked.insert(call, node);
-                self.say(cx, node, &Frame::Why(call));
+                self.send_frame(cx, node, &Frame::Why(call));
             }
         }
     }

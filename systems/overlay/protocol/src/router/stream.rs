@@ -129,7 +129,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn bytes_come_in_order_however_they_travel(lengths in proptest::collection::vec(0_usize..50, 0..60), seed: u64) {
+        fn reordered_and_duplicated_chunks_are_reassembled_in_order(lengths in proptest::collection::vec(0_usize..50, 0..60), seed: u64) {
             let (mut sender, mut receiver) = (open(), open());
             let mut parts: Vec<(u64, Vec<u8>)> = Vec::new();
             for length in lengths {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_read_gets_no_more_than_the_window() {
+    fn the_window_limits_unread_data() {
         let (mut sender, mut receiver) = (open(), open());
         let half = WINDOW as usize / 2;
         assert_eq!((sender.send(half), sender.send(half), sender.send(1)), (Some(0), Some(half as u64), None));
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_comes_after_the_end() {
+    fn data_beyond_the_final_offset_is_rejected() {
         let mut receiver = open();
         receiver.end_at(5).unwrap();
         assert_eq!((receiver.end_at(6), receiver.receive(3, vec![0; 3])), (Err(Overrun), Err(Overrun)));

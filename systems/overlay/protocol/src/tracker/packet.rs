@@ -387,7 +387,7 @@ mod tests {
 
     /// Pins the wire format of each kind of line.
     #[test]
-    fn lines_are_written_and_read_exactly_so() {
+    fn each_packet_has_its_exact_wire_format() {
         let hash = "0123456789abcdef0123456789abcdef01234567";
         let stamp = Some(Stamp { hash: hash.into(), number: 17 });
         let (one, two) = (node(1), node(2));
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_exactly_a_line_is_refused() {
+    fn malformed_lines_are_rejected() {
         let wrong = [
             "",
             "REG",
@@ -467,7 +467,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_overlay_comes_in_segments() {
+    fn a_large_overlay_is_split_into_segments() {
         for (nodes, degree) in [(2, 1), (67, 2), (100, 5), (300, 8)] {
             let known: Vec<Node> = (0..nodes).map(node).collect();
             let links =
@@ -504,12 +504,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn costs_come_back(cost in 0_u64..2_147_482_647_000_000) {
+        fn costs_round_trip(cost in 0_u64..2_147_482_647_000_000) {
             prop_assert_eq!(Cost::parse(&Cost(cost).to_string()), Some(Cost(cost)));
         }
 
         #[test]
-        fn whatever_comes_is_read_quietly(bytes: Vec<u8>, line in "(REG|UPT|RMV|OVER|NET)[@a:7#|SEG.0-9]{0,40}") {
+        fn arbitrary_input_does_not_panic_the_parser(bytes: Vec<u8>, line in "(REG|UPT|RMV|OVER|NET)[@a:7#|SEG.0-9]{0,40}") {
             fuzz_packet(&bytes);
             fuzz_packet(line.as_bytes());
         }

@@ -120,8 +120,9 @@ impl Tracker {
         let after = self.members().range(newcomer.clone()..).chain(self.members().range(..newcomer.clone()));
         let mut nodes: Vec<Node> = after.map(|(node, _)| node.clone()).take(most).collect();
         nodes.sort_unstable();
-        let is_told = |link: &Link| [&link.source, &link.target].iter().all(|node| nodes.binary_search(node).is_ok());
-        let links = self.links().filter(is_told).collect();
+        let is_included =
+            |link: &Link| [&link.source, &link.target].iter().all(|node| nodes.binary_search(node).is_ok());
+        let links = self.links().filter(is_included).collect();
         overlay_lines(nodes, links)
     }
 
@@ -157,7 +158,7 @@ impl Tracker {
         let is_local = |other: &Node| other.host() == from;
         if by.as_ref() == Some(node) && is_local(node) {
             if self.roll.leave(node, now).is_some() {
-                self.cut(node);
+                self.remove_links_to(node);
             }
             return;
         }
@@ -185,12 +186,12 @@ impl Tracker {
     /// Records whether a node responded to any of its probes.
     pub fn probed(&mut self, node: &Node, answered: bool, now: Instant) {
         if self.roll.probed(node, answered, now).is_some() {
-            self.cut(node);
+            self.remove_links_to(node);
         }
     }
 
     /// Removes all links to a removed node.
-    fn cut(&mut self, node: &Node) {
+    fn remove_links_to(&mut self, node: &Node) {
         self.roll.members_mut().for_each(|member| member.about.links.retain(|(target, _)| target != node));
     }
 

@@ -31,7 +31,7 @@ fn registered(nodes: u64) -> Tracker {
 }
 
 /// Returns events as (second, event).
-fn told<'a>(events: impl IntoIterator<Item = &'a EventRecord>) -> Vec<(u64, Event)> {
+fn timeline<'a>(events: impl IntoIterator<Item = &'a EventRecord>) -> Vec<(u64, Event)> {
     events.into_iter().map(|happened| (happened.at.as_nanos() / 1_000_000_000, happened.event)).collect()
 }
 
@@ -46,7 +46,7 @@ fn sweep(tracker: &mut Tracker, now: u64, answers: impl Fn(&Node) -> bool) {
 }
 
 #[test]
-fn the_living_stay_and_the_dead_go_whoever_says_what() {
+fn live_nodes_stay_and_crashed_nodes_are_removed_despite_false_reports() {
     let node = {
         let nodes: Vec<Node> = (0..=10).map(node).collect();
         move |number: u64| nodes[number as usize].clone()
@@ -95,7 +95,7 @@ fn the_living_stay_and_the_dead_go_whoever_says_what() {
 }
 
 #[test]
-fn a_crash_that_two_report_is_gone_within_150_seconds() {
+fn a_crashed_node_with_two_reports_is_removed_within_150_seconds() {
     for phase in 0..50 {
         let mut tracker = registered(6);
         for now in 1..=150 {
@@ -115,7 +115,7 @@ fn a_crash_that_two_report_is_gone_within_150_seconds() {
 
 /// egoTracker removed a live node after one report, ignored signs of life, and kept unreported crashed nodes.
 #[test]
-fn reports_remove_nobody_and_silence_does() {
+fn silence_removes_a_node_but_a_report_alone_does_not() {
     let mut tracker = registered(6);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     assert_eq!(tracker.members()[&node(2)].standing, MemberState::Suspect);
@@ -124,7 +124,7 @@ fn reports_remove_nobody_and_silence_does() {
     announce(&mut tracker, 2, 60);
     assert_eq!(tracker.members()[&node(2)].standing, MemberState::Alive);
     assert_eq!(
-        told(&tracker.members()[&node(2)].events),
+        timeline(&tracker.members()[&node(2)].events),
         [(0, Event::Register), (10, Event::Remove), (59, Event::ProbeFail), (60, Event::Update)]
     );
     sweep(&mut tracker, 200, |_| false);
@@ -133,21 +133,21 @@ fn reports_remove_nobody_and_silence_does() {
 
 /// A removed node's history is kept for a while, and continues if it registers again.
 #[test]
-fn the_past_of_a_node_outlives_it() {
+fn the_history_of_a_node_survives_its_removal() {
     let mut tracker = registered(3);
     (10..20).for_each(|now| drop(announce(&mut tracker, 3, now)));
     sweep(&mut tracker, 200, |node| *node != self::node(3));
-    let past = [(0, Event::Register), (19, Event::Update), (209, Event::ProbeFail), (209, Event::Gone)];
-    assert_eq!(told(&tracker.gone()[&node(3)].events), past, "announcements in a row are one");
+    let history = [(0, Event::Register), (19, Event::Update), (209, Event::ProbeFail), (209, Event::Gone)];
+    assert_eq!(timeline(&tracker.gone()[&node(3)].events), history, "consecutive announcements are merged");
     tracker.add_overlay_node(node(3), at(210));
-    assert_eq!(told(&tracker.members()[&node(3)].events), [&past[..], &[(210, Event::Register)]].concat());
+    assert_eq!(timeline(&tracker.members()[&node(3)].events), [&history[..], &[(210, Event::Register)]].concat());
     tracker.hear("RMV@10.0.0.3:7000@10.0.0.3:7000", "10.0.0.3", at(220));
-    assert_eq!(told(&tracker.gone()[&node(3)].events).last(), Some(&(220, Event::Leave)));
+    assert_eq!(timeline(&tracker.gone()[&node(3)].events).last(), Some(&(220, Event::Leave)));
 }
 
 /// In egoTracker a removed node stayed invisible, and a repeated registration got an empty line.
 #[test]
-fn who_was_removed_hears_so_and_comes_back() {
+fn a_removed_node_gets_a_nack_and_can_register_again() {
     let mut tracker = registered(3);
     sweep(&mut tracker, 200, |node| *node != self::node(3));
     assert_eq!(announce(&mut tracker, 3, 210).lines, [Packet::Refused(Reason::Unknown)]);
@@ -162,7 +162,7 @@ fn who_was_removed_hears_so_and_comes_back() {
 
 /// egoTracker ignored a node after 5,000 updates or a restart.
 #[test]
-fn updates_go_on_after_their_numbers_begin_anew() {
+fn updates_are_accepted_after_wraparound_and_restart() {
     let mut tracker = registered(3);
     let mut update = |number: u64, now: u64, target: u64| {
         let line = format!("UPT@{:040x}@{}@{}@{}@1|", number + now * 10_000, number % 5_000, node(1), node(target));
@@ -170,14 +170,14 @@ fn updates_go_on_after_their_numbers_begin_anew() {
         tracker.members()[&node(1)].about.links[0].0 == node(target)
     };
     assert!(update(4_998, 1, 2) && update(4_999, 2, 3) && update(5_000, 3, 2) && update(5_001, 4, 3));
-    assert!(!update(4_999, 5, 2), "an old one");
-    assert!(update(3, 400, 2), "after so long a silence any number will do");
+    assert!(!update(4_999, 5, 2), "a stale update");
+    assert!(update(3, 400, 2), "any sequence number is accepted after a long silence");
     tracker.hear("REG@10.0.0.1:7000", "10.0.0.1", at(401));
     let line = format!("UPT@{:040x}@0@{}@{}@1|", 7, node(1), node(3));
     tracker.hear(&line, "10.0.0.1", at(402));
     assert_eq!(tracker.members()[&node(1)].about.links[0].0, node(3), "it booted again");
     tracker.hear(&format!("UPT@{:040x}@1@{}@{}@1|", 7, node(1), node(2)), "10.0.0.1", at(403));
-    assert_eq!(tracker.members()[&node(1)].about.links[0].0, node(3), "that was seen before");
+    assert_eq!(tracker.members()[&node(1)].about.links[0].0, node(3), "a duplicate update");
 }
 
 #[test]
@@ -187,12 +187,12 @@ fn a_probe_that_fails_is_recorded() {
     sweep(&mut tracker, 50, |_| false);
     let events = &tracker.members()[&node(2)].events;
     assert_eq!(events.back().map(|last| last.event), Some(Event::ProbeFail));
-    assert_eq!(events[1].by.as_deref(), Some("10.0.0.3:7000"), "who reported it");
+    assert_eq!(events[1].by.as_deref(), Some("10.0.0.3:7000"), "the reporter is recorded");
 }
 
 /// egoTracker executed input that was not text, such as a pickle.
 #[test]
-fn what_is_no_line_is_refused() {
+fn malformed_and_overlong_input_gets_a_nack() {
     let mut tracker = registered(2);
     for line in ["(dp0\nS'a'", "", "GET / HTTP/1.1", "REG@10.0.0.1:7000#", "NACK@FULL"] {
         assert_eq!(tracker.hear(line, "10.0.0.1", at(1)).lines, [Packet::Refused(Reason::Syntax)], "{line}");
@@ -202,7 +202,7 @@ fn what_is_no_line_is_refused() {
 }
 
 #[test]
-fn only_the_node_itself_leaves_at_once_and_there_is_a_bound() {
+fn only_a_nodes_own_report_removes_it_and_the_node_limit_holds() {
     let mut tracker = Tracker::new(Config { nodes_max: 2, told_max: Some(1), ..Config::default() });
     for number in [1, 2] {
         let reply = tracker.add_overlay_node(node(number), at(0));
@@ -210,7 +210,7 @@ fn only_the_node_itself_leaves_at_once_and_there_is_a_bound() {
     }
     assert_eq!(tracker.add_overlay_node(node(3), at(0)).lines, [Packet::Refused(Reason::Full)]);
     tracker.hear("RMV@10.0.0.1:7000@10.0.0.1:7000", "10.0.0.2", at(1));
-    assert_eq!(tracker.members().len(), 2, "another one says to be it");
+    assert_eq!(tracker.members().len(), 2, "the report comes from another host");
     tracker.hear("RMV@10.0.0.1:7000@10.0.0.1:7000", "10.0.0.1", at(1));
     assert_eq!((tracker.members().len(), tracker.gone().len()), (1, 1));
     let saved = postcard::to_stdvec(&tracker).unwrap();

@@ -150,7 +150,7 @@ impl Protocol for Program {
 }
 
 #[test]
-fn a_stream_survives_whoever_fails_between_its_ends() {
+fn a_stream_survives_crashes_of_intermediate_nodes() {
     for seed in seeds(1..=12) {
         let mut rng = Rng::new(seed ^ 0x57e4);
         let mut world = World::new(seed, 12).with("degree", 2);
@@ -172,7 +172,7 @@ fn a_stream_survives_whoever_fails_between_its_ends() {
 }
 
 #[test]
-fn a_stream_to_who_is_gone_is_broken_in_the_end() {
+fn a_stream_to_a_crashed_node_eventually_breaks() {
     let world = World::new(5, 6).at(200_050, Fault::Crash { peers: one(6) }).set("open", Value::Flag(true));
     let mut simulation = world.simulation::<Program>(900, StopRule::TimeLimit);
     simulation.run();

@@ -76,16 +76,16 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
 
 /// Returns the configuration, with all default durations scaled to the epoch.
 fn config(args: &TrackerArgs) -> Config {
-    let usual = Config::default();
-    let scaled = |span: Duration| span.mul_f64(args.epoch.as_secs_f64() / usual.epoch.as_secs_f64());
+    let defaults = Config::default();
+    let scaled = |span: Duration| span.mul_f64(args.epoch.as_secs_f64() / defaults.epoch.as_secs_f64());
     Config {
         epoch: args.epoch,
-        sweep_every: scaled(usual.sweep_every),
-        probe_timeout: scaled(usual.probe_timeout),
-        remember: scaled(usual.remember),
+        sweep_every: scaled(defaults.sweep_every),
+        probe_timeout: scaled(defaults.probe_timeout),
+        remember: scaled(defaults.remember),
         nodes_max: args.nodes,
         told_max: args.told,
-        ..usual
+        ..defaults
     }
 }
 
@@ -133,7 +133,7 @@ fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
             return;
         }
         let since = entry.at.since(*first.get_or_insert(entry.at)).as_secs_f64();
-        output::line(&format!("{since:>10.3} s  {nodes:>5} nodes  {}", words(&entry.what)));
+        output::line(&format!("{since:>10.3} s  {nodes:>5} nodes  {}", describe(&entry.what)));
     });
     let known = known.map_err(Failure::input)?;
     if !args.json.json {
@@ -151,7 +151,7 @@ fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn words(what: &What) -> String {
+fn describe(what: &What) -> String {
     match what {
         What::Line { from, line } => format!("{from} sent {line}"),
         What::Sweep => "checked for failed nodes".into(),

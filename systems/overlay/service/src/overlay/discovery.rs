@@ -24,19 +24,19 @@ use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
 
 /// Timeout of a request to the tracker or to another node.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Number of announcements after which a node registers again, to discover new nodes.
-const ASK_EVERY: u32 = 8;
+const REGISTER_EVERY: u32 = 8;
 
 /// Maximum number of lines in a tracker's response.
 const LINES_MAX: usize = 4_096;
 
 /// Maximum number of nodes discovered through the tracker.
-const OTHERS_MAX: usize = 1_024;
+const DISCOVERED_MAX: usize = 1_024;
 
 /// The line that requests a node's key. Any other line is echoed.
-const QUESTION: &str = "WHO";
+const KEY_REQUEST: &str = "WHO";
 
 /// A tracker's address, and the token that is sent to it.
 pub(super) struct TrackerClient {
@@ -64,7 +64,7 @@ struct Discovery {
 }
 
 /// Discovers other nodes and announces this one, until the node is dropped.
-pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) {
+pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
     let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
@@ -75,7 +75,7 @@ pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) 
     let mut discovery = Discovery { tracker, known: BTreeSet::from([me.clone()]), me, number };
     let (mut turn, mut was_away) = (0, false);
     while let Some(node) = weak.get() {
-        let done = discovery.turn(&node, turn % ASK_EVERY == 0).await;
+        let done = discovery.turn(&node, turn % REGISTER_EVERY == 0).await;
         if let Err(error) = &done
             && !was_away
         {
@@ -103,9 +103,9 @@ impl Discovery {
     }
 
     async fn discovery(&mut self, node: &Node, other: Name) {
-        if self.known.len() < OTHERS_MAX
+        if self.known.len() < DISCOVERED_MAX
             && !self.known.contains(&other)
-            && let Some(contact) = who(&other).await
+            && let Some(contact) = request_key(&other).await
             && node.net().admit(rumormill_service::node::member(self.number, contact)).await.is_ok()
         {
             self.number += 1;
@@ -163,7 +163,7 @@ async fn announce(tracker: &TrackerClient, me: &Name, node: &Node) -> io::Result
 
 /// Sends a packet to the tracker, and reads the complete response.
 async fn ask(tracker: &TrackerClient, packet: &Packet) -> io::Result<Vec<Packet>> {
-    let talk = async {
+    let exchange = async {
         let mut stream = BufReader::new(TcpStream::connect(&tracker.address).await?);
         let auth = tracker.token.as_ref().map(|token| format!("{AUTH}{token}\r\n")).unwrap_or_default();
         stream.write_all(format!("{auth}{packet}\r\n").as_bytes()).await?;
@@ -187,7 +187,7 @@ async fn ask(tracker: &TrackerClient, packet: &Packet) -> io::Result<Vec<Packet>
         }
         Ok(answer)
     };
-    timeout(ANSWER_WITHIN, talk).await?
+    timeout(RESPONSE_TIMEOUT, exchange).await?
 }
 
 /// Reads a line without its terminator, or returns `None` at the end of the stream.
@@ -203,17 +203,17 @@ async fn line(stream: &mut BufReader<TcpStream>, longest: usize) -> io::Result<O
 }
 
 /// Requests a node's key from its echo port.
-async fn who(node: &Name) -> Option<Contact> {
+async fn request_key(node: &Name) -> Option<Contact> {
     let (host, port) = node.echo()?;
     let asked = async {
         let mut stream = BufReader::new(TcpStream::connect((host, port)).await.ok()?);
         let address = SocketAddr::new(stream.get_ref().peer_addr().ok()?.ip(), port - 1);
-        stream.write_all(format!("{QUESTION}\r\n").as_bytes()).await.ok()?;
+        stream.write_all(format!("{KEY_REQUEST}\r\n").as_bytes()).await.ok()?;
         let answer = line(&mut stream, 128).await.ok()??;
-        let key: PeerKey = answer.strip_prefix(QUESTION)?.strip_prefix('@')?.parse().ok()?;
+        let key: PeerKey = answer.strip_prefix(KEY_REQUEST)?.strip_prefix('@')?.parse().ok()?;
         Some(Contact { key, address })
     };
-    timeout(ANSWER_WITHIN, asked).await.ok()?
+    timeout(RESPONSE_TIMEOUT, asked).await.ok()?
 }
 
 /// Runs the echo server, which responds to the tracker's probes and to key requests.
@@ -229,7 +229,8 @@ async fn echo(address: SocketAddr, key: PeerKey) {
         let mut stream = BufReader::new(tcp::accept(&listener).await);
         tokio::spawn(async move {
             while let Ok(Ok(Some(said))) = timeout(USUAL.head_within, line(&mut stream, LINE_BYTES)).await {
-                let answer = if said == QUESTION { format!("{QUESTION}@{key}\r\n") } else { format!("{said}\r\n") };
+                let answer =
+                    if said == KEY_REQUEST { format!("{KEY_REQUEST}@{key}\r\n") } else { format!("{said}\r\n") };
                 if stream.write_all(answer.as_bytes()).await.is_err() {
                     break;
                 }

@@ -19,7 +19,7 @@ use rumormill_service::tcp;
 const CONNECTIONS_MAX: usize = 512;
 
 /// Timeout for connecting to an exposed port.
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A local port that is forwarded to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +82,7 @@ async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
         let connection = tcp::accept(&listener).await;
         let Some(node) = node.get() else { return };
         connections.spawn(async move {
-            if let Err(why) = carry(&node, connection, to).await {
+            if let Err(why) = relay_connection(&node, connection, to).await {
                 tracing::warn!("a connection to port {} of {}: {why}", to.port, to.to);
             }
             drop(permit);
@@ -91,18 +91,18 @@ async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
     }
 }
 
-async fn carry(node: &Node, connection: TcpStream, to: Forwarded) -> Result<(), String> {
+async fn relay_connection(node: &Node, connection: TcpStream, to: Forwarded) -> Result<(), String> {
     let mut end = node.open(to.to, to.port).await.map_err(|error| error.to_string())?;
-    timeout(node::ANSWER_WITHIN, end.opened()).await.map_err(|_| "the node does not respond".to_string())??;
-    end.carry(connection).await.map_err(|error| error.to_string())
+    timeout(node::RESPONSE_TIMEOUT, end.opened()).await.map_err(|_| "the node does not respond".to_string())??;
+    end.relay(connection).await.map_err(|error| error.to_string())
 }
 
 /// Connects to the local service that another node requests, if its port is exposed.
-pub(super) async fn reach(exposed: &[SocketAddr], service: &str) -> Result<TcpStream, String> {
+pub(super) async fn connect_exposed(exposed: &[SocketAddr], service: &str) -> Result<TcpStream, String> {
     let port: Option<u16> = service.parse().ok();
     let address = exposed.iter().find(|address| Some(address.port()) == port);
     let address = address.ok_or_else(|| format!("the node does not expose port {}", service.escape_debug()))?;
-    let connected = timeout(CONNECT_WITHIN, TcpStream::connect(address)).await;
+    let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     let stream = connected.map_err(|_| "cannot connect to that port".to_string())?;
     let stream = stream.map_err(|error| format!("cannot connect to that port: {error}"))?;
     // If Nagle's algorithm cannot be disabled, small writes are merely delayed.

@@ -11,8 +11,8 @@ use rumormill_overlay_protocol::overlay;
 use rumormill_overlay_protocol::router::{Indication, Neighbor, Request, StreamId, WiringReport};
 use tokio::task::JoinHandle;
 
-use super::forward::{Forwarded, Forwards, reach};
-use super::streams::{End, Ends};
+use super::forward::{Forwarded, Forwards, connect_exposed};
+use super::streams::{Endpoint, Endpoints};
 use super::{Contact, OverlayError, Settings, discovery};
 use rumormill_service::pending::PendingRequests;
 use rumormill_service::{known, node};
@@ -24,7 +24,7 @@ const PROTOCOL: &str = "overlay 1";
 const KNOWN: &str = "overlay";
 
 /// Timeout for another node's response. It leaves time to detect a broken path and retry over another.
-pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// An overlay node, as another node knows it.
 #[derive(Clone, Debug, PartialEq)]
@@ -42,7 +42,7 @@ pub struct Node(Arc<Inner>);
 struct Inner {
     net: NodeHandle<Router>,
     settings: Settings,
-    ends: Arc<Ends>,
+    endpoints: Arc<Endpoints>,
     forwards: Forwards,
     /// Also numbers streams. Ids start at the wall-clock time, so that no incarnation repeats one.
     calls: PendingRequests<Indication>,
@@ -65,15 +65,15 @@ impl Node {
         let inner = Inner {
             net,
             settings,
-            ends: Arc::default(),
+            endpoints: Arc::default(),
             forwards: Forwards::default(),
             calls: PendingRequests::new(now.as_nanos() as u64),
             discovery: Mutex::default(),
         };
         let node = Self(Arc::new(inner));
-        tokio::spawn(hear(Arc::downgrade(&node.0), indications));
+        tokio::spawn(dispatch(Arc::downgrade(&node.0), indications));
         if let Some(tracker) = discovery::TrackerClient::of(&node.0.settings) {
-            let discovery = tokio::spawn(discovery::others(node.weak(), tracker, next_member));
+            let discovery = tokio::spawn(discovery::run(node.weak(), tracker, next_member));
             *node.0.discovery.lock().unwrap_or_else(PoisonError::into_inner) = Some(discovery);
         }
         Ok(node)
@@ -154,13 +154,13 @@ impl Node {
     /// Returns the number of open streams that start or end at this node.
     #[must_use]
     pub fn streams(&self) -> usize {
-        self.0.ends.count()
+        self.0.endpoints.count()
     }
 
     /// Requests a stream to a port that another node exposes.
-    pub(super) async fn open(&self, to: PeerId, port: u16) -> Result<End<'_>, OverlayError> {
+    pub(super) async fn open(&self, to: PeerId, port: u16) -> Result<Endpoint<'_>, OverlayError> {
         let number = self.0.calls.next_id();
-        let end = self.0.ends.begin(&self.0.net, StreamId { by: self.me(), number });
+        let end = self.0.endpoints.begin(&self.0.net, StreamId { by: self.me(), number });
         self.0.net.request(Request::Open { to, number, service: port.to_string() }).await?;
         Ok(end)
     }
@@ -169,7 +169,7 @@ impl Node {
     async fn ask(&self, request: impl FnOnce(u64) -> Request) -> Result<Indication, OverlayError> {
         let call = self.0.calls.begin();
         self.0.net.request(request(call.id)).await?;
-        call.response(ANSWER_WITHIN).await.ok_or(OverlayError::Late(ANSWER_WITHIN))
+        call.response(RESPONSE_TIMEOUT).await.ok_or(OverlayError::Late(RESPONSE_TIMEOUT))
     }
 
     /// Stops the node. Other nodes route around it.
@@ -195,7 +195,7 @@ impl Node {
     }
 
     /// Saves the contacts of the linked nodes, to rejoin through them after a restart.
-    async fn remember(&self, links: Vec<PeerId>) {
+    async fn save_contacts(&self, links: Vec<PeerId>) {
         let Ok(contacts) = self.0.net.contacts(links).await else { return };
         let contacts: Vec<Contact> = contacts.into_iter().filter_map(node::contact).collect();
         // Keep the previous list if no neighbor is left: those nodes may return.
@@ -208,11 +208,11 @@ impl Node {
 
     /// Handles an incoming stream: relays it to an exposed port, or refuses it.
     async fn admit(&self, stream: StreamId, service: &str) {
-        let answer = match reach(&self.0.settings.expose, service).await {
+        let answer = match connect_exposed(&self.0.settings.expose, service).await {
             Ok(connection) => {
-                let end = self.0.ends.begin(&self.0.net, stream);
+                let end = self.0.endpoints.begin(&self.0.net, stream);
                 if self.0.net.request(Request::Accept(stream)).await.is_ok()
-                    && let Err(error) = end.carry(connection).await
+                    && let Err(error) = end.relay(connection).await
                 {
                     tracing::debug!(%error, "a connection was interrupted");
                 }
@@ -236,10 +236,10 @@ impl WeakNode {
 }
 
 /// Dispatches a node's indications until the node is dropped.
-async fn hear(node: Weak<Inner>, mut indications: Indications<Router>) {
+async fn dispatch(node: Weak<Inner>, mut indications: Indications<Router>) {
     while let Some(indication) = indications.recv().await {
         let Some(node) = node.upgrade().map(Node) else { return };
-        match node.0.ends.hear(indication) {
+        match node.0.endpoints.dispatch(indication) {
             Some(Indication::Wanted { stream, service }) => {
                 drop(tokio::spawn(async move { node.admit(stream, &service).await }));
             }
@@ -247,7 +247,7 @@ async fn hear(node: Weak<Inner>, mut indications: Indications<Router>) {
                 node.0.calls.complete(call, heard);
             }
             Some(Indication::Overlay(overlay::Indication::Rewired { links })) => {
-                drop(tokio::spawn(async move { node.remember(links).await }));
+                drop(tokio::spawn(async move { node.save_contacts(links).await }));
             }
             Some(Indication::Misbehaved { peer, why }) => tracing::warn!(%peer, why, "a peer misbehaved"),
             _ => {}

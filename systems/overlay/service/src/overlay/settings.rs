@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_is_said() {
+    fn invalid_settings_are_reported() {
         let mut settings = Settings::new("folder", ([127, 0, 0, 1], 0).into());
         let config = settings.config().unwrap();
         assert_eq!((config.degree, config.open, config.beat), (4, true, Duration::from_secs(3)));

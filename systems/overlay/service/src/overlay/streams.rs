@@ -27,25 +27,25 @@ pub(super) enum StreamEvent {
 
 /// A node's stream endpoints.
 #[derive(Default)]
-pub(super) struct Ends(Mutex<BTreeMap<StreamId, Sender>>);
+pub(super) struct Endpoints(Mutex<BTreeMap<StreamId, Sender>>);
 
 struct Sender {
-    news: mpsc::UnboundedSender<StreamEvent>,
+    events: mpsc::UnboundedSender<StreamEvent>,
     room: watch::Sender<u64>,
 }
 
 /// The local endpoint of a stream. Dropping it before both sides have finished resets the stream.
-pub(super) struct End<'a> {
+pub(super) struct Endpoint<'a> {
     id: StreamId,
     net: &'a NodeHandle<Router>,
     /// The stream's flow-control window bounds this channel.
-    news: mpsc::UnboundedReceiver<StreamEvent>,
+    events: mpsc::UnboundedReceiver<StreamEvent>,
     /// The offset up to which bytes may be written.
     room: watch::Receiver<u64>,
-    ends: &'a Ends,
+    endpoints: &'a Endpoints,
 }
 
-impl Ends {
+impl Endpoints {
     fn all(&self) -> MutexGuard<'_, BTreeMap<StreamId, Sender>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -55,15 +55,15 @@ impl Ends {
     }
 
     /// Registers an endpoint, which receives the stream's events from then on.
-    pub fn begin<'a>(&'a self, net: &'a NodeHandle<Router>, id: StreamId) -> End<'a> {
-        let ((news, heard), (room, has_room)) = (mpsc::unbounded_channel(), watch::channel(WINDOW));
-        self.all().insert(id, Sender { news, room });
-        End { id, net, news: heard, room: has_room, ends: self }
+    pub fn begin<'a>(&'a self, net: &'a NodeHandle<Router>, id: StreamId) -> Endpoint<'a> {
+        let ((events, heard), (room, has_room)) = (mpsc::unbounded_channel(), watch::channel(WINDOW));
+        self.all().insert(id, Sender { events, room });
+        Endpoint { id, net, events: heard, room: has_room, endpoints: self }
     }
 
     /// Delivers an indication to its stream's endpoint. Returns indications that are not for an endpoint.
-    pub fn hear(&self, indication: Indication) -> Option<Indication> {
-        let (stream, news) = match indication {
+    pub fn dispatch(&self, indication: Indication) -> Option<Indication> {
+        let (stream, events) = match indication {
             Indication::Room { stream, upto } => {
                 if let Some(end) = self.all().get(&stream) {
                     end.room.send_replace(upto);
@@ -79,27 +79,27 @@ impl Ends {
         };
         if let Some(end) = self.all().get(&stream) {
             // Sending fails only if the endpoint is being dropped.
-            let _ = end.news.send(news);
+            let _ = end.events.send(events);
         }
         None
     }
 }
 
-impl Drop for End<'_> {
+impl Drop for Endpoint<'_> {
     fn drop(&mut self) {
-        self.ends.all().remove(&self.id);
+        self.endpoints.all().remove(&self.id);
         // The router ignores this for a finished stream. If its queue is full, the other endpoint ends it later.
         let _ = self.net.try_request(Request::Reset(self.id));
     }
 }
 
-impl End<'_> {
+impl Endpoint<'_> {
     /// Waits until the other endpoint accepts the stream.
     ///
     /// # Errors
     /// The reason why the stream was refused or broke.
     pub async fn opened(&mut self) -> Result<(), String> {
-        match self.news.recv().await {
+        match self.events.recv().await {
             Some(StreamEvent::Opened) => Ok(()),
             Some(StreamEvent::Broken(why)) => Err(why),
             _ => Err("the node has stopped".into()),
@@ -107,10 +107,10 @@ impl End<'_> {
     }
 
     /// Relays a connection until both sides have finished. If it fails, the other endpoint is reset too.
-    pub async fn carry(mut self, connection: TcpStream) -> io::Result<()> {
+    pub async fn relay(mut self, connection: TcpStream) -> io::Result<()> {
         let (net, id, room) = (self.net, self.id, self.room.clone());
         let (from, to) = connection.into_split();
-        tokio::try_join!(send(net, id, from, room), receive(net, id, to, &mut self.news)).map(drop)
+        tokio::try_join!(send(net, id, from, room), receive(net, id, to, &mut self.events)).map(drop)
     }
 }
 
@@ -140,10 +140,10 @@ async fn receive(
     net: &NodeHandle<Router>,
     id: StreamId,
     mut to: OwnedWriteHalf,
-    news: &mut mpsc::UnboundedReceiver<StreamEvent>,
+    events: &mut mpsc::UnboundedReceiver<StreamEvent>,
 ) -> io::Result<()> {
     loop {
-        match news.recv().await {
+        match events.recv().await {
             Some(StreamEvent::Data(bytes)) => {
                 to.write_all(&bytes).await?;
                 let read = Request::Read(id, bytes.len() as u64);

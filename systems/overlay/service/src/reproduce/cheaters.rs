@@ -4,7 +4,7 @@ use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks;
-use super::play::Who;
+use super::policies::PolicyKind;
 use super::{Halt, Session, Table, compared, mean, row};
 
 const CHEATERS: [usize; 5] = [1, 2, 4, 8, 16];
@@ -13,10 +13,10 @@ const CHEATERS: [usize; 5] = [1, 2, 4, 8, 16];
 const PAPER: [[f64; 5]; 2] = [[0.98, 0.99, 1.01, 1.03, 1.01], [0.98, 1.01, 0.99, 1.00, 1.00]];
 
 /// The factor by which cheaters inflate their link costs.
-const TIMES: f64 = 2.0;
+const INFLATION: f64 = 2.0;
 
 /// The largest relative gain or loss that counts as little effect.
-const NEAR: f64 = 0.15;
+const TOLERANCE: f64 = 0.15;
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let seeds = if session.quick { 2 } else { 8 };
@@ -24,7 +24,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let measured = session.each(jobs.clone(), "overlay", |(cheaters, nth)| {
         let seed = session.seed.wrapping_add(nth);
         let costs = |times: f64| {
-            let mut game = Game::new(Metric::Delay, networks::planetlab(), &Who::Best.policy(), 2, seed);
+            let mut game = Game::new(Metric::Delay, networks::planetlab(), &PolicyKind::Best.policy(), 2, seed);
             (0..cheaters).for_each(|node| game.exaggerate((node * 7 + nth as usize) % 50, times));
             game.settle(20);
             let is_one = |node: usize| (0..cheaters).any(|cheater| (cheater * 7 + nth as usize) % 50 == node);
@@ -32,7 +32,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             let of = |cheats: bool| mean((0..50).filter(|node| is_one(*node) == cheats).map(|node| all[node]));
             [of(true), of(false)]
         };
-        let ([one, other], [cheating, others]) = (costs(1.0), costs(TIMES));
+        let ([one, other], [cheating, others]) = (costs(1.0), costs(INFLATION));
         [one / cheating, other / others]
     })?;
     let mut table = compared(
@@ -45,7 +45,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             let all = jobs.iter().zip(&measured).filter(|((cheaters, _), _)| *cheaters == many);
             let ratio = mean(all.map(|(_, ratios)| ratios[which]));
             row(&mut table, many as u64, name, ratio, Some(PAPER[which][place]));
-            holds &= (ratio - 1.0).abs() < NEAR;
+            holds &= (ratio - 1.0).abs() < TOLERANCE;
         }
     }
     table.claim("cheating has little effect on cheaters and on other nodes", holds);

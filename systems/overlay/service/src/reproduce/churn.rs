@@ -7,7 +7,7 @@ use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy};
 
 use super::networks;
-use super::play::Who;
+use super::policies::PolicyKind;
 use super::{Halt, Session, Table, compared, mean, row};
 
 /// Churn rates: the fraction of all nodes that join or leave per second.
@@ -30,12 +30,18 @@ const DEGREE: usize = 5;
 const EPOCH_S: f64 = 60.0;
 
 /// Maximum fraction of nodes that are down.
-const AWAY: f64 = 0.2;
+const DOWN_MAX: f64 = 0.2;
 
 /// The policies, best response first.
 fn policies() -> [Arc<dyn Policy>; 5] {
     let hybrid = BestResponse { donated: 2, ..BestResponse::default() };
-    [Who::Best.policy(), Arc::new(hybrid), Who::Closest.policy(), Who::Random.policy(), Who::Regular.policy()]
+    [
+        PolicyKind::Best.policy(),
+        Arc::new(hybrid),
+        PolicyKind::Closest.policy(),
+        PolicyKind::Random.policy(),
+        PolicyKind::Regular.policy(),
+    ]
 }
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
@@ -68,7 +74,7 @@ fn efficiency(policy: &Arc<dyn Policy>, churn: f64, epochs: usize, seed: u64) ->
     for turn in 0..epochs * nodes {
         if rng.chance(churn * EPOCH_S) {
             let node = rng.below(nodes as u64) as usize;
-            if away.len() as f64 >= AWAY * nodes as f64 || away.contains(&node) {
+            if away.len() as f64 >= DOWN_MAX * nodes as f64 || away.contains(&node) {
                 let back = away.remove(0);
                 game.turn(back, true);
             } else {

@@ -3,12 +3,12 @@
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks::{self, Costs};
-use super::play::{OTHERS, Who, settled};
+use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, places, row};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
-/// One plot: its metric, and the paper's values for [`OTHERS`] and the full mesh.
+/// One plot: its metric, and the paper's values for [`BASELINES`] and the full mesh.
 struct Figure {
     title: &'static str,
     metric: Metric,
@@ -63,7 +63,7 @@ const FIGURES: [Figure; 4] = [
 fn network(figure: usize, seed: u64) -> (Costs, Costs) {
     let delays = networks::planetlab();
     match figure {
-        1 => (delays.clone(), networks::guessed(&delays, seed)),
+        1 => (delays.clone(), networks::from_coordinates(&delays, seed)),
         2 => (networks::loads(delays.len(), seed), networks::loads(delays.len(), seed)),
         3 => (networks::bandwidths(&delays, seed), networks::bandwidths(&delays, seed)),
         _ => (delays.clone(), delays),
@@ -72,52 +72,52 @@ fn network(figure: usize, seed: u64) -> (Costs, Costs) {
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
-    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2], Who::Mesh];
+    let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2], PolicyKind::Mesh];
     let mut jobs = Vec::new();
     for (figure, about) in FIGURES.iter().enumerate() {
         for degree in places.iter().map(|&place| DEGREES[place]) {
-            let who = policies.into_iter().filter(|who| *who != Who::Mesh || about.mesh.is_some());
-            jobs.extend(who.flat_map(|who| (0..seeds).map(move |nth| (figure, degree, who, nth))));
+            let kind = policies.into_iter().filter(|kind| *kind != PolicyKind::Mesh || about.mesh.is_some());
+            jobs.extend(kind.flat_map(|kind| (0..seeds).map(move |nth| (figure, degree, kind, nth))));
         }
     }
-    let costs = session.each(jobs.clone(), "overlay", |(figure, degree, who, nth)| {
+    let costs = session.each(jobs.clone(), "overlay", |(figure, degree, kind, nth)| {
         let seed = session.seed.wrapping_add(nth);
         let (truth, measured) = network(figure, seed);
-        let mut game = settled(FIGURES[figure].metric, &measured, who, degree, seed);
+        let mut game = settled(FIGURES[figure].metric, &measured, kind, degree, seed);
         game.change(truth, measured);
         mean(game.costs())
     })?;
-    let cost = |figure: usize, degree: usize, who: Who| {
+    let cost = |figure: usize, degree: usize, kind: PolicyKind| {
         let all = jobs.iter().zip(&costs);
-        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (figure, degree, who)).map(|(_, cost)| *cost))
+        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (figure, degree, kind)).map(|(_, cost)| *cost))
     };
-    Ok((0..FIGURES.len()).map(|figure| table(figure, &places, &|degree, who| cost(figure, degree, who))).collect())
+    Ok((0..FIGURES.len()).map(|figure| table(figure, &places, &|degree, kind| cost(figure, degree, kind))).collect())
 }
 
-fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, Who) -> f64) -> Table {
+fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, PolicyKind) -> f64) -> Table {
     let figure = &FIGURES[number];
     let mut table = compared(&format!("{}: cost relative to best response", figure.title), "links");
-    let ratio = |degree: usize, who: Who| cost(degree, who) / cost(degree, Who::Best);
+    let ratio = |degree: usize, kind: PolicyKind| cost(degree, kind) / cost(degree, PolicyKind::Best);
     let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
     for (&place, &degree) in places.iter().zip(&degrees) {
-        for (who, paper) in OTHERS.into_iter().zip(&figure.paper) {
-            row(&mut table, degree as u64, who.name(), ratio(degree, who), Some(paper[place]));
+        for (kind, paper) in BASELINES.into_iter().zip(&figure.paper) {
+            row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[place]));
         }
         if let Some(mesh) = &figure.mesh {
-            row(&mut table, degree as u64, Who::Mesh.name(), ratio(degree, Who::Mesh), Some(mesh[place]));
+            row(&mut table, degree as u64, PolicyKind::Mesh.name(), ratio(degree, PolicyKind::Mesh), Some(mesh[place]));
         }
     }
     let is_worse = |ratio: f64| if figure.metric == Metric::Bandwidth { ratio < 1.0 } else { ratio > 1.0 };
-    let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| is_worse(ratio(degree, who))));
+    let best = degrees.iter().all(|&degree| BASELINES.iter().all(|&kind| is_worse(ratio(degree, kind))));
     table.claim("best response beats every other policy with the same number of links", best);
     if number == 0 {
         let few = degrees.iter().filter(|degree| **degree <= 5);
         let ordered = few.clone().all(|&degree| {
-            let [random, regular, closest] = OTHERS.map(|who| ratio(degree, who));
+            let [random, regular, closest] = BASELINES.map(|kind| ratio(degree, kind));
             closest < random && random < regular
         });
         table.claim("with up to five links, k-Closest beats k-Random, which beats k-Regular", ordered);
-        let mesh = degrees.iter().all(|&degree| ratio(degree, Who::Mesh) <= 1.0);
+        let mesh = degrees.iter().all(|&degree| ratio(degree, PolicyKind::Mesh) <= 1.0);
         table.claim("a full mesh is better still", mesh);
     }
     table

@@ -9,7 +9,7 @@ use rumormill_experiment::Experiment;
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 use rumormill_run::Order;
 
-use super::play::{OTHERS, Who, settled};
+use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const EXPERIMENT: &str = include_str!("../../experiments/overlay.star");
@@ -63,7 +63,7 @@ fn order(peers: u32, policy: &str) -> (Order, Tally) {
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let experiment = Experiment::read("overlay", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
-    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2]];
+    let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2]];
     let names = ["best-response", "random", "regular", "closest"];
     let sizes = PAPER.map(|(peers, _)| order(peers, "best-response"));
     let orders = names.into_iter().map(|name| order(50, name)).chain(sizes).collect();
@@ -71,19 +71,19 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
 
     let mut cost = compared("The protocol: mean path delay in ms, compared with the game without messages", "links");
     let (truth, mut near) = (networks::planetlab(), true);
-    for (who, tally) in policies.into_iter().zip(&tallies) {
+    for (kind, tally) in policies.into_iter().zip(&tallies) {
         let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
-        let game = mean(settled(Metric::Delay, &truth, who, 3, session.seed).costs()) / (truth.len() - 1) as f64;
-        row(&mut cost, 3, who.name(), ours, Some(game));
+        let game = mean(settled(Metric::Delay, &truth, kind, 3, session.seed).costs()) / (truth.len() - 1) as f64;
+        row(&mut cost, 3, kind.name(), ours, Some(game));
         // The protocol and the game draw different random links.
-        near &= who == Who::Random || (ours / game - 1.0).abs() < 0.1;
+        near &= kind == PolicyKind::Random || (ours / game - 1.0).abs() < 0.1;
     }
     cost.columns[3].name = "game".into();
     cost.claim("the protocol's overlays are within 10 % of the game's", near);
 
     let mut traffic = compared("Bits sent per node and second: pings, responses and link-state announcements", "nodes");
     for ((peers, paper), tally) in PAPER.iter().zip(&tallies[policies.len()..]) {
-        row(&mut traffic, u64::from(*peers), Who::Best.name(), tally.rate(*peers), Some(*paper));
+        row(&mut traffic, u64::from(*peers), PolicyKind::Best.name(), tally.rate(*peers), Some(*paper));
     }
     let little = PAPER.iter().zip(&tallies[policies.len()..]).all(|((peers, _), tally)| tally.rate(*peers) < 1_000.0);
     traffic.claim("less than 1 kbit/s", little);

@@ -7,15 +7,15 @@ mod cheaters;
 mod churn;
 mod cost;
 mod messages;
+mod min_max;
 mod networks;
 mod newcomer;
 mod paths;
-mod play;
+mod policies;
 mod rewiring;
 mod sampling;
 mod searches;
-mod social;
-mod worst;
+mod social_cost;
 
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
@@ -59,14 +59,14 @@ type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;
 /// The parts, in the order of their names above.
 const PARTS: [Part; 11] = [
     cost::tables,
-    social::tables,
+    social_cost::tables,
     newcomer::tables,
     rewiring::tables,
     messages::tables,
     churn::tables,
     cheaters::tables,
     sampling::tables,
-    worst::tables,
+    min_max::tables,
     paths::tables,
     searches::tables,
 ];

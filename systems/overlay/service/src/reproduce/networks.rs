@@ -45,20 +45,20 @@ pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
     let length = |one: usize, other: usize| {
         0.1 + 10.0 * (places[one][0] - places[other][0]).hypot(places[one][1] - places[other][1])
     };
-    between(&preferring(places.len(), &mut rng, length), &mut rng, nodes)
+    between(&preferential_attachment(places.len(), &mut rng, length), &mut rng, nodes)
 }
 
 /// Returns hop counts in an AS-level topology of 497 networks. A little noise breaks ties between equal paths.
 pub(super) fn internet(seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0xa5);
-    let graph = preferring(497, &mut rng, |_, _| 1.0);
+    let graph = preferential_attachment(497, &mut rng, |_, _| 1.0);
     let mut costs = between(&graph, &mut rng, NODES);
     costs.iter_mut().flatten().for_each(|cost| *cost += 0.01 * rng.unit());
     costs
 }
 
 /// Generates a graph by preferential attachment, with up to two links per new node (Barabási, Albert 1999).
-fn preferring(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usize) -> f64) -> Graph {
+fn preferential_attachment(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usize) -> f64) -> Graph {
     let (mut ends, mut links) = (vec![0, 1], vec![vec![(1, cost(0, 1))], vec![(0, cost(1, 0))]]);
     for node in 2..nodes {
         links.push(Vec::new());
@@ -85,7 +85,7 @@ fn between(graph: &Graph, rng: &mut Rng, nodes: usize) -> Costs {
 }
 
 /// Returns the delays that Vivaldi coordinates predict after about 300 measurements per node.
-pub(super) fn guessed(truth: &Costs, seed: u64) -> Costs {
+pub(super) fn from_coordinates(truth: &Costs, seed: u64) -> Costs {
     let (mut rng, mut nodes) = (Rng::new(seed ^ 0xc0), vec![Coordinates::default(); truth.len()]);
     for _ in 0..300 * truth.len() {
         let [one, other] = [(); 2].map(|()| rng.below(truth.len() as u64) as usize);
@@ -118,9 +118,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn networks_are_whole() {
+    fn generated_networks_are_complete_and_deterministic() {
         let planetlab = planetlab();
-        for costs in [&planetlab, &brite(1, 50), &internet(1), &loads(50, 1), &guessed(&planetlab, 1)] {
+        for costs in [&planetlab, &brite(1, 50), &internet(1), &loads(50, 1), &from_coordinates(&planetlab, 1)] {
             assert!(costs.len() == 50 && costs.iter().all(|line| line.len() == 50));
             assert!(costs.iter().flatten().all(|cost| cost.is_finite() && *cost >= 0.0));
         }

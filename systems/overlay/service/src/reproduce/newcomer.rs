@@ -3,16 +3,28 @@
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks;
-use super::play::{OTHERS, Who, settled};
-use super::social::DEGREES;
+use super::policies::{BASELINES, PolicyKind, settled};
+use super::social_cost::DEGREES;
 use super::{Halt, Session, Table, compared, median, places, row};
 
-/// The paper's values for newcomers with the policies [`OTHERS`], by the policy of the existing nodes.
-const PAPER: [(Who, [[f64; 5]; 3]); 4] = [
-    (Who::Random, [[1.55, 1.58, 1.27, 1.11, 1.03], [1.86, 1.43, 1.37, 1.13, 1.04], [1.22, 1.28, 1.11, 1.03, 1.01]]),
-    (Who::Regular, [[1.74, 1.72, 1.36, 1.13, 1.03], [2.46, 2.15, 1.67, 1.19, 1.04], [1.50, 1.29, 1.06, 1.02, 1.01]]),
-    (Who::Closest, [[1.39, 1.34, 1.29, 1.18, 1.05], [1.36, 1.21, 1.18, 1.18, 1.06], [1.24, 1.23, 1.28, 1.32, 1.04]]),
-    (Who::Best, [[1.32, 1.21, 1.18, 1.08, 1.03], [1.16, 1.27, 1.18, 1.10, 1.03], [1.06, 1.05, 1.03, 1.02, 1.01]]),
+/// The paper's values for newcomers with the policies [`BASELINES`], by the policy of the existing nodes.
+const PAPER: [(PolicyKind, [[f64; 5]; 3]); 4] = [
+    (
+        PolicyKind::Random,
+        [[1.55, 1.58, 1.27, 1.11, 1.03], [1.86, 1.43, 1.37, 1.13, 1.04], [1.22, 1.28, 1.11, 1.03, 1.01]],
+    ),
+    (
+        PolicyKind::Regular,
+        [[1.74, 1.72, 1.36, 1.13, 1.03], [2.46, 2.15, 1.67, 1.19, 1.04], [1.50, 1.29, 1.06, 1.02, 1.01]],
+    ),
+    (
+        PolicyKind::Closest,
+        [[1.39, 1.34, 1.29, 1.18, 1.05], [1.36, 1.21, 1.18, 1.18, 1.06], [1.24, 1.23, 1.28, 1.32, 1.04]],
+    ),
+    (
+        PolicyKind::Best,
+        [[1.32, 1.21, 1.18, 1.08, 1.03], [1.16, 1.27, 1.18, 1.10, 1.03], [1.06, 1.05, 1.03, 1.02, 1.01]],
+    ),
 ];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
@@ -22,26 +34,28 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let delays = networks::planetlab();
     let medians = session.each(jobs.clone(), "overlay", |(graph, place)| {
         let there = settled(Metric::Delay, &delays, PAPER[graph].0, DEGREES[place], session.seed);
-        let cost = |newcomer: usize, who: Who| {
+        let cost = |newcomer: usize, kind: PolicyKind| {
             let mut game = there.clone();
             game.turn(newcomer, false);
             // The other nodes replace their lost links before the newcomer arrives.
             game.round();
             game.turn(newcomer, true);
-            game.follow(newcomer, &who.policy());
+            game.follow(newcomer, &kind.policy());
             game.choose(newcomer);
             game.costs()[newcomer]
         };
-        let ratio = |who: Who| median((0..newcomers).map(|newcomer| cost(newcomer, who) / cost(newcomer, Who::Best)));
-        OTHERS.map(ratio)
+        let ratio = |kind: PolicyKind| {
+            median((0..newcomers).map(|newcomer| cost(newcomer, kind) / cost(newcomer, PolicyKind::Best)))
+        };
+        BASELINES.map(ratio)
     })?;
     let mut tables = Vec::new();
-    for (graph, (who, paper)) in PAPER.iter().enumerate() {
-        let title = format!("A newcomer among nodes of {}: cost relative to best response", who.name());
+    for (graph, (kind, paper)) in PAPER.iter().enumerate() {
+        let title = format!("A newcomer among nodes of {}: cost relative to best response", kind.name());
         let mut table = compared(&title, "links");
         let mut all_pay = true;
         for ((_, place), ratios) in jobs.iter().zip(&medians).filter(|((of, _), _)| *of == graph) {
-            for ((other, ratio), paper) in OTHERS.iter().zip(ratios).zip(paper) {
+            for ((other, ratio), paper) in BASELINES.iter().zip(ratios).zip(paper) {
                 row(&mut table, DEGREES[*place] as u64, other.name(), *ratio, Some(paper[*place]));
                 all_pay &= *ratio >= 1.0 - 1e-9;
             }

@@ -7,7 +7,7 @@ use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy};
 
 use super::networks::{self, Costs, normal};
-use super::play::{Who, settled};
+use super::policies::{PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, places, row};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
@@ -25,7 +25,7 @@ const PAPER: [[[f64; 7]; 2]; 2] = [
 const SPREAD: f64 = 0.016;
 
 /// The autocorrelation of a delay between epochs. It is high because the data's time slices are hours apart.
-const STAYS: f64 = 0.99;
+const AUTOCORRELATION: f64 = 0.99;
 
 /// Delays that vary slowly around their means.
 struct DelayDrift {
@@ -43,8 +43,8 @@ impl DelayDrift {
 
     /// Returns the delays of the next epoch.
     fn next(&mut self, truth: &Costs, rng: &mut Rng) -> Costs {
-        let fresh = (1.0 - STAYS * STAYS).sqrt();
-        self.off.iter_mut().flatten().for_each(|off| *off = STAYS * *off + fresh * normal(rng));
+        let fresh = (1.0 - AUTOCORRELATION * AUTOCORRELATION).sqrt();
+        self.off.iter_mut().flatten().for_each(|off| *off = AUTOCORRELATION * *off + fresh * normal(rng));
         let delay = |one: usize, other: usize| {
             truth[one][other] * (1.0 + self.spreads[one][other] * self.off[one][other]).max(0.1)
         };
@@ -65,7 +65,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let (mut costs, mut changes) = (Vec::new(), Vec::new());
         for epoch in 0..epochs {
             let delays = drift.next(&truth, &mut rng);
-            let mesh = mean(settled(Metric::Delay, &delays, Who::Mesh, 1, session.seed).costs());
+            let mesh = mean(settled(Metric::Delay, &delays, PolicyKind::Mesh, 1, session.seed).costs());
             game.change(delays.clone(), delays);
             let changed = game.round();
             if epoch >= epochs / 2 {

@@ -6,18 +6,18 @@ use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy, Sample};
 
 use super::networks;
-use super::play::Who;
+use super::policies::PolicyKind;
 use super::{Halt, Session, Table, compared, mean, row};
 
 const NODES: usize = 295;
 const DEGREE: usize = 3;
 
-const LOOKED_AT: [usize; 4] = [6, 10, 15, 20];
+const SAMPLE_SIZES: [usize; 4] = [6, 10, 15, 20];
 
 /// The paper's values for random and for topology-biased samples, by the policy of the existing nodes.
-const PAPER: [(Who, [[f64; 4]; 2]); 2] = [
-    (Who::Random, [[1.29, 1.23, 1.19, 1.16], [1.20, 1.14, 1.10, 1.07]]),
-    (Who::Closest, [[1.30, 1.23, 1.20, 1.15], [1.18, 1.15, 1.11, 1.07]]),
+const PAPER: [(PolicyKind, [[f64; 4]; 2]); 2] = [
+    (PolicyKind::Random, [[1.29, 1.23, 1.19, 1.16], [1.20, 1.14, 1.10, 1.07]]),
+    (PolicyKind::Closest, [[1.30, 1.23, 1.20, 1.15], [1.18, 1.15, 1.11, 1.07]]),
 ];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
@@ -38,19 +38,19 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             game.costs()[newcomer]
         };
         let all = cost(Sample::All);
-        LOOKED_AT.map(|kept| {
+        SAMPLE_SIZES.map(|kept| {
             [Sample::Random(kept), Sample::Biased { drawn: 3 * kept, kept, radius: 2 }].map(|sample| cost(sample) / all)
         })
     })?;
     let mut tables = Vec::new();
-    for (graph, (who, paper)) in PAPER.iter().enumerate() {
-        let title = format!("Sampling among {NODES} nodes of {}: cost relative to no sampling", who.name());
+    for (graph, (kind, paper)) in PAPER.iter().enumerate() {
+        let title = format!("Sampling among {NODES} nodes of {}: cost relative to no sampling", kind.name());
         let mut table = compared(&title, "sample size");
         let of = |place: usize, how: usize| {
             let all = jobs.iter().zip(&measured).filter(|((of, _), _)| *of == graph);
             mean(all.map(|(_, ratios)| ratios[place][how]))
         };
-        for (place, &kept) in LOOKED_AT.iter().enumerate() {
+        for (place, &kept) in SAMPLE_SIZES.iter().enumerate() {
             for (how, name) in ["random sample", "topology-biased sample"].into_iter().enumerate() {
                 row(&mut table, kept as u64, name, of(place, how), Some(paper[how][place]));
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rumormill_overlay_protocol::overlay::wiring::{Coverage, Metric, Policy, Random};
 
-use super::play::{Who, settled};
+use super::policies::{PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, networks, row};
 
 const NODES: usize = 200;
@@ -17,14 +17,15 @@ const HOPS: usize = 4;
 const PAPER: [(usize, f64); 2] = [(2, 1.9), (3, 1.5)];
 
 /// The policies of the existing nodes.
-const THERE: [Who; 2] = [Who::Random, Who::Closest];
+const EXISTING_POLICIES: [PolicyKind; 2] = [PolicyKind::Random, PolicyKind::Closest];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let newcomers = if session.quick { 10 } else { 60 };
     let truth = networks::brite(session.seed, NODES);
-    let jobs: Vec<(usize, Who)> = PAPER.iter().flat_map(|&(degree, _)| THERE.map(|who| (degree, who))).collect();
-    let ratios = session.each(jobs.clone(), "overlay", |(degree, who)| {
-        let there = settled(Metric::Delay, &truth, who, degree, session.seed);
+    let jobs: Vec<(usize, PolicyKind)> =
+        PAPER.iter().flat_map(|&(degree, _)| EXISTING_POLICIES.map(|kind| (degree, kind))).collect();
+    let ratios = session.each(jobs.clone(), "overlay", |(degree, kind)| {
+        let there = settled(Metric::Delay, &truth, kind, degree, session.seed);
         let policies: [Arc<dyn Policy>; 2] = [Arc::new(Coverage { hops: HOPS, epsilon: 0.0 }), Arc::new(Random)];
         let [chosen, drawn] = policies.map(|policy| {
             mean((0..newcomers).map(|nth| {
@@ -42,12 +43,12 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         &format!("Nodes that a newcomer among {NODES} reaches within {HOPS} hops, relative to random links"),
         "links",
     );
-    for (&(degree, who), &ratio) in jobs.iter().zip(&ratios) {
+    for (&(degree, kind), &ratio) in jobs.iter().zip(&ratios) {
         let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
-        row(&mut table, degree as u64, &format!("among {}", who.name()), ratio, paper);
+        row(&mut table, degree as u64, &format!("among {}", kind.name()), ratio, paper);
     }
     // Among random nodes there is little to gain, because their links already spread widely.
-    let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, who), _)| *who == Who::Closest);
+    let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, kind), _)| *kind == PolicyKind::Closest);
     let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
     table.claim("among k-Closest nodes, links chosen for coverage reach more nodes", holds);
     Ok(vec![table])

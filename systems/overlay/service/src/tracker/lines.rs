@@ -33,7 +33,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         let task = tokio::spawn(async move {
             // Wait until the task is registered, or its entry would never be removed.
             let _ = begun.await;
-            if let Err(error) = talk(stream, &shared).await {
+            if let Err(error) = serve_connection(stream, &shared).await {
                 tracing::debug!(%error, "a node disconnected");
             }
             others.lock().unwrap_or_else(PoisonError::into_inner).remove(&number);
@@ -50,7 +50,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
 }
 
 /// Responds to each line until either side closes the connection.
-async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
+async fn serve_connection(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     let from = stream.peer_addr()?.ip().to_canonical().to_string();
     let mut stream = BufReader::new(stream);
     let mut is_authorized = shared.token.is_none();
@@ -72,7 +72,7 @@ async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
             return timeout(IO_TIMEOUT, stream.shutdown()).await?;
         }
         let reply = match line {
-            Ok(line) => shared.happened(What::Line { from: from.clone(), line }),
+            Ok(line) => shared.apply(What::Line { from: from.clone(), line }),
             Err(reason) => Reply { lines: vec![Packet::Refused(reason)], close: true },
         };
         let text: String = reply.lines.iter().map(|line| format!("{line}\r\n")).collect();

@@ -132,7 +132,7 @@ impl Shared {
     }
 
     /// Applies an input to the tracker and appends it to the journal.
-    fn happened(&self, what: What) -> Reply {
+    fn apply(&self, what: What) -> Reply {
         let mut both = self.lock();
         let (tracker, journal) = &mut *both;
         let entry = Entry { at: self.clock.now(), what };
@@ -144,7 +144,7 @@ impl Shared {
     }
 
     fn suspects(&self) -> Vec<Node> {
-        self.happened(What::Sweep);
+        self.apply(What::Sweep);
         self.lock().0.suspects()
     }
 

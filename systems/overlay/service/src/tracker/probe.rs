@@ -13,15 +13,15 @@ use super::Shared;
 use super::journal::What;
 
 /// Maximum number of concurrent probes.
-const AT_ONCE: usize = 64;
+const CONCURRENT_PROBES_MAX: usize = 64;
 
 /// The line that a node must echo.
-const QUESTION: &[u8] = b"PING\r\n";
+const PROBE: &[u8] = b"PING\r\n";
 
 /// Sweeps periodically until the future is dropped.
 pub(super) async fn sweep(shared: Arc<Shared>) {
     let config = *shared.lock().0.config();
-    let (mut turns, room) = (interval(config.sweep_every), Arc::new(Semaphore::new(AT_ONCE)));
+    let (mut turns, room) = (interval(config.sweep_every), Arc::new(Semaphore::new(CONCURRENT_PROBES_MAX)));
     // Skip the first tick, which fires immediately.
     turns.tick().await;
     loop {
@@ -32,9 +32,9 @@ pub(super) async fn sweep(shared: Arc<Shared>) {
             tokio::spawn(async move {
                 let mut answered = false;
                 for _ in 0..config.probes {
-                    answered = answered || lives(&node, config.probe_timeout).await;
+                    answered = answered || is_alive(&node, config.probe_timeout).await;
                 }
-                shared.happened(What::Probed { node, answered });
+                shared.apply(What::Probed { node, answered });
                 drop(permit);
             });
         }
@@ -42,20 +42,20 @@ pub(super) async fn sweep(shared: Arc<Shared>) {
 }
 
 /// Whether a node echoes a probe on the port above its own.
-async fn lives(node: &Node, within: Duration) -> bool {
+async fn is_alive(node: &Node, within: Duration) -> bool {
     let begun = tokio::time::Instant::now();
     let echoed = async {
         let (host, port) = node.echo()?;
         let mut stream = TcpStream::connect((host, port)).await.ok()?;
-        stream.write_all(QUESTION).await.ok()?;
-        let mut echo = [0; QUESTION.len()];
+        stream.write_all(PROBE).await.ok()?;
+        let mut echo = [0; PROBE.len()];
         stream.read_exact(&mut echo).await.ok()?;
-        (echo == QUESTION).then_some(())
+        (echo == PROBE).then_some(())
     };
-    let lives = matches!(timeout(within, echoed).await, Ok(Some(())));
-    if !lives {
+    let is_alive = matches!(timeout(within, echoed).await, Ok(Some(())));
+    if !is_alive {
         // Wait out the timeout even after a refused connection, because the node may be restarting.
         tokio::time::sleep_until(begun + within).await;
     }
-    lives
+    is_alive
 }

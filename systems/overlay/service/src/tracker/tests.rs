@@ -16,7 +16,7 @@ fn settings(folder: Option<PathBuf>, epoch: Duration) -> Settings {
 }
 
 /// Sends a line, and returns the response up to a line end or until the connection closes.
-async fn say(address: SocketAddr, line: &str) -> String {
+async fn request(address: SocketAddr, line: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(line.as_bytes()).await.unwrap();
     let mut said = Vec::new();
@@ -27,14 +27,14 @@ async fn say(address: SocketAddr, line: &str) -> String {
 }
 
 #[tokio::test]
-async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
+async fn registrations_and_links_survive_a_tracker_restart() {
     let folder = tempfile::tempdir().unwrap();
     let long = Duration::from_secs(60);
     let server = Server::start(settings(Some(folder.path().into()), long)).await.unwrap();
-    assert_eq!(say(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
-    assert_eq!(say(server.address(), "UPT@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n").await, "");
+    assert_eq!(request(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
+    assert_eq!(request(server.address(), "UPT@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n").await, "");
     let both = "REG@127.0.0.1:7000@127.0.0.1:7002#@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n";
-    assert_eq!(say(server.address(), "REG@127.0.0.1:7002\r\n").await, both);
+    assert_eq!(request(server.address(), "REG@127.0.0.1:7002\r\n").await, both);
     // A second tracker cannot use the folder, and its attempt changes nothing.
     let second = Server::start(settings(Some(folder.path().into()), long)).await;
     assert!(matches!(second, Err(TrackerError::Journal(journal::JournalError::InUse { .. }))));
@@ -42,7 +42,7 @@ async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
     // Let the runtime cancel the server's tasks.
     tokio::time::sleep(Duration::from_millis(50)).await;
     let server = Server::start(settings(Some(folder.path().into()), long)).await.unwrap();
-    assert_eq!(say(server.address(), "REG@127.0.0.1:7002\n").await, both);
+    assert_eq!(request(server.address(), "REG@127.0.0.1:7002\n").await, both);
     let mut seen = Vec::new();
     let path = folder.path().join(journal::JOURNAL_FILE);
     journal::replay(&path, Config::default(), |entry, tracker| {
@@ -54,23 +54,23 @@ async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
 }
 
 #[tokio::test]
-async fn the_idle_and_the_mad_are_in_nobodys_way() {
+async fn idle_and_malformed_clients_do_not_block_others() {
     let server = Server::start(settings(None, Duration::from_secs(60))).await.unwrap();
     let mut idle = Vec::new();
     for _ in 0..1_000 {
         idle.push(TcpStream::connect(server.address()).await.unwrap());
     }
-    let mad =
-        (0..1_000).map(|nth| say(server.address(), if nth % 2 == 0 { "GET / HTTP/1.1\r\n\r\n" } else { "\u{0}\n" }));
-    for said in futures_util::future::join_all(mad).await {
+    let malformed = (0..1_000)
+        .map(|nth| request(server.address(), if nth % 2 == 0 { "GET / HTTP/1.1\r\n\r\n" } else { "\u{0}\n" }));
+    for said in futures_util::future::join_all(malformed).await {
         assert_eq!(said, "NACK@SYNTAX\r\n");
     }
-    assert_eq!(say(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
-    assert_eq!(say(server.address(), &"x".repeat(20_000)).await, "NACK@TOOLONG\r\n");
+    assert_eq!(request(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
+    assert_eq!(request(server.address(), &"x".repeat(20_000)).await, "NACK@TOOLONG\r\n");
 }
 
 #[tokio::test]
-async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
+async fn a_silent_node_is_removed_unless_it_echoes_probes() {
     let epoch = Duration::from_millis(400);
     let server = Server::start(settings(None, epoch)).await.unwrap();
     // One node echoes on the port above its own. The other does not respond.
@@ -80,7 +80,7 @@ async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
             break listener;
         }
     };
-    let lives = echo.local_addr().unwrap().port() - 1;
+    let live_port = echo.local_addr().unwrap().port() - 1;
     tokio::spawn(async move {
         while let Ok((mut stream, _)) = echo.accept().await {
             tokio::spawn(async move {
@@ -89,8 +89,8 @@ async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
             });
         }
     });
-    say(server.address(), &format!("REG@127.0.0.1:{lives}\r\n")).await;
-    say(server.address(), "REG@127.0.0.1:1\r\n").await;
+    request(server.address(), &format!("REG@127.0.0.1:{live_port}\r\n")).await;
+    request(server.address(), "REG@127.0.0.1:1\r\n").await;
     let overlay = async || {
         let mut stream = TcpStream::connect(server.http()).await.unwrap();
         stream.write_all(b"GET /v1/overlay HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").await.unwrap();
@@ -103,7 +103,7 @@ async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
         tokio::time::sleep(epoch / 4).await;
         let known = overlay().await;
         if known["gone"][0][0] == "127.0.0.1:1" {
-            assert_eq!(known["nodes"][0]["node"], format!("127.0.0.1:{lives}"));
+            assert_eq!(known["nodes"][0]["node"], format!("127.0.0.1:{live_port}"));
             assert_eq!(known["nodes"].as_array().unwrap().len(), 1);
             assert!(serde_json::from_value::<MemberState>(known["nodes"][0]["standing"].clone()).is_ok());
             return;

@@ -2,7 +2,7 @@
 
 use rumormill_core::Rng;
 
-use super::policy::{Policy, held_together};
+use super::policy::{Policy, ensure_connected};
 use super::view::View;
 
 /// Chooses the links through which the most nodes are reached within a few hops. This is maximum coverage, which is
@@ -33,12 +33,12 @@ impl Policy for Coverage {
             chosen.push(node);
             near.iter().for_each(|node| seen[*node] = true);
         }
-        let chosen = held_together(view, chosen);
+        let chosen = ensure_connected(view, chosen);
         let present: Vec<usize> = view.links.iter().copied().filter(|&link| view.is_up(link)).collect();
         let [before, after] = [&present, &chosen].map(|links| self.finds(view, links) as f64);
         let stays = present.len() == chosen.len()
             && after <= before * (1.0 + self.epsilon)
-            && held_together(view, present.clone()) == present;
+            && ensure_connected(view, present.clone()) == present;
         if stays { present } else { chosen }
     }
 }
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_lead_to_where_most_are_found() {
+    fn links_maximize_coverage() {
         // Nodes form a ring, and nodes 1 and 4 also link to 3.
         let mut graph = Graph::new(7);
         (0..7).for_each(|node| graph.set(node, [((node + 1) % 7, 1.0)]));
@@ -73,7 +73,7 @@ mod tests {
             Coverage { hops, epsilon: 0.0 }.choose(&view, &mut Rng::new(1))
         };
         assert_eq!(choose(2, &[]), [4, 1]);
-        assert_eq!(choose(2, &[1, 4]), [1, 4], "they find as many");
-        assert_eq!(choose(1, &[]), [1, 2], "who adds as much as others is the nearest, or next");
+        assert_eq!(choose(2, &[1, 4]), [1, 4], "the current links cover as many nodes");
+        assert_eq!(choose(1, &[]), [1, 2], "ties go to the nearest node, besides the ring successor");
     }
 }

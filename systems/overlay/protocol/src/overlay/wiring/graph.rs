@@ -67,7 +67,7 @@ impl Graph {
     /// If `nodes` exceeds 2^20.
     #[must_use]
     pub fn new(nodes: usize) -> Self {
-        assert!(nodes as u64 <= NODE + 1, "a graph of {nodes} nodes");
+        assert!(nodes as u64 <= NODE_MASK + 1, "a graph of {nodes} nodes");
         Self(vec![SmallVec::new(); nodes])
     }
 
@@ -108,7 +108,7 @@ impl Graph {
     }
 
     /// Lowers the path `costs` of node `me` to what they would be with these additional links.
-    pub(super) fn cheapen(
+    pub(super) fn relax(
         &self,
         metric: Metric,
         links: impl IntoIterator<Item = (usize, f64)>,
@@ -144,14 +144,14 @@ impl Graph {
         for (node, cost) in from {
             if cost < costs[node] {
                 costs[node] = cost;
-                open.push(Reverse(ranked(cost, node)));
+                open.push(Reverse(heap_key(cost, node)));
             }
         }
         while let Some(Reverse(next)) = open.pop() {
-            let node = (next & NODE) as usize;
+            let node = (next & NODE_MASK) as usize;
             let cost = costs[node];
             // Skip stale heap entries, and the node whose links are ignored.
-            if next != ranked(cost, node) || Some(node) == without {
+            if next != heap_key(cost, node) || Some(node) == without {
                 continue;
             }
             for &(to, link) in &self.0[node] {
@@ -159,7 +159,7 @@ impl Graph {
                 if cost < costs[to] {
                     costs[to] = cost;
                     reached(to, node);
-                    open.push(Reverse(ranked(cost, to)));
+                    open.push(Reverse(heap_key(cost, to)));
                 }
             }
         }
@@ -190,15 +190,15 @@ impl Graph {
 }
 
 /// The bits of a heap key that hold the node.
-const NODE: u64 = (1 << 20) - 1;
+const NODE_MASK: u64 = (1 << 20) - 1;
 
 /// Packs a cost and a node into one heap key ordered by cost, which makes the heap twice as fast. Costs within a
 /// billionth of each other may compare as equal; a node may then be visited twice, but the result stays exact.
-const fn ranked(cost: f64, node: usize) -> u64 {
+const fn heap_key(cost: f64, node: usize) -> u64 {
     // The order-preserving bit transformation of `f64::total_cmp`.
     let bits = cost.to_bits();
     let in_order = bits ^ if bits >> 63 == 1 { u64::MAX } else { 1 << 63 };
-    in_order & !NODE | node as u64
+    in_order & !NODE_MASK | node as u64
 }
 
 #[cfg(test)]
@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     /// The ring 0 → 1 → 2 → 3 → 0, and an expensive link from 0 to 3.
-    fn circle() -> Graph {
+    fn ring() -> Graph {
         let mut graph = Graph::new(4);
         graph.set(0, [(1, 1.0), (3, 9.0)]);
         graph.set(1, [(2, 2.0)]);
@@ -216,11 +216,11 @@ mod tests {
     }
 
     #[test]
-    fn delays_add_up_and_the_narrowest_link_counts() {
-        let graph = circle();
+    fn delays_add_up_and_bandwidth_is_that_of_the_bottleneck() {
+        let graph = ring();
         assert_eq!(graph.costs(Metric::Delay, 0, None), [0.0, 1.0, 3.0, 6.0]);
         assert_eq!(graph.path(Metric::Delay, 0, 3), Some(vec![0, 1, 2, 3]));
-        let mut wide = circle();
+        let mut wide = ring();
         (0..4).for_each(|node| {
             let links: Vec<_> = graph.links(node).iter().map(|&(to, width)| (to, -width)).collect();
             wide.set(node, links);
@@ -230,8 +230,8 @@ mod tests {
     }
 
     #[test]
-    fn without_the_links_of_one_there_may_be_no_way() {
-        let mut graph = circle();
+    fn removing_a_nodes_links_can_disconnect_the_graph() {
+        let mut graph = ring();
         assert_eq!(graph.costs(Metric::Delay, 1, Some(2)), [f64::INFINITY, 0.0, 2.0, f64::INFINITY]);
         assert_eq!(graph.in_degrees(0), [1, 0, 1, 1]);
         assert!(graph.connects(&[0, 1, 2, 3]));

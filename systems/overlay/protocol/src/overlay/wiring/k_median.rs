@@ -10,13 +10,13 @@ use super::graph::UNREACHABLE;
 use super::view::View;
 
 /// Maximum number of combinations for an exhaustive search. Larger problems use local search.
-const CHOICES_MAX: u64 = 50_000;
+const COMBINATIONS_MAX: u64 = 50_000;
 
 /// Maximum number of swaps in a local search. Each improves the cost, and searches normally end much earlier.
 const SWAPS_MAX: usize = 1_000;
 
 /// A relative gain below this may be a rounding error.
-pub(super) const LEAST_GAIN: f64 = 1e-9;
+pub(super) const GAIN_MIN: f64 = 1e-9;
 
 /// The weight of the sum as a tie-breaker for the min-max objective. Without it, a node would link to neither of two
 /// unreachable nodes, because the other one keeps the maximum unchanged.
@@ -41,10 +41,10 @@ impl Objective {
             sum += cost * weight;
             worst = worst.max(cost);
         }
-        self.judge(sum, worst)
+        self.combine(sum, worst)
     }
 
-    fn judge(self, sum: f64, worst: f64) -> f64 {
+    fn combine(self, sum: f64, worst: f64) -> f64 {
         match self {
             Self::Sum => sum,
             Self::Worst => worst + TIE * sum,
@@ -122,12 +122,12 @@ impl Offers {
 
     /// Like [`Offers::cost`], for the element-wise minimum of two rows. It is the search's hot loop, and so vectorized.
     fn cost_of_both(&self, one: &[f64], other: &[f64]) -> f64 {
-        const AT_ONCE: usize = 4;
-        let (mut sums, mut worst) = ([0.0; AT_ONCE], [f64::NEG_INFINITY; AT_ONCE]);
-        let ((ones, one), (others, other)) = (one.as_chunks::<AT_ONCE>(), other.as_chunks::<AT_ONCE>());
-        let (weights, weight) = self.weights.as_chunks::<AT_ONCE>();
+        const LANES: usize = 4;
+        let (mut sums, mut worst) = ([0.0; LANES], [f64::NEG_INFINITY; LANES]);
+        let ((ones, one), (others, other)) = (one.as_chunks::<LANES>(), other.as_chunks::<LANES>());
+        let (weights, weight) = self.weights.as_chunks::<LANES>();
         for ((one, other), weights) in ones.iter().zip(others).zip(weights) {
-            for lane in 0..AT_ONCE {
+            for lane in 0..LANES {
                 let cost = if one[lane] < other[lane] { one[lane] } else { other[lane] };
                 sums[lane] += cost * weights[lane];
                 worst[lane] = if cost > worst[lane] { cost } else { worst[lane] };
@@ -138,7 +138,7 @@ impl Offers {
             sums[0] += cost * weight;
             worst[0] = worst[0].max(cost);
         }
-        self.objective.judge(sums.iter().sum(), worst.into_iter().fold(f64::NEG_INFINITY, f64::max))
+        self.objective.combine(sums.iter().sum(), worst.into_iter().fold(f64::NEG_INFINITY, f64::max))
     }
 
     /// Chooses `count` candidates of low cost, including the first `fixed` of `chosen`. The result is optimal if there
@@ -148,7 +148,7 @@ impl Offers {
         let count = count.min(self.candidates.len()).max(fixed);
         chosen.truncate(count);
         let free = (self.candidates.len() - fixed) as u64;
-        if choices(free, (count - fixed) as u64) <= CHOICES_MAX {
+        if combinations(free, (count - fixed) as u64) <= COMBINATIONS_MAX {
             return self.best(&chosen[..fixed], count);
         }
         self.fill(&mut chosen, count);
@@ -228,7 +228,7 @@ impl Offers {
         for swaps in 0..SWAPS_MAX {
             let before = self.cost(chosen);
             match self.best_swap(chosen, fixed) {
-                Some((out, into, cost)) if cost < before - before.abs() * LEAST_GAIN => chosen[out] = into,
+                Some((out, into, cost)) if cost < before - before.abs() * GAIN_MIN => chosen[out] = into,
                 _ => return swaps,
             }
         }
@@ -280,12 +280,12 @@ impl Offers {
             let others = kept.iter().enumerate().filter(|(by, _)| *by != out).map(|(_, cost)| *cost);
             others.fold(free.max(lost[out]), f64::max)
         };
-        more.iter().enumerate().map(|(out, more)| self.objective.judge(sum + more, worst(out))).collect()
+        more.iter().enumerate().map(|(out, more)| self.objective.combine(sum + more, worst(out))).collect()
     }
 }
 
 /// Returns the binomial coefficient of `of` and `count`. On overflow, the result is merely large.
-fn choices(of: u64, count: u64) -> u64 {
+fn combinations(of: u64, count: u64) -> u64 {
     (0..count.min(of)).fold(1_u64, |ways, nth| ways.saturating_mul(of - nth) / (nth + 1))
 }
 
@@ -297,7 +297,7 @@ mod tests {
     use super::*;
 
     /// Returns a random cost matrix.
-    fn drawn(seed: u64, candidates: usize, objective: Objective) -> Offers {
+    fn random_matrix(seed: u64, candidates: usize, objective: Objective) -> Offers {
         let mut rng = Rng::new(seed);
         let (destinations, weights) = ((0..12).collect(), (0..12).map(|_| rng.unit()).collect());
         let costs = (0..12 * candidates).map(|_| rng.unit() * 100.0).collect();
@@ -306,8 +306,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_swap_costs_what_it_was_said_to(seed: u64, links in 1_usize..6, worst: bool) {
-            let offers = drawn(seed, 9, if worst { Objective::Worst } else { Objective::Sum });
+        fn the_best_swap_is_optimal_and_has_the_predicted_cost(seed: u64, links in 1_usize..6, worst: bool) {
+            let offers = random_matrix(seed, 9, if worst { Objective::Worst } else { Objective::Sum });
             let chosen: Vec<usize> = (0..links).collect();
             let (out, into, cost) = offers.best_swap(&chosen, 0).unwrap();
             let mut after = chosen.clone();
@@ -324,9 +324,9 @@ mod tests {
     }
 
     #[test]
-    fn replacing_one_after_the_other_comes_near_the_best() {
+    fn local_search_comes_close_to_the_optimum() {
         let ratios = (0..300).map(|seed| {
-            let offers = drawn(seed, 14, Objective::Sum);
+            let offers = random_matrix(seed, 14, Objective::Sum);
             let best = offers.cost(&offers.best(&[], 3));
             let mut chosen = vec![0, 1, 2];
             offers.improve(&mut chosen, 0);
@@ -340,9 +340,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_fixed_stays() {
+    fn fixed_links_are_never_swapped() {
         for seed in 0..50 {
-            let offers = drawn(seed, 14, Objective::Sum);
+            let offers = random_matrix(seed, 14, Objective::Sum);
             assert_eq!(offers.choose(vec![13, 2], 1, 4)[0], 13);
             let mut chosen = vec![13, 2, 5];
             offers.improve(&mut chosen, 2);
@@ -351,8 +351,11 @@ mod tests {
     }
 
     #[test]
-    fn choices_are_counted() {
-        assert_eq!([choices(49, 3), choices(5, 0), choices(5, 5), choices(5, 1)], [18_424, 1, 1, 5]);
-        assert!(choices(5_000, 2_500) > CHOICES_MAX);
+    fn combinations_are_counted_without_overflow() {
+        assert_eq!(
+            [combinations(49, 3), combinations(5, 0), combinations(5, 5), combinations(5, 1)],
+            [18_424, 1, 1, 5]
+        );
+        assert!(combinations(5_000, 2_500) > COMBINATIONS_MAX);
     }
 }

@@ -136,7 +136,7 @@ impl Policy for Random {
         links.truncate(view.degree);
         let others: Vec<usize> = view.up().into_iter().filter(|node| !links.contains(node)).collect();
         links.extend(rng.sample(&others, view.degree - links.len()));
-        held_together(view, links)
+        ensure_connected(view, links)
     }
 }
 
@@ -149,12 +149,12 @@ impl Policy for Closest {
         let mut links = view.up();
         links.sort_by(|one, other| view.direct[*one].total_cmp(&view.direct[*other]));
         links.truncate(view.degree);
-        held_together(view, links)
+        ensure_connected(view, links)
     }
 }
 
 /// Replaces one link with a link to the ring successor if the overlay would be disconnected. Every node does the same.
-pub(super) fn held_together(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize> {
+pub(super) fn ensure_connected(view: &View<'_>, mut links: Vec<usize>) -> Vec<usize> {
     let Some(next) = view.after(1) else { return links };
     if !links.contains(&next) && !view.connects(&links) {
         links.pop();
@@ -206,9 +206,9 @@ mod tests {
     }
 
     #[test]
-    fn each_policy_does_as_it_is_called() {
+    fn baseline_policies_choose_the_expected_links() {
         assert_eq!(choose(&Closest, 3, &[], 2), [2, 4]);
-        assert_eq!(choose(&Closest, 2, &[], 1), [3], "for the circle");
+        assert_eq!(choose(&Closest, 2, &[], 1), [3], "the ring successor keeps the overlay connected");
         assert_eq!(choose(&Regular, 0, &[], 2), [1, 3]);
         assert_eq!(choose(&Regular, 7, &[], 1), [0]);
         assert_eq!(choose(&FullMesh, 3, &[], 2), [0, 1, 2, 4, 5, 6, 7]);
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_best_response_reaches_all_for_less() {
+    fn best_response_minimizes_cost_within_its_constraints() {
         // All nodes lie to the right of 0 and each links to the next, so one link is enough.
         assert_eq!(choose(&BestResponse::default(), 0, &[], 1), [1]);
         // From 4, the path around the ring to 0 is long.
@@ -229,11 +229,11 @@ mod tests {
         let chosen = choose(&hybrid, 4, &[], 3);
         assert_eq!((chosen[0], chosen[1], chosen.len()), (5, 3, 3));
         let modest = BestResponse { in_degree_max: Some(1), ..BestResponse::default() };
-        assert_eq!(choose(&modest, 4, &[], 1), [5], "the only one to whom nobody else has a link");
+        assert_eq!(choose(&modest, 4, &[], 1), [5], "the only node without incoming links from others");
     }
 
     #[test]
-    fn as_many_links_as_the_target_takes() {
+    fn variable_degree_adds_and_drops_links_to_meet_the_target() {
         let farthest = |target| choose(&VariableDegree { target }, 4, &[5], 1);
         assert_eq!(farthest(1_000.0), [5]);
         assert_eq!(farthest(45.0).len(), 2);

@@ -6,7 +6,7 @@
 //! the whole graph for each candidate. In a stable overlay most nodes can skip the search.
 
 use super::graph::UNREACHABLE;
-use super::k_median::{LEAST_GAIN, Objective};
+use super::k_median::{GAIN_MIN, Objective};
 use super::view::View;
 
 /// Returns the candidates that could be part of a wiring that saves more than `epsilon` of the cost. The first
@@ -21,28 +21,28 @@ pub(super) fn promising(
     epsilon: f64,
 ) -> Vec<usize> {
     let (present, others) = candidates.split_at(present);
-    let cheapened = |costs: &[f64], nodes: &[usize]| {
+    let relaxed = |costs: &[f64], nodes: &[usize]| {
         let mut costs = costs.to_vec();
-        view.graph.cheapen(view.metric, nodes.iter().map(|&to| (to, view.direct[to])), view.me, &mut costs);
+        view.graph.relax(view.metric, nodes.iter().map(|&to| (to, view.direct[to])), view.me, &mut costs);
         costs
     };
-    let now = cheapened(&vec![f64::INFINITY; view.graph.count()], present);
+    let now = relaxed(&vec![f64::INFINITY; view.graph.count()], present);
     // Linking to all candidates at once gives a lower bound on the cost.
-    let with_all = cheapened(&now, others);
+    let with_all = relaxed(&now, others);
     // An unreachable destination costs the same for every choice, so it is left out.
     let counts = |to: &usize| *to != view.me && with_all[*to] < UNREACHABLE;
     let counted: Vec<usize> = (0..now.len()).filter(counts).collect();
     let total =
         |costs: &[f64]| objective.total(counted.iter().map(|&to| (costs[to].min(UNREACHABLE), view.weights[to])));
     let cost = total(&now);
-    let wanted = (epsilon + LEAST_GAIN) * cost.abs();
+    let wanted = (epsilon + GAIN_MIN) * cost.abs();
     if cost - total(&with_all) <= wanted {
         return Vec::new();
     }
     if objective == Objective::Worst {
         return others.to_vec(); // lowering the maximum may take several links together
     }
-    let gains: Vec<f64> = others.iter().map(|&to| cost - total(&cheapened(&now, &[to]))).collect();
+    let gains: Vec<f64> = others.iter().map(|&to| cost - total(&relaxed(&now, &[to]))).collect();
     let mut greatest = gains.clone();
     greatest.sort_by(|one, other| other.total_cmp(one));
     greatest.truncate(free);
@@ -62,7 +62,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_left_out_is_in_no_choice_that_saves_enough(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
+        fn pruning_keeps_the_optimum_if_it_saves_enough(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
             let (mut rng, nodes) = (Rng::new(seed), 14);
             let metric = [Metric::Delay, Metric::Bandwidth][metric as usize];
             let mut cost = || metric.heard(1 + rng.below(100_000) as u32);

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_many_near_it_is_looked_at_first() {
+    fn biased_sampling_prefers_nodes_with_many_near_neighbors() {
         let mut graph = Graph::new(6);
         graph.set(1, [(2, 1.0), (3, 1.0)]);
         let direct = [f64::INFINITY, 10.0, 10.0, 10.0, 11.0, 12.0];

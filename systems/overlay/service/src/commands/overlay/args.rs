@@ -73,7 +73,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "HOST:PORT")]
     pub(super) tracker: Option<String>,
     /// A port that programs on other nodes can connect to
-    #[arg(long, value_name = "PORT", value_parser = place)]
+    #[arg(long, value_name = "PORT", value_parser = socket_address)]
     pub(super) expose: Vec<SocketAddr>,
     /// The folder for the node's key and known peers, which keeps its identity across restarts
     #[arg(long, value_name = "DIR")]
@@ -115,7 +115,7 @@ pub(crate) struct ExplainArgs {
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ForwardArgs {
     /// The local port that programs connect to; 0 picks a free port
-    #[arg(value_name = "PORT", value_parser = place)]
+    #[arg(value_name = "PORT", value_parser = socket_address)]
     pub(super) listen: SocketAddr,
     /// The word "to"
     #[arg(value_name = "to", value_parser = ["to"], hide_possible_values = true)]
@@ -131,14 +131,14 @@ pub(crate) struct ForwardArgs {
 #[derive(Args, Clone, Debug)]
 pub(crate) struct UnforwardArgs {
     /// The local port
-    #[arg(value_name = "PORT", value_parser = place)]
+    #[arg(value_name = "PORT", value_parser = socket_address)]
     pub(super) listen: SocketAddr,
     #[command(flatten)]
     pub(super) ask: AskArgs,
 }
 
 /// Parses a port on loopback, or a full address.
-fn place(text: &str) -> Result<SocketAddr, String> {
+fn socket_address(text: &str) -> Result<SocketAddr, String> {
     let port = text.parse().map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
     port.or_else(|_| text.parse()).map_err(|_| "write a port such as 8080, or ADDRESS:PORT".into())
 }
@@ -155,10 +155,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_and_nodes_are_understood() {
-        assert_eq!(place("80"), Ok("127.0.0.1:80".parse().unwrap()));
-        assert_eq!(place("[::1]:80"), Ok("[::1]:80".parse().unwrap()));
-        assert!(place("http").is_err() && place("70000").is_err());
+    fn ports_and_targets_are_parsed() {
+        assert_eq!(socket_address("80"), Ok("127.0.0.1:80".parse().unwrap()));
+        assert_eq!(socket_address("[::1]:80"), Ok("[::1]:80".parse().unwrap()));
+        assert!(socket_address("http").is_err() && socket_address("70000").is_err());
         assert_eq!(target("3fa1:80"), Ok(("3fa1".into(), 80)));
         assert_eq!(target("127.0.0.1:7400:80"), Ok(("127.0.0.1:7400".into(), 80)));
         assert!(target("3fa1").is_err() && target(":80").is_err() && target("3fa1:http").is_err());

@@ -13,20 +13,20 @@ use rumormill_cli::client::{ClientError, Server};
 pub(super) const PORTS: std::ops::Range<u16> = 7400..7464;
 
 /// The response timeout. It exceeds the node's own timeouts, so that the node's error message arrives first.
-const ANSWER_WITHIN: Duration = Duration::from_secs(40);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(40);
 
 pub(super) struct Client(Server);
 
 impl Client {
     /// Returns a client for the node at this address, without connecting.
     pub(super) fn at(address: &str) -> Result<Self, Failure> {
-        Server::at(address, ANSWER_WITHIN).map(Self)
+        Server::at(address, RESPONSE_TIMEOUT).map(Self)
     }
 
     /// Returns a client for `server`, or by default for the first local node on a default port.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
         let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
-        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill overlay node", is_node).map(Self)
+        Server::find(server, PORTS, RESPONSE_TIMEOUT, "rumormill overlay node", is_node).map(Self)
     }
 
     /// Fetches the node's status and its view of the overlay.

@@ -93,7 +93,7 @@ fn forward(args: &ForwardArgs) -> CommandResult {
     if args.ask.json.json {
         output::json(&json!({ "listen": made.listen, "node": made.node, "port": made.port, "way": route }));
     } else {
-        output::line(&led(&made, &route));
+        output::line(&describe_forward(&made, &route));
     }
     Ok(Exit::Success)
 }
@@ -106,7 +106,7 @@ fn forwards(args: &AskArgs) -> CommandResult {
     } else if forwards.is_empty() {
         output::note(&output::quiet("no port is forwarded; see `rumormill overlay forward --help`"));
     } else {
-        forwards.iter().for_each(|forward| output::line(&led(forward, &Route::of(&about, &forward.node))));
+        forwards.iter().for_each(|forward| output::line(&describe_forward(forward, &Route::of(&about, &forward.node))));
     }
     Ok(Exit::Success)
 }
@@ -119,7 +119,7 @@ fn unforward(args: &UnforwardArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn led(forward: &Forward, route: &Route) -> String {
+fn describe_forward(forward: &Forward, route: &Route) -> String {
     let Forward { listen, node, port } = forward;
     let ms = |ms: Option<f64>| ms.map_or_else(|| "unreachable".into(), |ms| format!("{ms:.1} ms"));
     let by: Vec<&str> = route.by.iter().map(|name| short(name)).collect();

@@ -48,7 +48,7 @@ fn contact(text: &str) -> Result<Contact, Failure> {
 async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
     let shutdown = shutdown_signal();
     let (node, api) = start(args, settings).await?;
-    tell(args, &node, &api);
+    print_ready(args, &node, &api);
     tokio::select! {
         ended = node.ended() => return ended.map(|()| Exit::Success).map_err(Failure::run),
         () = shutdown.notified() => {}
@@ -61,9 +61,9 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
 /// Starts the node on the given address or the first free default port. Other nodes reach that port by UDP, and local
 /// programs reach the HTTP API on the same port number by TCP.
 async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
-    let places = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
+    let addresses = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
     let mut last = None;
-    for listen in places {
+    for listen in addresses {
         let listener = match TcpListener::bind(loopback(listen.port())).await {
             Ok(listener) => listener,
             Err(error) => {
@@ -88,7 +88,7 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
 }
 
 /// Prints how to reach the node.
-fn tell(args: &NodeArgs, node: &Node, api: &Api) {
+fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
     let listen = args.listen.unwrap_or(contact.address);
     if !listen.ip().is_loopback() {

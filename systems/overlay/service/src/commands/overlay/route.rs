@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_detour_can_be_the_sooner_way() {
+    fn a_detour_can_be_faster_than_the_direct_path() {
         let contact = |seed| Contact {
             key: Identity::from_seed(&[seed; 32]).key(),
             address: ([127, 0, 0, 1], 7_400 + u16::from(seed)).into(),

@@ -10,7 +10,7 @@ const ROUNDS: usize = 20;
 
 /// A policy from the papers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Who {
+pub(super) enum PolicyKind {
     Best,
     Random,
     Regular,
@@ -19,9 +19,9 @@ pub(super) enum Who {
 }
 
 /// The baselines, in the order of the papers' tables.
-pub(super) const OTHERS: [Who; 3] = [Who::Random, Who::Regular, Who::Closest];
+pub(super) const BASELINES: [PolicyKind; 3] = [PolicyKind::Random, PolicyKind::Regular, PolicyKind::Closest];
 
-impl Who {
+impl PolicyKind {
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Best => "best response",
@@ -44,8 +44,8 @@ impl Who {
 }
 
 /// Plays a game until it converges or reaches the round limit.
-pub(super) fn settled(metric: Metric, truth: &[Vec<f64>], who: Who, degree: usize, seed: u64) -> Game {
-    let mut game = Game::new(metric, truth.to_vec(), &who.policy(), degree, seed);
+pub(super) fn settled(metric: Metric, truth: &[Vec<f64>], kind: PolicyKind, degree: usize, seed: u64) -> Game {
+    let mut game = Game::new(metric, truth.to_vec(), &kind.policy(), degree, seed);
     game.settle(ROUNDS);
     game
 }

@@ -6,8 +6,8 @@ use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Objective, Policy};
 
 use super::networks;
-use super::play::{OTHERS, settled};
-use super::social::DEGREES;
+use super::policies::{BASELINES, settled};
+use super::social_cost::DEGREES;
 use super::{Halt, Session, Table, compared, mean, places, row};
 
 const PAPER: [[f64; 5]; 3] =
@@ -16,9 +16,9 @@ const PAPER: [[f64; 5]; 3] =
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let places = places(session, DEGREES.len());
     let jobs: Vec<(usize, usize)> =
-        places.iter().flat_map(|&place| (0..4).map(move |who| (DEGREES[place], who))).collect();
+        places.iter().flat_map(|&place| (0..4).map(move |kind| (DEGREES[place], kind))).collect();
     let truth = networks::planetlab();
-    let worst = session.each(jobs, "overlay", |(degree, who)| match OTHERS.get(who) {
+    let worst = session.each(jobs, "overlay", |(degree, kind)| match BASELINES.get(kind) {
         Some(&other) => mean(settled(Metric::Delay, &truth, other, degree, session.seed).worst()),
         None => {
             let best = BestResponse { objective: Objective::Worst, ..BestResponse::default() };
@@ -31,8 +31,8 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let mut table = compared("Delay to the farthest node, relative to min-max best response", "links");
     let mut holds = true;
     for (&place, of) in places.iter().zip(worst.chunks(4)) {
-        for ((who, paper), cost) in OTHERS.iter().zip(&PAPER).zip(of) {
-            row(&mut table, DEGREES[place] as u64, who.name(), cost / of[3], Some(paper[place]));
+        for ((kind, paper), cost) in BASELINES.iter().zip(&PAPER).zip(of) {
+            row(&mut table, DEGREES[place] as u64, kind.name(), cost / of[3], Some(paper[place]));
             holds &= *cost > of[3];
         }
     }

@@ -3,7 +3,7 @@
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks;
-use super::play::{OTHERS, Who, settled};
+use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, places, row};
 
 /// Node degrees: 50 to the power of 0.1, 0.2, 0.4, 0.6 and 0.8.
@@ -19,36 +19,37 @@ const PAPER: [(&str, [[f64; 5]; 3]); 3] = [
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
     let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
-    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2]];
+    let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2]];
     let mut jobs = Vec::new();
     for network in 0..PAPER.len() {
         for &degree in &degrees {
-            jobs.extend(policies.iter().flat_map(|&who| (0..seeds).map(move |nth| (network, degree, who, nth))));
+            jobs.extend(policies.iter().flat_map(|&kind| (0..seeds).map(move |nth| (network, degree, kind, nth))));
         }
     }
-    let costs = session.each(jobs.clone(), "overlay", |(network, degree, who, nth)| {
+    let costs = session.each(jobs.clone(), "overlay", |(network, degree, kind, nth)| {
         let seed = session.seed.wrapping_add(nth);
         let truth = match network {
             0 => networks::brite(seed, 50),
             1 => networks::planetlab(),
             _ => networks::internet(seed),
         };
-        mean(settled(Metric::Delay, &truth, who, degree, seed).costs())
+        mean(settled(Metric::Delay, &truth, kind, degree, seed).costs())
     })?;
-    let cost = |network: usize, degree: usize, who: Who| {
+    let cost = |network: usize, degree: usize, kind: PolicyKind| {
         let all = jobs.iter().zip(&costs);
-        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (network, degree, who)).map(|(_, cost)| *cost))
+        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (network, degree, kind)).map(|(_, cost)| *cost))
     };
     let mut tables = Vec::new();
     for (number, (network, paper)) in PAPER.iter().enumerate() {
         let mut table = compared(&format!("{network}: social cost relative to best response"), "links");
-        let ratio = |degree: usize, who: Who| cost(number, degree, who) / cost(number, degree, Who::Best);
+        let ratio =
+            |degree: usize, kind: PolicyKind| cost(number, degree, kind) / cost(number, degree, PolicyKind::Best);
         for (&place, &degree) in places.iter().zip(&degrees) {
-            for (who, paper) in OTHERS.into_iter().zip(paper) {
-                row(&mut table, degree as u64, who.name(), ratio(degree, who), Some(paper[place]));
+            for (kind, paper) in BASELINES.into_iter().zip(paper) {
+                row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[place]));
             }
         }
-        let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| ratio(degree, who) > 1.0));
+        let best = degrees.iter().all(|&degree| BASELINES.iter().all(|&kind| ratio(degree, kind) > 1.0));
         table.claim("best response has the lowest social cost", best);
         tables.push(table);
     }
