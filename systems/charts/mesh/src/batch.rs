@@ -20,11 +20,11 @@ pub(crate) const MESSAGES_MAX: usize = 64;
 const FULL: usize = 32 << 10;
 
 /// Bytes reserved for a typical message.
-const EACH: usize = 384;
+const TYPICAL_BYTES: usize = 384;
 
 /// A message as it is encoded in a batch, where its stamp follows it.
 #[derive(Serialize, Deserialize)]
-enum Form<'a> {
+enum Encoded<'a> {
     Text(&'a str),
     /// The payload is JSON.
     Event {
@@ -36,36 +36,36 @@ enum Form<'a> {
 }
 
 /// Encodes a message. A batch is a concatenation of encoded messages.
-pub(crate) fn write(said: &Message, stamp: Option<&Stamp>) -> Vec<u8> {
-    let mut json = Vec::with_capacity(EACH);
-    let form = match said {
-        Message::Text(text) => Form::Text(text),
+pub(crate) fn write(message: &Message, stamp: Option<&Stamp>) -> Vec<u8> {
+    let mut json = Vec::with_capacity(TYPICAL_BYTES);
+    let form = match message {
+        Message::Text(text) => Encoded::Text(text),
         Message::Event { from, signal, payload } => {
             // Serializing a JSON value cannot fail.
             let _ = serde_json::to_writer(&mut json, payload);
-            Form::Event { from, signal, payload: &json }
+            Encoded::Event { from, signal, payload: &json }
         }
     };
     // Encoding into a vector cannot fail.
-    postcard::to_extend(&(form, stamp), Vec::with_capacity(EACH)).unwrap_or_default()
+    postcard::to_extend(&(form, stamp), Vec::with_capacity(TYPICAL_BYTES)).unwrap_or_default()
 }
 
 /// Publishes queued messages in batches until every sender is dropped.
 pub(crate) async fn run_publisher(links: Links, network: Network, keys: Keys, mut next: Receiver<Outgoing>) {
     let mut waiting = Vec::with_capacity(MESSAGES_MAX);
     while next.recv_many(&mut waiting, MESSAGES_MAX).await > 0 {
-        let mut letters = waiting.drain(..).peekable();
-        while let Some(Outgoing { key, body: mut batch, .. }) = letters.next() {
-            batch.reserve_exact(letters.len() * EACH + envelope::MORE);
+        let mut queued = waiting.drain(..).peekable();
+        while let Some(Outgoing { key, body: mut batch, .. }) = queued.next() {
+            batch.reserve_exact(queued.len() * TYPICAL_BYTES + envelope::OVERHEAD);
             let fits = |more: &Outgoing, bytes: usize| more.key == key && bytes + more.body.len() <= FULL;
-            while let Some(more) = letters.next_if(|more| fits(more, batch.len())) {
+            while let Some(more) = queued.next_if(|more| fits(more, batch.len())) {
                 batch.extend(more.body);
             }
             let Some(sealed) = envelope::seal(&keys, batch) else {
                 tracing::error!(key, "not sent: cannot get randomness for encryption");
                 continue;
             };
-            if !links.say(network, key, sealed).await {
+            if !links.publish(network, key, sealed).await {
                 return;
             }
         }
@@ -94,14 +94,14 @@ fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
     let ((form, stamp), after) =
         postcard::take_from_bytes(rest).map_err(|_| "the message has neither an event nor text")?;
     *rest = after;
-    let said = match form {
-        Form::Text(text) => Message::Text(text.into()),
-        Form::Event { from, signal, payload } => {
+    let message = match form {
+        Encoded::Text(text) => Message::Text(text.into()),
+        Encoded::Event { from, signal, payload } => {
             let payload = serde_json::from_slice(payload).map_err(|_| "the message has no event")?;
             Message::Event { from: from.into(), signal: signal.into(), payload }
         }
     };
-    Ok(ListenerEvent::Said(said, stamp))
+    Ok(ListenerEvent::Said(message, stamp))
 }
 
 /// Fuzzes the decoder of a decrypted batch, which any holder of the network key can send.
@@ -110,16 +110,16 @@ fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
 /// When the decoded messages do not survive a round trip.
 #[doc(hidden)]
 pub fn fuzz_batch(bytes: &[u8]) {
-    let heard = read(bytes);
-    assert!(heard.len() <= MESSAGES_MAX + 1, "more than may go together");
-    let said = heard.iter().filter_map(|heard| match heard {
-        ListenerEvent::Said(said, stamp) => Some(write(said, stamp.as_ref())),
+    let incoming = read(bytes);
+    assert!(incoming.len() <= MESSAGES_MAX + 1, "more than may go together");
+    let message = incoming.iter().filter_map(|incoming| match incoming {
+        ListenerEvent::Said(message, stamp) => Some(write(message, stamp.as_ref())),
         _ => None,
     });
-    let (count, again) = said.fold((0, Vec::new()), |(count, all), said| (count + 1, [all, said].concat()));
+    let (count, again) = message.fold((0, Vec::new()), |(count, all), message| (count + 1, [all, message].concat()));
     let again = read(&again);
     assert!(
-        again.len() == count && again.iter().all(|heard| matches!(heard, ListenerEvent::Said(..))),
+        again.len() == count && again.iter().all(|incoming| matches!(incoming, ListenerEvent::Said(..))),
         "it does not come back"
     );
 }
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
     use crate::Cause;
 
-    fn said(number: u64) -> (Message, Option<Stamp>) {
+    fn message(number: u64) -> (Message, Option<Stamp>) {
         let cause = Cause { by: "east".into(), time: number, signal: "GO".into() };
         let stamp = Stamp { by: "north".into(), time: number + 1, cause: (number > 1).then_some(cause), chart: None };
         match number % 3 {
@@ -144,20 +144,24 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_together_comes_in_order_and_with_its_key_only() {
+    fn a_batch_keeps_its_order_and_opens_only_with_its_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
-        let all: Vec<_> = (0..MESSAGES_MAX as u64).map(said).collect();
-        let batch: Vec<u8> = all.iter().flat_map(|(said, stamp)| write(said, stamp.as_ref())).collect();
+        let all: Vec<_> = (0..MESSAGES_MAX as u64).map(message).collect();
+        let batch: Vec<u8> = all.iter().flat_map(|(message, stamp)| write(message, stamp.as_ref())).collect();
         let sealed = envelope::seal(&keys, batch).unwrap();
-        let heard: Vec<_> = all.into_iter().map(|(said, stamp)| ListenerEvent::Said(said, stamp)).collect();
-        assert_eq!(open(&keys, sealed.clone()), heard);
-        assert_eq!(open(&other, sealed), [ListenerEvent::Refused(other.refusal())], "once for all of them");
+        let incoming: Vec<_> = all.into_iter().map(|(message, stamp)| ListenerEvent::Said(message, stamp)).collect();
+        assert_eq!(open(&keys, sealed.clone()), incoming);
+        assert_eq!(
+            open(&other, sealed),
+            [ListenerEvent::Refused(other.refusal())],
+            "one rejection for the whole batch"
+        );
     }
 
     #[test]
-    fn what_is_wrong_in_it_is_told_once_after_what_is_right() {
-        let (said, stamp) = said(2);
-        let right = write(&said, stamp.as_ref());
+    fn a_malformed_batch_is_reported_once_after_its_valid_messages() {
+        let (message, stamp) = message(2);
+        let right = write(&message, stamp.as_ref());
         let many = read(&right.repeat(MESSAGES_MAX + 9));
         assert_eq!(
             (many.len(), many.last()),

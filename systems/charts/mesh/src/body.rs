@@ -79,7 +79,7 @@ mod tests {
     const SPY: &str = "gAAAAABq_7h9N3EUCG59pBgCJQCPJKhd305JQyio52YAj0eoDFjlMKNoVr1GUmBxSnRLRylGeFsEiyn58nHw5lylfQ_yfzPsZ7uz-ZCm8f51LePFAgVGG78=";
 
     #[test]
-    fn what_python_says_is_understood() {
+    fn messages_from_python_are_decoded() {
         let keys: Keys = KEY.parse().unwrap();
         let event =
             Message::Event { from: "192.168.7.2".into(), signal: "other_to_outer".into(), payload: json!("20ce9_ao") };
@@ -90,15 +90,15 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_is_heard() {
+    fn messages_round_trip() {
         let keys: Keys = KEY.parse().unwrap();
         let payload = json!({"list": [1, null, ["x"]], "text": "é".repeat(10_000)});
-        for said in [
+        for message in [
             Message::Text("a line".into()),
             Message::Event { from: "::1".into(), signal: "GO".into(), payload },
             Message::Event { from: String::new(), signal: String::new(), payload: Value::Null },
         ] {
-            assert_eq!(Message::open(&keys, &said.seal(&keys)), Ok(said));
+            assert_eq!(Message::open(&keys, &message.seal(&keys)), Ok(message));
         }
     }
 }

@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_read_as_rabbitmq_writes_them() {
+    fn amqp_urls_are_parsed() {
         let read = |text: &str| {
             let broker: Broker = text.parse().unwrap();
             let host = broker.open.get_virtual_host().to_string();

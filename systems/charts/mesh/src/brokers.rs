@@ -62,15 +62,15 @@ pub(crate) async fn run_publisher(brokers: Brokers, network: Network, mut next: 
     if brokers.others.is_empty() {
         return publisher::run_publisher(brokers.own, network, next, Arc::default()).await;
     }
-    let mut ways: Vec<BrokerQueue> = brokers.all().map(|broker| BrokerQueue::open(broker.clone(), network)).collect();
-    while let Some(letter) = next.recv().await {
+    let mut queues: Vec<BrokerQueue> = brokers.all().map(|broker| BrokerQueue::open(broker.clone(), network)).collect();
+    while let Some(outgoing) = next.recv().await {
         // If every queue is full, apply backpressure, as with a single broker.
-        if ways.iter().all(|way| way.letters.capacity() == 0) {
-            let _ = select_all(ways.iter().map(|way| Box::pin(way.letters.reserve()))).await;
+        if queues.iter().all(|queue| queue.sender.capacity() == 0) {
+            let _ = select_all(queues.iter().map(|queue| Box::pin(queue.sender.reserve()))).await;
         }
         let until = Instant::now() + FULL_QUEUE_TIMEOUT;
-        for way in &mut ways {
-            way.take(letter.clone(), until).await;
+        for queue in &mut queues {
+            queue.take(outgoing.clone(), until).await;
         }
     }
 }
@@ -78,8 +78,8 @@ pub(crate) async fn run_publisher(brokers: Brokers, network: Network, mut next: 
 /// The outgoing queue of one broker.
 struct BrokerQueue {
     broker: String,
-    letters: Sender<Outgoing>,
-    is_here: Arc<AtomicBool>,
+    sender: Sender<Outgoing>,
+    is_connected: Arc<AtomicBool>,
     /// Number of messages dropped since the queue became full.
     missed: u64,
 }
@@ -87,23 +87,23 @@ struct BrokerQueue {
 impl BrokerQueue {
     fn open(broker: Broker, network: Network) -> Self {
         // Assume that the broker is connected until it fails, so that an initial burst is not dropped.
-        let ((letters, next), is_here) = (channel(WAITING_MAX), Arc::new(AtomicBool::new(true)));
+        let ((sender, next), is_connected) = (channel(WAITING_MAX), Arc::new(AtomicBool::new(true)));
         let name = broker.to_string();
-        tokio::spawn(publisher::run_publisher(broker, network, next, Arc::clone(&is_here)));
-        Self { broker: name, letters, is_here, missed: 0 }
+        tokio::spawn(publisher::run_publisher(broker, network, next, Arc::clone(&is_connected)));
+        Self { broker: name, sender, is_connected, missed: 0 }
     }
 
     /// Queues a message, or drops it if the queue is still full at `until`.
-    async fn take(&mut self, letter: Outgoing, until: Instant) {
+    async fn take(&mut self, outgoing: Outgoing, until: Instant) {
         // Descriptors are repeated periodically, so one is dropped if anything else is queued.
-        if letter.key == descriptor::KEY && self.letters.capacity() < WAITING_MAX {
+        if outgoing.key == descriptor::KEY && self.sender.capacity() < WAITING_MAX {
             return;
         }
-        let is_taken = match self.letters.try_send(letter) {
+        let is_taken = match self.sender.try_send(outgoing) {
             Ok(()) => true,
             // After one timeout, do not wait for this broker again until its queue has room.
-            Err(TrySendError::Full(letter)) if self.missed == 0 && self.is_here.load(Ordering::Relaxed) => {
-                timeout_at(until, self.letters.send(letter)).await.is_ok_and(|sent| sent.is_ok())
+            Err(TrySendError::Full(outgoing)) if self.missed == 0 && self.is_connected.load(Ordering::Relaxed) => {
+                timeout_at(until, self.sender.send(outgoing)).await.is_ok_and(|sent| sent.is_ok())
             }
             Err(_) => false,
         };
@@ -132,35 +132,38 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_that_is_named_twice_counts_once() {
+    fn duplicate_brokers_are_ignored() {
         let brokers = Brokers::new(broker(1), [broker(2), broker(1), broker(2), broker(3)]);
         let all: Vec<String> = brokers.all().map(ToString::to_string).collect();
         assert_eq!(all, ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"]);
     }
 
     #[tokio::test]
-    async fn one_that_takes_nothing_misses_what_finds_no_room_and_is_waited_for_once() {
-        let way = |room: usize, is_here: bool| {
-            let (letters, next) = channel(room);
-            (BrokerQueue { broker: String::new(), letters, is_here: Arc::new(is_here.into()), missed: 0 }, next)
+    async fn a_full_queue_drops_messages_and_is_waited_for_at_most_once() {
+        let queue = |room: usize, is_connected: bool| {
+            let (sender, next) = channel(room);
+            (
+                BrokerQueue { broker: String::new(), sender, is_connected: Arc::new(is_connected.into()), missed: 0 },
+                next,
+            )
         };
-        let letter = || Outgoing::new("key".into());
+        let outgoing = || Outgoing::new("key".into());
         // A disconnected broker is not waited for. Otherwise this test would hang.
         let never = Instant::now() + Duration::from_secs(3_600);
-        let (mut away, mut next) = way(2, false);
+        let (mut away, mut next) = queue(2, false);
         for _ in 0..5 {
-            away.take(letter(), never).await;
+            away.take(outgoing(), never).await;
         }
         assert_eq!(away.missed, 3);
         next.recv().await;
-        away.take(letter(), never).await;
+        away.take(outgoing(), never).await;
         assert_eq!(away.missed, 0, "there was room");
 
-        let (mut slow, _next) = way(1, true);
-        slow.take(letter(), never).await;
-        slow.take(letter(), Instant::now() + Duration::from_millis(20)).await;
+        let (mut slow, _next) = queue(1, true);
+        slow.take(outgoing(), never).await;
+        slow.take(outgoing(), Instant::now() + Duration::from_millis(20)).await;
         for _ in 0..3 {
-            slow.take(letter(), never).await;
+            slow.take(outgoing(), never).await;
         }
         assert_eq!(slow.missed, 4);
     }

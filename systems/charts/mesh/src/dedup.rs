@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_new_once_and_those_of_long_ago_are_forgotten() {
+    fn duplicates_are_detected_within_a_bounded_window() {
         let mut known = Deduplicator::default();
         let mut hear = |by: &str, time| known.is_new(&Stamp { by: by.into(), time, cause: None, chart: None });
         assert_eq!([hear("east", 1), hear("north", 1), hear("east", 2), hear("east", 1)], [true, true, true, false]);

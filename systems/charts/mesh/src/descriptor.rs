@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn portraits_come_back_and_lines_are_none() {
+    fn descriptors_round_trip_and_other_text_is_rejected() {
         let chart = Chart::new("light", "red").state("red").state_in("red", "deep").transition("red", "deep", "GO");
         let mut descriptor = ChartDescriptor { chart, state: "red".into() };
         assert_eq!(ChartDescriptor::read(&descriptor.write().unwrap()), Some(descriptor.clone()));

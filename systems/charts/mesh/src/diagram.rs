@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn who_said_what_to_whom_is_drawn_in_the_order_in_which_it_happened() {
+    fn messages_and_states_are_drawn_in_time_order() {
         let begun = UNIX_EPOCH;
         let (mut adapter, mut events) = (TraceAdapter::new(begun), Vec::new());
         let python = Line::read(Network::Trace, "[now] [a;b] e->WAKE() up->top");

@@ -19,12 +19,12 @@ const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
 const BROKERS: &str = "_amqp._tcp.local.";
 
 /// Maximum numbers of hosts probed in total and concurrently, which limit a search to four seconds.
-const ASKED_MAX: usize = 512;
-const AT_ONCE: usize = 128;
+const PROBED_MAX: usize = 512;
+const CONCURRENT_PROBES_MAX: usize = 128;
 
 /// Probe timeouts for a configured host, whose name may need resolving, and for an address on the local network.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
-const NEAR_WITHIN: Duration = Duration::from_millis(500);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+const LOCAL_PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The prefix length of the largest subnet that is scanned, which has 254 hosts.
 const PREFIX_MIN: u8 = 24;
@@ -63,7 +63,7 @@ impl Search {
                 found.iter().filter(|found| found.port() == port).map(|found| found.ip().to_string()).collect()
             }
         };
-        Ok(answering(hosts, port, NEAR_WITHIN).await)
+        Ok(answering(hosts, port, LOCAL_PROBE_TIMEOUT).await)
     }
 }
 
@@ -114,7 +114,7 @@ fn subnet(here: Ipv4Addr, prefix: u8) -> impl Iterator<Item = Ipv4Addr> {
 /// Returns the addresses of the hosts that accept a connection on this port.
 async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<Ipv4Addr> {
     let mut found = BTreeSet::new();
-    for some in hosts[..hosts.len().min(ASKED_MAX)].chunks(AT_ONCE) {
+    for some in hosts[..hosts.len().min(PROBED_MAX)].chunks(CONCURRENT_PROBES_MAX) {
         let ask = |host: String| async move {
             let asked = async {
                 let there = lookup_host((host.as_str(), port)).await.ok()?.find(SocketAddr::is_ipv4)?;
@@ -133,7 +133,7 @@ async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<
 
 /// Returns the addresses of the configured hosts that have a broker.
 pub(crate) async fn named(hosts: Vec<String>, port: u16) -> BTreeSet<Ipv4Addr> {
-    answering(hosts, port, ANSWERS_WITHIN).await
+    answering(hosts, port, PROBE_TIMEOUT).await
 }
 
 #[cfg(test)]
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbors_are_those_that_have_answered() {
+    fn neighbors_are_the_resolved_arp_entries() {
         let table = "IP address       HW type     Flags       HW address            Mask     Device
 192.168.7.2      0x1         0x2         aa:bb:cc:dd:ee:ff     *        eth0
 10.0.0.9         0x1         0x0         00:00:00:00:00:00     *        eth0
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn everybody_in_the_subnet_is_asked() {
+    async fn a_subnet_search_probes_every_host() {
         let first = TcpListener::bind("127.0.0.9:0").unwrap();
         let port = first.local_addr().unwrap().port();
         let _second = TcpListener::bind(("127.0.0.200", port)).unwrap();

@@ -12,13 +12,13 @@ use crate::Keys;
 const TOKEN: usize = 140;
 
 /// The size overhead of an envelope: the token and the GCM tag.
-pub(crate) const MORE: usize = TOKEN + 16;
+pub(crate) const OVERHEAD: usize = TOKEN + 16;
 
 /// Encrypts bytes, or returns `None` if the system provides no randomness.
 pub(crate) fn seal(keys: &Keys, mut bytes: Vec<u8>) -> Option<Vec<u8>> {
     let mut key = [0; 32];
     getrandom::fill(&mut key).ok()?;
-    bytes.reserve_exact(MORE);
+    bytes.reserve_exact(OVERHEAD);
     cipher(&key)?.seal_in_place_append_tag(nonce(), Aad::empty(), &mut bytes).ok()?;
     bytes.extend(keys.seal(&key).into_bytes());
     Some(bytes)
@@ -48,13 +48,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_opened_with_its_key_only_and_whole() {
+    fn an_envelope_opens_only_intact_and_with_its_key() {
         let [old, new] = [Keys::generate(), Keys::generate()];
         let [only_old, only_new, both]: [Keys; 3] =
             [&old, &new, &format!("{new},{old}")].map(|keys| keys.parse().unwrap());
         for bytes in [Vec::new(), b"a word".to_vec(), vec![7; 100_000]] {
             let sealed = seal(&only_old, bytes.clone()).unwrap();
-            assert_eq!(sealed.len(), bytes.len() + MORE);
+            assert_eq!(sealed.len(), bytes.len() + OVERHEAD);
             assert_eq!(open(&both, sealed.clone()), Some(bytes));
             assert_eq!(open(&only_new, sealed.clone()), None);
             for place in [0, sealed.len() - TOKEN - 1, sealed.len() - 2] {
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_too_old_is_refused_where_that_is_wanted() {
+    fn max_age_rejects_an_old_envelope() {
         let keys: Keys = Keys::generate().parse().unwrap();
         let sealed = seal(&keys, b"a word".to_vec()).unwrap();
         std::thread::sleep(Duration::from_millis(2_100));

@@ -35,13 +35,13 @@ pub const KEY_MAX: usize = 255;
 pub const WINDOW: u64 = 512;
 
 /// Number of messages per acknowledgement, both between peers and to the layer above.
-const TAKEN_EVERY: u64 = 64;
+const ACK_EVERY: u64 = 64;
 
 /// Maximum number of routing keys whose subscribers are cached.
 const ROUTES_MAX: usize = 1_024;
 
 /// Interval between hellos to peers that have not confirmed this peer's subscriptions.
-const GREET_EVERY: Duration = Duration::from_secs(1);
+const HELLO_EVERY: Duration = Duration::from_secs(1);
 
 /// The number of peers that receive membership updates per round; a few rounds reach all peers.
 const GOSSIP_FANOUT: usize = 4;
@@ -182,17 +182,17 @@ impl Exchange {
         self.peers.values().filter(|known| known.seen == self.version).count()
     }
 
-    fn greet(&self, cx: &mut Context<'_, Self>, peer: PeerId) {
+    fn send_hello(&self, cx: &mut Context<'_, Self>, peer: PeerId) {
         let known = self.peers.get(&peer);
         let (seen, asks) = known.map_or((0, true), |known| (known.version, known.seen != self.version));
         cx.send(peer, Message::Hello { version: self.version, topics: self.topics.clone(), seen, asks });
     }
 
     /// Sends a hello to every peer that has not confirmed the current subscriptions.
-    fn greet_all(&mut self, cx: &mut Context<'_, Self>) {
+    fn send_hellos(&mut self, cx: &mut Context<'_, Self>) {
         let unsure: Vec<PeerId> =
             self.peers.iter().filter(|(_, known)| known.seen != self.version).map(|(peer, _)| *peer).collect();
-        unsure.into_iter().for_each(|peer| self.greet(cx, peer));
+        unsure.into_iter().for_each(|peer| self.send_hello(cx, peer));
         self.report(cx);
     }
 
@@ -208,10 +208,10 @@ impl Exchange {
     fn changed(&mut self, cx: &mut Context<'_, Self>) {
         self.version = self.version.wrapping_add(1).max(1);
         self.routes.clear();
-        self.greet_all(cx);
+        self.send_hellos(cx);
     }
 
-    fn meet(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) -> bool {
+    fn discover(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) -> bool {
         let is_new = peer != cx.me && !self.peers.contains_key(&peer) && self.peers.len() < PEERS_MAX;
         if is_new {
             self.peers.insert(peer, PeerState { heard: cx.now, ..PeerState::default() });
@@ -221,7 +221,7 @@ impl Exchange {
     }
 
     /// Sends a peer the list of all other known peers.
-    fn name_others(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
+    fn send_peer_list(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
         if let Some(known) = self.peers.get_mut(&peer) {
             known.told = self.met;
         }
@@ -232,23 +232,23 @@ impl Exchange {
     }
 
     /// Gossips the peer list to a few peers that may have an outdated one.
-    fn name_all(&mut self, cx: &mut Context<'_, Self>) {
+    fn gossip_peer_list(&mut self, cx: &mut Context<'_, Self>) {
         let unsure = self.peers.iter().filter(|(_, known)| known.told != self.met);
         let unsure: Vec<PeerId> = unsure.map(|(peer, _)| *peer).collect();
         for peer in cx.rng.sample(&unsure, GOSSIP_FANOUT) {
-            self.name_others(cx, peer);
+            self.send_peer_list(cx, peer);
         }
     }
 
-    fn hear_hello(
+    fn on_hello(
         &mut self,
         cx: &mut Context<'_, Self>,
         from: PeerId,
         (version, topics): (u64, Vec<Topic>),
         (seen, asks): (u64, bool),
     ) {
-        if self.meet(cx, from) {
-            self.name_others(cx, from);
+        if self.discover(cx, from) {
+            self.send_peer_list(cx, from);
         }
         let Some(known) = self.peers.get_mut(&from) else { return };
         if known.version != version {
@@ -258,26 +258,26 @@ impl Exchange {
         let told = if seen == 0 { 0 } else { known.told };
         (known.version, known.topics, known.seen, known.heard, known.told) = (version, topics, seen, cx.now, told);
         if asks {
-            self.greet(cx, from);
+            self.send_hello(cx, from);
         }
         self.report(cx);
     }
 
     /// Reports how many messages all subscribers have acknowledged, once that has advanced enough.
-    fn tell_through(&mut self, cx: &mut Context<'_, Self>) {
+    fn report_acknowledged(&mut self, cx: &mut Context<'_, Self>) {
         let first = self.peers.values().filter_map(|known| known.due.front()).min();
         let through = first.map_or(self.said, |first| first - 1);
-        if through >= self.through + TAKEN_EVERY {
+        if through >= self.through + ACK_EVERY {
             self.through = through;
             cx.indicate(Indication::Through(through));
         }
     }
 
     /// Delivers a message, and acknowledges periodically.
-    fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
+    fn deliver(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
         if let Some(known) = self.peers.get_mut(&from) {
             (known.taken, known.last) = (known.taken + 1, number);
-            if known.taken >= TAKEN_EVERY {
+            if known.taken >= ACK_EVERY {
                 known.taken = 0;
                 cx.send(from, Message::Taken(number));
             }
@@ -295,24 +295,24 @@ impl Exchange {
     }
 
     /// Sends a message to all its subscribers.
-    fn say(&mut self, cx: &mut Context<'_, Self>, letter: Letter) {
+    fn publish(&mut self, cx: &mut Context<'_, Self>, letter: Letter) {
         let route = (letter.network, letter.key);
         if !self.routes.contains_key(&route) {
             let (network, key) = (route.0, &route.1);
-            let is_heard = |topics: &[Topic]| {
+            let is_subscribed = |topics: &[Topic]| {
                 topics.iter().any(|topic| topic.network == network && topic_matches(&topic.pattern, key))
             };
-            let others = self.peers.iter().filter(|(_, known)| is_heard(&known.topics)).map(|(peer, _)| *peer);
-            let hearers = others.chain(is_heard(&self.topics).then_some(cx.me)).collect();
+            let others = self.peers.iter().filter(|(_, known)| is_subscribed(&known.topics)).map(|(peer, _)| *peer);
+            let subscribers = others.chain(is_subscribed(&self.topics).then_some(cx.me)).collect();
             if self.routes.len() >= ROUTES_MAX {
                 self.routes.pop_first();
             }
-            self.routes.insert(route.clone(), hearers);
+            self.routes.insert(route.clone(), subscribers);
         }
-        let hearers = self.routes.get(&route).map_or(&[][..], Vec::as_slice);
+        let subscribers = self.routes.get(&route).map_or(&[][..], Vec::as_slice);
         let letter = Letter { network: route.0, key: route.1, body: letter.body };
         // `repeat_n` moves the message to the last subscriber, usually the only one, without a copy.
-        for (&peer, letter) in hearers.iter().zip(repeat_n(letter, hearers.len())) {
+        for (&peer, letter) in subscribers.iter().zip(repeat_n(letter, subscribers.len())) {
             match self.peers.get_mut(&peer) {
                 Some(known) => {
                     known.due.push_back(self.said);
@@ -326,7 +326,7 @@ impl Exchange {
 
 impl Message {
     /// Returns the reason, if any, why no correct peer could have sent this message.
-    fn wrong(&self) -> Option<&'static str> {
+    fn protocol_violation(&self) -> Option<&'static str> {
         match self {
             Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
             Self::Hello { topics, .. } if topics.iter().any(|topic| topic.pattern.len() > KEY_MAX) => {
@@ -411,34 +411,34 @@ impl Protocol for Exchange {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.version = cx.rng.next_u64().max(1);
         for &peer in cx.neighbors {
-            self.meet(cx, peer);
+            self.discover(cx, peer);
         }
-        self.greet_all(cx);
-        cx.set_timer(GREET_EVERY, ());
+        self.send_hellos(cx);
+        cx.set_timer(HELLO_EVERY, ());
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        if let Some(why) = message.wrong() {
+        if let Some(why) = message.protocol_violation() {
             return cx.indicate(Indication::Misbehaved { peer: from, why });
         }
         match message {
             Message::Hello { version, topics, seen, asks } => {
-                self.hear_hello(cx, from, (version, topics), (seen, asks));
+                self.on_hello(cx, from, (version, topics), (seen, asks));
             }
             Message::Others(others) => {
                 for peer in others {
-                    if self.meet(cx, peer) {
-                        self.greet(cx, peer);
+                    if self.discover(cx, peer) {
+                        self.send_hello(cx, peer);
                     }
                 }
             }
-            Message::Said(number, letter) => self.take(cx, from, number, letter),
+            Message::Said(number, letter) => self.deliver(cx, from, number, letter),
             Message::Taken(number) => {
                 if let Some(known) = self.peers.get_mut(&from) {
                     let taken = known.due.partition_point(|due| *due <= number);
                     known.due.drain(..taken);
                 }
-                self.tell_through(cx);
+                self.report_acknowledged(cx);
             }
         }
     }
@@ -451,12 +451,12 @@ impl Protocol for Exchange {
             .retain(|peer, known| known.seen == version || now.since(known.heard) < FORGET_AFTER || is_first(peer));
         if self.peers.len() < before {
             self.routes.clear();
-            self.tell_through(cx);
+            self.report_acknowledged(cx);
         }
-        self.greet_all(cx);
-        self.name_all(cx);
+        self.send_hellos(cx);
+        self.gossip_peer_list(cx);
         self.acknowledge_all(cx);
-        cx.set_timer(GREET_EVERY, ());
+        cx.set_timer(HELLO_EVERY, ());
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
@@ -475,9 +475,9 @@ impl Protocol for Exchange {
             Request::Say(letter) => {
                 self.said += 1;
                 if letter.is_sound() {
-                    self.say(cx, letter);
+                    self.publish(cx, letter);
                 }
-                self.tell_through(cx);
+                self.report_acknowledged(cx);
             }
         }
     }
@@ -491,7 +491,7 @@ impl Protocol for Exchange {
             known.topics.clear();
             self.routes.clear();
             self.report(cx);
-            self.tell_through(cx);
+            self.report_acknowledged(cx);
         }
     }
 }

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_keys_come_while_old_ones_are_accepted() {
+    fn keys_can_be_rotated() {
         let [old, new] = [Keys::generate(), Keys::generate()];
         let [only_old, only_new, both]: [Keys; 3] =
             [&old, &new, &format!("{new}, {old}")].map(|keys| keys.parse().unwrap());
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_old_is_refused_where_that_is_wanted() {
+    fn max_age_rejects_an_old_token() {
         let keys: Keys = "u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=".parse().unwrap();
         // A token from 20 November 2026.
         let old = b"gAAAAABq_7h9N3EUCG59pBgCJQCPJKhd305JQyio52YAj0eoDFjlMKNoVr1GUmBxSnRLRylGeFsEiyn58nHw5lylfQ_yfzPsZ7uz-ZCm8f51LePFAgVGG78=";
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_key_is_refused_and_none_is_shown() {
+    fn invalid_keys_are_rejected_and_debug_output_hides_keys() {
         for text in [
             "",
             "short",

@@ -23,7 +23,7 @@ const HOSTS: &str = ".miros_rabbitmq_hosts.json";
 const BYTES_MAX: u64 = 1 << 20;
 
 /// The lifetime of the cache, in minutes.
-const KEPT_FOR: u64 = 30;
+const CACHE_MINUTES: u64 = 30;
 
 /// This machine and the other machines that have a broker, with miros-rabbitmq's field names.
 #[derive(Clone, Debug)]
@@ -90,7 +90,7 @@ impl Lan {
     /// # Errors
     /// If a file cannot be read or written.
     pub async fn find(broker: &Broker, folder: &Path) -> Result<Self, LanError> {
-        match remembered(folder) {
+        match read_cache(folder) {
             Some(found) => Self::with(broker, folder, this_address(), found.into_iter().collect()).await,
             None => Self::search(broker, folder, &[Search::Neighbors]).await,
         }
@@ -111,7 +111,7 @@ impl Lan {
         }
         // An empty result is not cached, because a broker may start at any moment.
         if !found.is_empty() {
-            remember(folder, broker, &found)?;
+            write_cache(folder, broker, &found)?;
         }
         Self::with(broker, folder, this, found).await
     }
@@ -167,7 +167,7 @@ pub fn own_address(there: SocketAddr) -> IpAddr {
 }
 
 /// Returns the cached addresses. An expired or damaged cache is ignored, and a later search replaces it.
-fn remembered(folder: &Path) -> Option<Vec<Ipv4Addr>> {
+fn read_cache(folder: &Path) -> Option<Vec<Ipv4Addr>> {
     let path = folder.join(CACHE);
     let cache: Cache = serde_json::from_slice(&read(&path).ok()?).ok()?;
     let written = fs::metadata(&path).and_then(|about| about.modified()).ok()?;
@@ -176,9 +176,9 @@ fn remembered(folder: &Path) -> Option<Vec<Ipv4Addr>> {
 }
 
 /// Replaces the cache atomically.
-fn remember(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Result<(), LanError> {
+fn write_cache(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Result<(), LanError> {
     let amqp_urls = found.iter().map(|address| broker.url(*address)).collect();
-    let cache = Cache { addresses: found.iter().copied().collect(), amqp_urls, time_out_in_minutes: KEPT_FOR };
+    let cache = Cache { addresses: found.iter().copied().collect(), amqp_urls, time_out_in_minutes: CACHE_MINUTES };
     let path = folder.join(CACHE);
     // The file is private because it contains the password.
     rumormill_fs::replace_with(&path, rumormill_fs::Access::Private, |file| {
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn brokers_are_found_remembered_and_named() {
+    async fn brokers_are_discovered_cached_and_read_from_the_hosts_file() {
         let folder = tempfile::tempdir().unwrap();
         let [here, there, named] = [1, 2, 3].map(|last| Ipv4Addr::new(127, 0, 0, last));
         let first = TcpListener::bind((here, 0)).unwrap();
@@ -244,12 +244,12 @@ mod tests {
         let _named = TcpListener::bind((named, port)).unwrap();
         let hosts = folder.path().join(HOSTS);
         fs::write(&hosts, json!({"hosts": [named, "127.0.0.8"]}).to_string()).unwrap();
-        let known = remembered(folder.path()).unwrap().into_iter().collect();
+        let known = read_cache(folder.path()).unwrap().into_iter().collect();
         let lan = Lan::with(&broker, folder.path(), here, known).await.unwrap();
         assert_eq!(lan.other.addresses, [there, named]);
         let long_ago = SystemTime::now() - Duration::from_secs(31 * 60);
         File::options().write(true).open(&cache).unwrap().set_modified(long_ago).unwrap();
-        assert_eq!(remembered(folder.path()), None);
+        assert_eq!(read_cache(folder.path()), None);
 
         fs::write(&hosts, "[]").unwrap();
         let error = Lan::with(&broker, folder.path(), here, BTreeSet::new()).await.unwrap_err();

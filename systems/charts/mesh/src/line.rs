@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_read_as_in_python() {
+    fn lines_are_parsed_and_formatted_as_in_python() {
         let trace =
             Line::read(Network::Trace, "\n[2026-11-20 03:01:09.771351] [0a656_ao] e->to_outer() inner->outer\n");
         assert_eq!((&*trace.name, trace.signal()), ("0a656_ao", Some("to_outer")));
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_terminal_would_obey_is_left_out() {
+    fn terminal_control_sequences_are_stripped() {
         assert_eq!(plain("a\x1b[30;1m# b\x1b[0m\r\x07\x1b]0;title\x07c\u{9b}2J"), "a# b]0;titlec2J");
         assert_eq!(plain("\x1b["), "");
     }

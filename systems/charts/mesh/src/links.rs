@@ -21,7 +21,7 @@ use crate::exchange::{Exchange, Indication, Letter, Request, Topic, WINDOW};
 const PROTOCOL: &str = "mesh 3";
 
 /// Maximum number of received batches awaiting dispatch. A longer queue would delay both backpressure and messages.
-const UNHEARD_MAX: usize = 256;
+const UNDISPATCHED_MAX: usize = 256;
 
 /// The maximum number of batches queued for one subscriber.
 const SUBSCRIPTION_QUEUE_MAX: usize = 16;
@@ -59,15 +59,15 @@ impl Links {
     /// If the address cannot be bound, or the folder is in use.
     pub async fn open(folder: impl Into<PathBuf>, listen: SocketAddr, others: &[Contact]) -> Result<Self, NodeError> {
         let mut settings = NodeSettings::new(PROTOCOL, folder, 1, listen);
-        (settings.open, settings.indications) = (true, UNHEARD_MAX);
+        (settings.open, settings.indications) = (true, UNDISPATCHED_MAX);
         let member =
             |(number, other): (u32, &Contact)| Member { number, key: other.key, addresses: vec![other.address] };
         settings.members = (2..).zip(others).map(member).collect();
         let (net, indications) = rumormill_net::Node::<Exchange>::start_on_thread(settings, ()).await?;
-        let ((tell, others), (tell_through, through)) = (watch::channel(0), watch::channel(0));
+        let ((tell, others), (report_acknowledged, through)) = (watch::channel(0), watch::channel(0));
         let links =
             Self(Arc::new(Inner { net, subscriptions: Mutex::default(), others, said: AtomicU64::new(0), through }));
-        tokio::spawn(hear(Arc::downgrade(&links.0), indications, tell, tell_through));
+        tokio::spawn(dispatch(Arc::downgrade(&links.0), indications, tell, report_acknowledged));
         Ok(links)
     }
 
@@ -84,7 +84,7 @@ impl Links {
     }
 
     /// Publishes a batch, waiting while the window is full. Returns false if the links have stopped.
-    pub(crate) async fn say(&self, network: Network, key: String, body: Vec<u8>) -> bool {
+    pub(crate) async fn publish(&self, network: Network, key: String, body: Vec<u8>) -> bool {
         let number = self.0.said.fetch_add(1, Ordering::Relaxed) + 1;
         if self.0.through.clone().wait_for(|through| number <= through + WINDOW).await.is_err() {
             return false;
@@ -94,9 +94,9 @@ impl Links {
     }
 
     /// Subscribes to a pattern of routing keys, until the result is dropped.
-    pub(crate) async fn hear(&self, network: Network, pattern: &str) -> Subscription {
+    pub(crate) async fn subscribe(&self, network: Network, pattern: &str) -> Subscription {
         let topic = Topic { network: network as u8, pattern: pattern.into() };
-        let (tell, heard) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
+        let (tell, incoming) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
         let number = {
             let mut subscriptions = self.0.subscriptions();
             subscriptions.next += 1;
@@ -106,7 +106,7 @@ impl Links {
         };
         // If the links have stopped, the subscription receives nothing.
         let _ = self.0.net.request(Request::Hear(topic)).await;
-        Subscription { links: self.clone(), number, heard }
+        Subscription { links: self.clone(), number, incoming }
     }
 }
 
@@ -114,13 +114,13 @@ impl Links {
 pub(crate) struct Subscription {
     links: Links,
     number: u64,
-    heard: mpsc::Receiver<(String, Bytes)>,
+    incoming: mpsc::Receiver<(String, Bytes)>,
 }
 
 impl Subscription {
     /// The next batch with its routing key; `None` once this end has stopped.
     pub(crate) async fn next(&mut self) -> Option<(String, Bytes)> {
-        self.heard.recv().await
+        self.incoming.recv().await
     }
 }
 
@@ -136,7 +136,7 @@ impl Drop for Subscription {
 }
 
 /// Dispatches messages to local subscribers. A slow subscriber blocks the others, so that no message is dropped.
-async fn hear(
+async fn dispatch(
     links: Weak<Inner>,
     mut indications: Indications<Exchange>,
     others: watch::Sender<usize>,

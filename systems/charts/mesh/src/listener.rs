@@ -16,13 +16,13 @@ use crate::{
 };
 
 /// The initial and the maximum backoff before reconnecting to a broker.
-pub(crate) const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(4)];
+pub(crate) const BACKOFF: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(4)];
 
 /// How often the exchange and the binding are declared again, in case they were deleted.
 const REDECLARE_EVERY: Duration = Duration::from_secs(2);
 
 /// Maximum number of a broker's messages passed to the listener together.
-const AT_ONCE: usize = 16;
+const GROUP_MAX: usize = 16;
 
 /// Maximum number of decrypted batches that the listener has not yet read.
 const OPENED_MAX: usize = 8;
@@ -61,7 +61,7 @@ impl From<ListenerEvent> for Received {
 /// A subscription to a network, which ends when this is dropped.
 pub struct Listener {
     /// Events arrive in groups, so that the reader is woken once per group.
-    heard: Receiver<Received>,
+    incoming: Receiver<Received>,
     next: IntoIter<ListenerEvent>,
     refused_keys: IntoIter<String>,
     refused_key: String,
@@ -73,30 +73,36 @@ impl Listener {
     #[must_use]
     pub fn start(transport: impl Into<Transport>, network: Network, pattern: impl Into<String>, keys: Keys) -> Self {
         let pattern = pattern.into();
-        let (heard, task) = match transport.into() {
+        let (incoming, task) = match transport.into() {
             Transport::Brokers(brokers) => {
                 // Messages expire at the broker, so buffer them here even if the reader is behind.
-                let (tell, heard) = channel(WAITING_MAX);
-                (heard, tokio::spawn(through(brokers.own().clone(), network, pattern, keys, tell)))
+                let (sender, incoming) = channel(WAITING_MAX);
+                (incoming, tokio::spawn(receive_from_broker(brokers.own().clone(), network, pattern, keys, sender)))
             }
             Transport::Links(links) => {
-                let (tell, heard) = channel(OPENED_MAX);
-                (heard, tokio::spawn(over(links, network, pattern, keys, tell)))
+                let (sender, incoming) = channel(OPENED_MAX);
+                (incoming, tokio::spawn(receive_from_links(links, network, pattern, keys, sender)))
             }
         };
-        Self { heard, next: IntoIter::default(), refused_keys: IntoIter::default(), refused_key: String::new(), task }
+        Self {
+            incoming,
+            next: IntoIter::default(),
+            refused_keys: IntoIter::default(),
+            refused_key: String::new(),
+            task,
+        }
     }
 
     /// Returns the next event, or `None` if the listener's task has ended, which it does not do by itself.
     pub async fn next(&mut self) -> Option<ListenerEvent> {
         loop {
-            if let Some(heard) = self.next.next() {
-                if matches!(heard, ListenerEvent::Refused(_)) {
+            if let Some(incoming) = self.next.next() {
+                if matches!(incoming, ListenerEvent::Refused(_)) {
                     self.refused_key = self.refused_keys.next().unwrap_or_default();
                 }
-                return Some(heard);
+                return Some(incoming);
             }
-            let Received { events, refused_keys } = self.heard.recv().await?;
+            let Received { events, refused_keys } = self.incoming.recv().await?;
             (self.next, self.refused_keys) = (events.into_iter(), refused_keys.into_iter());
         }
     }
@@ -128,12 +134,12 @@ impl Drop for Listener {
 }
 
 /// Receives through a broker, reconnecting with exponential backoff.
-async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
-    let mut pause = PAUSES[0];
-    while !tell.is_closed() {
-        let (why, was_here) = consume_until_lost(&broker, network, &pattern, &keys, &tell).await;
-        pause = if was_here { PAUSES[0] } else { (pause * 2).min(PAUSES[1]) };
-        if tell.send(ListenerEvent::Away(why).into()).await.is_err() {
+async fn receive_from_broker(broker: Broker, network: Network, pattern: String, keys: Keys, sender: Sender<Received>) {
+    let mut pause = BACKOFF[0];
+    while !sender.is_closed() {
+        let (why, was_connected) = consume_until_lost(&broker, network, &pattern, &keys, &sender).await;
+        pause = if was_connected { BACKOFF[0] } else { (pause * 2).min(BACKOFF[1]) };
+        if sender.send(ListenerEvent::Away(why).into()).await.is_err() {
             return;
         }
         sleep(pause).await;
@@ -141,11 +147,11 @@ async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, 
 }
 
 /// Receives over direct links.
-async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
-    let mut subscription = links.hear(network, &pattern).await;
+async fn receive_from_links(links: Links, network: Network, pattern: String, keys: Keys, sender: Sender<Received>) {
+    let mut subscription = links.subscribe(network, &pattern).await;
     let mut next = Some(ListenerEvent::Here.into());
-    while let Some(heard) = next {
-        if tell.send(heard).await.is_err() {
+    while let Some(incoming) = next {
+        if sender.send(incoming).await.is_err() {
             return;
         }
         next = subscription
@@ -162,7 +168,7 @@ async fn consume_until_lost(
     network: Network,
     pattern: &str,
     keys: &Keys,
-    tell: &Sender<Received>,
+    sender: &Sender<Received>,
 ) -> (BrokerError, bool) {
     const CLOSED: &str = "the connection closed";
     let subscribed = async {
@@ -179,12 +185,12 @@ async fn consume_until_lost(
     redeclare.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut next = Some(Received::from(ListenerEvent::Here));
     while let Some(received) = next.take() {
-        if !received.events.is_empty() && tell.send(received).await.is_err() {
+        if !received.events.is_empty() && sender.send(received).await.is_err() {
             break;
         }
         // The stream of messages also ends when the broker cancels the consumer or closes the channel.
         next = tokio::select! {
-            count = messages.recv_many(&mut waiting, AT_ONCE) => {
+            count = messages.recv_many(&mut waiting, GROUP_MAX) => {
                 take(&session.channel, keys, waiting.drain(..)).await.ok().filter(|_| count > 0)
             }
             _ = redeclare.tick() => session.redeclare().await.ok().map(|()| Received::default()),
@@ -207,14 +213,14 @@ async fn take(
             continue;
         };
         let stamp = basic_properties.as_ref().and_then(broker::stamp);
-        let heard = ListenerEvent::read(keys, &body, stamp.map(str::as_bytes));
-        if matches!(heard, ListenerEvent::Refused(_)) {
+        let incoming = ListenerEvent::read(keys, &body, stamp.map(str::as_bytes));
+        if matches!(incoming, ListenerEvent::Refused(_)) {
             all.refused_keys.push(deliver.routing_key().clone());
             channel.basic_reject(BasicRejectArguments::new(deliver.delivery_tag(), false)).await?;
         } else {
             last = Some(deliver.delivery_tag());
         }
-        all.events.push(heard);
+        all.events.push(incoming);
     }
     if let Some(last) = last {
         channel.basic_ack(BasicAckArguments::new(last, true)).await?;

@@ -134,7 +134,7 @@ enum Command {
 
 /// A networked statechart, which runs until it is dropped. It starts immediately, even without a connection.
 pub struct NetworkedChart {
-    orders: mpsc::Sender<Command>,
+    commands: mpsc::Sender<Command>,
     state: watch::Receiver<&'static str>,
     task: JoinHandle<()>,
     _printing: JoinSet<()>,
@@ -145,23 +145,23 @@ impl NetworkedChart {
     /// one.
     #[must_use]
     pub fn start<D: Send + 'static>(chart: &Chart<D, Value>, data: D, settings: Settings) -> Self {
-        let (orders, next) = mpsc::channel(WAITING_MAX);
+        let (commands, next) = mpsc::channel(WAITING_MAX);
         let mut machine = Machine::named(chart, settings.name.clone(), data);
         machine.instrument(settings.trace.is_some() || settings.spy.is_some() || !settings.live.is_empty());
         let (tell, state) = watch::channel(machine.state());
         let printing = printer::print(&settings);
         let task = tokio::spawn(Running::new(machine, settings, chart.drawing()).run(next, tell));
-        Self { orders, state, task, _printing: printing }
+        Self { commands, state, task, _printing: printing }
     }
 
     /// Posts an event to this chart.
     pub async fn post(&self, signal: impl Into<String>, payload: Value) {
-        let _ = self.orders.send(Command::Post(Event::new(signal.into(), payload))).await;
+        let _ = self.commands.send(Command::Post(Event::new(signal.into(), payload))).await;
     }
 
     /// Writes a line to the first of these that is enabled: the trace network, the spy network, the live spy.
     pub async fn snoop_scribble(&self, line: impl Into<String>) {
-        let _ = self.orders.send(Command::Scribble(line.into())).await;
+        let _ = self.commands.send(Command::Scribble(line.into())).await;
     }
 
     /// Returns a watch of the chart's current state.
@@ -195,28 +195,28 @@ type Taken = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
     fn new(machine: Machine<D, Value>, settings: Settings, drawing: Drawing) -> Self {
-        let speak = |network, keys: &Keys| Publisher::start(settings.carrier.clone(), network, keys.clone());
+        let start_publisher = |network, keys: &Keys| Publisher::start(settings.carrier.clone(), network, keys.clone());
         Self {
             machine,
             drawing,
             begun: tokio::time::Instant::now(),
             clock: Clock::default(),
             known: Deduplicator::default(),
-            mesh: speak(Network::Mesh, &settings.mesh),
-            trace: settings.trace.as_ref().map(|keys| speak(Network::Trace, keys)),
-            spy: settings.spy.as_ref().map(|keys| speak(Network::Spy, keys)),
+            mesh: start_publisher(Network::Mesh, &settings.mesh),
+            trace: settings.trace.as_ref().map(|keys| start_publisher(Network::Trace, keys)),
+            spy: settings.spy.as_ref().map(|keys| start_publisher(Network::Spy, keys)),
             settings,
         }
     }
 
-    async fn run(mut self, mut orders: mpsc::Receiver<Command>, state: watch::Sender<&'static str>) {
+    async fn run(mut self, mut commands: mpsc::Receiver<Command>, state: watch::Sender<&'static str>) {
         let Settings { carrier, hears, mesh, address, .. } = self.settings.clone();
         let mut listener = Listener::start(carrier.clone(), Network::Mesh, hears, mesh);
         self.settings.address = Some(match address {
             Some(address) => address,
             None => carrier.address().await,
         });
-        self.tell(None).await;
+        self.publish_output(None).await;
         // The first descriptor is delayed so that the chart's first lines precede it.
         let mut show = tokio::time::interval_at(tokio::time::Instant::now() + descriptor::FIRST, descriptor::EVERY);
         show.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -226,7 +226,7 @@ impl<D: Send + 'static> Running<D> {
             let taken = tokio::select! {
                 // The sleep is capped at about a year. Waking early is harmless.
                 () = tokio::time::sleep(due.min(Duration::from_secs(1 << 25))) => None,
-                order = orders.recv() => match order {
+                command = commands.recv() => match command {
                     Some(Command::Post(event)) => Some((event, None)),
                     Some(Command::Scribble(line)) => {
                         self.scribble(&line);
@@ -234,24 +234,24 @@ impl<D: Send + 'static> Running<D> {
                     }
                     None => return,
                 },
-                heard = listener.next() => match heard {
-                    Some(heard) => self.hear(heard, listener.refused_key()),
+                incoming = listener.next() => match incoming {
+                    Some(incoming) => self.on_listener_event(incoming, listener.refused_key()),
                     None => return,
                 },
                 _ = show.tick() => {
-                    self.show();
+                    self.publish_descriptor();
                     None
                 }
             };
             // Fire expired timers first, so that their effects are not attributed to this event.
             let now = self.now();
             self.machine.advance(now);
-            self.tell(None).await;
+            self.publish_output(None).await;
             if let Some((event, cause)) = taken {
                 // The machine has run to completion, so its queue has room.
                 let _ = self.machine.post(event);
                 self.machine.run();
-                self.tell(cause.as_ref()).await;
+                self.publish_output(cause.as_ref()).await;
             }
         }
     }
@@ -261,20 +261,20 @@ impl<D: Send + 'static> Running<D> {
     }
 
     /// Converts a listener event to an event for the machine, if it is one.
-    fn hear(&mut self, heard: ListenerEvent, routing_key: &str) -> Option<Taken> {
-        if let ListenerEvent::Said(_, Some(stamp)) = &heard
+    fn on_listener_event(&mut self, incoming: ListenerEvent, routing_key: &str) -> Option<Taken> {
+        if let ListenerEvent::Said(_, Some(stamp)) = &incoming
             && !self.is_new(stamp)
         {
             return None;
         }
         let name = &self.settings.name;
-        match heard {
+        match incoming {
             // By miros-rabbitmq's convention, a payload with the node's name marks its own message.
             ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
             ListenerEvent::Said(Message::Event { from, signal, payload }, stamp) => {
                 let now = SystemTime::now();
                 if let Some(stamp) = &stamp {
-                    self.clock.hear(stamp.time, now);
+                    self.clock.observe(stamp.time, now);
                 }
                 let (by, time) = stamp.map_or_else(|| (from, self.clock.next(now)), |stamp| (stamp.by, stamp.time));
                 let cause = Cause { by, time, signal: signal.clone() };
@@ -305,7 +305,7 @@ impl<D: Send + 'static> Running<D> {
     }
 
     /// Publishes the chart's descriptor, unless lines are queued, which take priority.
-    fn show(&mut self) {
+    fn publish_descriptor(&mut self) {
         if self.trace.is_none() && self.spy.is_none() {
             return;
         }
@@ -313,13 +313,13 @@ impl<D: Send + 'static> Running<D> {
         let Some(descriptor) = (ChartDescriptor { chart: self.drawing.clone(), state }).write() else { return };
         let said = Message::Text(descriptor);
         for publisher in [&self.trace, &self.spy].into_iter().flatten().filter(|publisher| publisher.is_idle()) {
-            publisher.try_say(descriptor::KEY, &said, &stamp);
+            publisher.try_publish(descriptor::KEY, &said, &stamp);
         }
     }
 
     /// Publishes the machine's outgoing events and its trace and spy lines. Lines that do not fit in the queue, as
     /// during a long broker outage, are dropped so that observers never block the chart.
-    async fn tell(&mut self, cause: Option<&Cause>) {
+    async fn publish_output(&mut self, cause: Option<&Cause>) {
         for (key, Event { signal, payload }) in self.machine.take_sent() {
             let from = self.settings.address.map(|address| address.to_string()).unwrap_or_default();
             let key = if key.is_empty() { self.settings.says.clone() } else { key };
@@ -342,10 +342,11 @@ impl<D: Send + 'static> Running<D> {
         let stamp = self.stamp(cause);
         for (network, publisher, lines) in [(Network::Trace, &self.trace, steps), (Network::Spy, &self.spy, asked)] {
             let Some(publisher) = publisher else { continue };
-            let is_told = |line: &String| publisher.try_say(network.key(), &Message::Text(line.clone()), &stamp);
-            let untold = lines.iter().filter(|line| !is_told(line)).count();
-            if untold > 0 {
-                tracing::debug!(name = stamp.by, untold, ?network, "cannot publish lines");
+            let is_published =
+                |line: &String| publisher.try_publish(network.key(), &Message::Text(line.clone()), &stamp);
+            let dropped = lines.iter().filter(|line| !is_published(line)).count();
+            if dropped > 0 {
+                tracing::debug!(name = stamp.by, untold = dropped, ?network, "cannot publish lines");
             }
         }
     }
@@ -358,7 +359,7 @@ impl<D: Send + 'static> Running<D> {
             (None, Some(spy)) => (spy, Network::Spy.key(), format!("{name} {line}")),
             (None, None) => return self.settings.live.get(&Network::Spy).into_iter().for_each(|live| live.0(&line)),
         };
-        if !publisher.try_say(key, &Message::Text(line), &stamp) {
+        if !publisher.try_publish(key, &Message::Text(line), &stamp) {
             tracing::debug!(name = stamp.by, "cannot publish a trace line");
         }
     }

@@ -90,20 +90,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(first in ".{0,300}", second in ".{0,300}") {
+        fn pickles_round_trip(first in ".{0,300}", second in ".{0,300}") {
             for pickled in [Pickled::Text(first.clone()), Pickled::Pair(first, second)] {
                 prop_assert_eq!(read(&write(&pickled)), Some(pickled));
             }
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes: Vec<u8>) {
+        fn arbitrary_input_does_not_panic_the_decoder(bytes: Vec<u8>) {
             read(&[&[0x80, 4], &bytes[..]].concat());
         }
     }
 
     #[test]
-    fn all_protocols_are_read_and_what_could_run_code_is_not() {
+    fn protocols_3_and_4_are_decoded_and_executable_pickles_are_rejected() {
         let third = b"\x80\x03X\x02\x00\x00\x00ipq\x00X\x02\x00\x00\x00{}q\x01\x86q\x02.";
         let fourth = b"\x80\x04\x95\x0c\x00\x00\x00\x00\x00\x00\x00\x8c\x02ip\x94\x8c\x02{}\x94\x86\x94.";
         for bytes in [&third[..], fourth] {

@@ -13,7 +13,7 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::exchange::KEY_MAX;
-use crate::listener::PAUSES;
+use crate::listener::BACKOFF;
 use crate::session::{Notice, Session};
 use crate::{
     BODY_MAX, Broker, BrokerError, Keys, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker, brokers,
@@ -24,7 +24,7 @@ use crate::{
 const STAMP_MAX: usize = 64 << 10;
 
 /// The time that listeners need to resubscribe after a broker returns: their maximum backoff, plus time to connect.
-const REJOINED: Duration = PAUSES[1].saturating_add(Duration::from_secs(1));
+const RESUBSCRIBE_DELAY: Duration = BACKOFF[1].saturating_add(Duration::from_secs(1));
 
 /// After this long without a confirm, the broker is reported as blocking.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
@@ -48,7 +48,7 @@ impl Outgoing {
 /// Over links, a message goes to the peers connected at that moment, as long as the [`Links`](crate::Links) are alive.
 #[derive(Clone, Debug)]
 pub struct Publisher {
-    letters: Sender<Outgoing>,
+    sender: Sender<Outgoing>,
     keys: Keys,
     has_broker: bool,
 }
@@ -57,96 +57,97 @@ impl Publisher {
     /// Starts a publisher, which connects in the background.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, network: Network, keys: Keys) -> Self {
-        let (letters, next) = channel(WAITING_MAX);
+        let (sender, next) = channel(WAITING_MAX);
         let transport = transport.into();
         let has_broker = matches!(transport, Transport::Brokers(_));
         match transport {
             Transport::Brokers(brokers) => drop(tokio::spawn(brokers::run_publisher(brokers, network, next))),
             Transport::Links(links) => drop(tokio::spawn(batch::run_publisher(links, network, keys.clone(), next))),
         }
-        Self { letters, keys, has_broker }
+        Self { sender, keys, has_broker }
     }
 
     /// Publishes a message under a routing key. Waits while too many messages are in flight.
-    pub async fn publish(&self, key: impl Into<String>, said: &Message) {
-        self.publish_stamped(key, said, None).await;
+    pub async fn publish(&self, key: impl Into<String>, message: &Message) {
+        self.publish_stamped(key, message, None).await;
     }
 
     /// Like [`Publisher::publish`], with a stamp that gives the sender, time and cause.
-    pub async fn publish_stamped(&self, key: impl Into<String>, said: &Message, stamp: Option<&Stamp>) {
-        if let Some(letter) = self.write(key.into(), said, stamp) {
+    pub async fn publish_stamped(&self, key: impl Into<String>, message: &Message, stamp: Option<&Stamp>) {
+        if let Some(outgoing) = self.write(key.into(), message, stamp) {
             // The task outlives all publishers, so this does not fail.
-            let _ = self.letters.send(letter).await;
+            let _ = self.sender.send(outgoing).await;
         }
     }
 
     /// Publishes a message unless the queue is full. Returns whether it was queued.
-    pub(crate) fn try_say(&self, key: &str, said: &Message, stamp: &Stamp) -> bool {
-        let write = || self.write(key.into(), said, Some(stamp));
-        self.letters.capacity() > 0 && write().is_some_and(|letter| self.letters.try_send(letter).is_ok())
+    pub(crate) fn try_publish(&self, key: &str, message: &Message, stamp: &Stamp) -> bool {
+        let write = || self.write(key.into(), message, Some(stamp));
+        self.sender.capacity() > 0 && write().is_some_and(|outgoing| self.sender.try_send(outgoing).is_ok())
     }
 
     /// Whether the queue is empty.
     pub(crate) fn is_idle(&self) -> bool {
-        self.letters.capacity() == WAITING_MAX
+        self.sender.capacity() == WAITING_MAX
     }
 
     /// Encodes a message, or returns `None` if its key or body exceeds the limits.
-    fn write(&self, key: String, said: &Message, stamp: Option<&Stamp>) -> Option<Outgoing> {
+    fn write(&self, key: String, message: &Message, stamp: Option<&Stamp>) -> Option<Outgoing> {
         if key.len() > KEY_MAX {
             tracing::warn!(bytes = key.len(), "not sent: a key has at most {KEY_MAX} bytes");
             return None;
         }
-        let (letter, bytes) = if self.has_broker {
+        let (outgoing, bytes) = if self.has_broker {
             let stamp = stamp.map(|stamp| stamp.seal(&self.keys)).filter(|stamp| stamp.len() <= STAMP_MAX);
-            let body = said.seal(&self.keys);
+            let body = message.seal(&self.keys);
             let bytes = body.len();
             (Outgoing { key, body, stamp }, bytes)
         } else {
-            let body = batch::write(said, stamp);
-            let bytes = body.len() + envelope::MORE;
+            let body = batch::write(message, stamp);
+            let bytes = body.len() + envelope::OVERHEAD;
             (Outgoing { key, body, stamp: None }, bytes)
         };
         if bytes > BODY_MAX {
-            tracing::warn!(key = letter.key, bytes, "not sent: a message has at most {BODY_MAX} bytes");
+            tracing::warn!(key = outgoing.key, bytes, "not sent: a message has at most {BODY_MAX} bytes");
         }
-        (bytes <= BODY_MAX).then_some(letter)
+        (bytes <= BODY_MAX).then_some(outgoing)
     }
 }
 
 /// The state of the connection to a broker.
 struct BrokerState {
     /// Whether the broker accepts messages.
-    is_here: Arc<AtomicBool>,
-    was_away: bool,
+    is_connected: Arc<AtomicBool>,
+    was_disconnected: bool,
     /// The backoff before the next attempt to connect.
     pause: Duration,
     /// Unconfirmed messages, by their delivery tag on this connection.
     unconfirmed: BTreeMap<u64, Outgoing>,
 }
 
-/// Publishes every message to one broker, and reports in `is_here` whether the broker accepts messages.
+/// Publishes every message to one broker, and reports in `is_connected` whether the broker accepts messages.
 pub(crate) async fn run_publisher(
     broker: Broker,
     network: Network,
     mut next: Receiver<Outgoing>,
-    is_here: Arc<AtomicBool>,
+    is_connected: Arc<AtomicBool>,
 ) {
-    let mut standing = BrokerState { is_here, was_away: false, pause: PAUSES[0], unconfirmed: BTreeMap::new() };
+    let mut state =
+        BrokerState { is_connected, was_disconnected: false, pause: BACKOFF[0], unconfirmed: BTreeMap::new() };
     let mut reported = None;
-    while let Err(error) = send(&broker, network, &mut next, &mut standing).await {
+    while let Err(error) = send(&broker, network, &mut next, &mut state).await {
         if reported.as_ref() != Some(&error) {
             tracing::warn!(%error, ?network, "cannot publish");
         }
         reported = Some(error);
-        standing.is_here.store(false, Ordering::Relaxed);
-        standing.was_away = true;
+        state.is_connected.store(false, Ordering::Relaxed);
+        state.was_disconnected = true;
         // All publishers have been dropped, so stop retrying.
         if next.is_closed() {
             return;
         }
-        sleep(standing.pause).await;
-        standing.pause = (standing.pause * 2).min(PAUSES[1]);
+        sleep(state.pause).await;
+        state.pause = (state.pause * 2).min(BACKOFF[1]);
     }
 }
 
@@ -155,21 +156,21 @@ async fn send(
     broker: &Broker,
     network: Network,
     next: &mut Receiver<Outgoing>,
-    BrokerState { is_here, was_away, pause, unconfirmed }: &mut BrokerState,
+    BrokerState { is_connected, was_disconnected, pause, unconfirmed }: &mut BrokerState,
 ) -> Result<(), BrokerError> {
     let failed = |why: String| BrokerError::Connection { broker: broker.to_string(), why };
     let mut session = Session::open(broker, network).await?;
     let (connection, channel) = (session.connection.clone(), session.channel.clone());
     channel.confirm_select(ConfirmSelectArguments::new(false)).await.map_err(|error| session.failure(error))?;
-    *pause = PAUSES[0];
-    if *was_away {
+    *pause = BACKOFF[0];
+    if *was_disconnected {
         // A broker discards messages that have no subscriber, so wait for the listeners to reconnect.
-        sleep(REJOINED).await;
+        sleep(RESUBSCRIBE_DELAY).await;
     }
-    is_here.store(true, Ordering::Relaxed);
+    is_connected.store(true, Ordering::Relaxed);
     *unconfirmed = (1..).zip(std::mem::take(unconfirmed).into_values()).collect();
-    for letter in unconfirmed.values() {
-        publish(&channel, network, letter).await.map_err(|why| session.failure(why))?;
+    for outgoing in unconfirmed.values() {
+        publish(&channel, network, outgoing).await.map_err(|why| session.failure(why))?;
     }
     let mut last = unconfirmed.len() as u64;
     let mut is_over = false;
@@ -192,8 +193,8 @@ async fn send(
                 tracing::warn!(%broker, "no messages are confirmed: the broker hangs, or blocks publishers; check its memory and disk alarms");
             }
             _ = &mut lost => return Err(failed("the connection closed".into())),
-            letter = next.recv(), if !is_over && unconfirmed.len() < WAITING_MAX => {
-                let Some(letter) = letter else {
+            outgoing = next.recv(), if !is_over && unconfirmed.len() < WAITING_MAX => {
+                let Some(outgoing) = outgoing else {
                     is_over = true;
                     continue;
                 };
@@ -201,8 +202,8 @@ async fn send(
                     progressed = Instant::now();
                 }
                 last += 1;
-                let sent = publish(&channel, network, &letter).await;
-                unconfirmed.insert(last, letter);
+                let sent = publish(&channel, network, &outgoing).await;
+                unconfirmed.insert(last, outgoing);
                 sent.map_err(|why| session.failure(why))?;
             }
         }

@@ -47,12 +47,12 @@ enum Update {
 
 /// An observer of the snoop networks, which stops when it is dropped.
 pub struct Snoop {
-    news: Receiver<Update>,
+    updates: Receiver<Update>,
     /// The disconnected networks.
     away: BTreeSet<Network>,
     is_alone: bool,
     /// Whether the current disconnection has been reported.
-    is_told: bool,
+    is_reported: bool,
     refused: BTreeSet<&'static str>,
     _listeners: JoinSet<()>,
 }
@@ -61,15 +61,15 @@ impl Snoop {
     /// Starts observing these snoop networks, which must not include the mesh. Each accepts all of `keys`.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, networks: &[Network], keys: &Keys) -> Self {
-        let (transport, (tell, news)) = (transport.into(), channel(WAITING_MAX));
+        let (transport, (tell, updates)) = (transport.into(), channel(WAITING_MAX));
         let mut listeners = JoinSet::new();
         for &network in networks {
             // Lines and descriptors have different routing keys.
             let mut listener = Listener::start(transport.clone(), network, "#", keys.clone());
             let tell = tell.clone();
             listeners.spawn(async move {
-                while let Some(heard) = listener.next().await
-                    && tell.send(Update::Heard(network, heard, listener.refused_key().into())).await.is_ok()
+                while let Some(incoming) = listener.next().await
+                    && tell.send(Update::Heard(network, incoming, listener.refused_key().into())).await.is_ok()
                 {
                 }
             });
@@ -79,28 +79,28 @@ impl Snoop {
             listeners.spawn(look_for_others(links, tell));
         }
         let away = networks.iter().copied().collect();
-        Self { news, away, is_alone, is_told: false, refused: BTreeSet::new(), _listeners: listeners }
+        Self { updates, away, is_alone, is_reported: false, refused: BTreeSet::new(), _listeners: listeners }
     }
 
     /// Returns the next event, or `None` once all listeners have ended.
     pub async fn next(&mut self) -> Option<SnoopEvent> {
         loop {
-            let news = self.news.recv().await?;
-            if let Some(told) = self.read(news) {
-                return Some(told);
+            let updates = self.updates.recv().await?;
+            if let Some(event) = self.read(updates) {
+                return Some(event);
             }
         }
     }
 
-    fn read(&mut self, news: Update) -> Option<SnoopEvent> {
-        let (network, heard, key) = match news {
-            Update::Heard(network, heard, key) => (network, heard, key),
+    fn read(&mut self, updates: Update) -> Option<SnoopEvent> {
+        let (network, incoming, key) = match updates {
+            Update::Heard(network, incoming, key) => (network, incoming, key),
             Update::Others(are_there) => {
                 self.is_alone = !are_there;
                 return if are_there { self.here() } else { self.once(SnoopEvent::Alone) };
             }
         };
-        match heard {
+        match incoming {
             ListenerEvent::Here => {
                 self.away.remove(&network);
                 self.here()
@@ -122,14 +122,14 @@ impl Snoop {
     }
 
     /// Reports a disconnection, unless one has been reported already.
-    fn once(&mut self, told: SnoopEvent) -> Option<SnoopEvent> {
-        (!std::mem::replace(&mut self.is_told, true)).then_some(told)
+    fn once(&mut self, event: SnoopEvent) -> Option<SnoopEvent> {
+        (!std::mem::replace(&mut self.is_reported, true)).then_some(event)
     }
 
     /// Reports a connection, if all networks are connected.
     fn here(&mut self) -> Option<SnoopEvent> {
         (self.away.is_empty() && !self.is_alone).then(|| {
-            self.is_told = false;
+            self.is_reported = false;
             SnoopEvent::Here
         })
     }
@@ -154,19 +154,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_wrong_is_told_once() {
+    async fn each_failure_is_reported_once() {
         let keys: Keys = Keys::generate().parse().unwrap();
         let nobody: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(nobody, &[Network::Trace, Network::Spy], &keys);
         let gone = || ListenerEvent::Away(crate::BrokerError::Address("gone".into()));
-        let mut told = |network, heard| snoop.read(Update::Heard(network, heard, "a.b".into()));
-        assert!(matches!(told(Network::Trace, gone()), Some(SnoopEvent::Away(_))));
-        assert_eq!([told(Network::Spy, gone()), told(Network::Trace, gone())], [None, None]);
-        assert_eq!(told(Network::Trace, ListenerEvent::Here), None, "half of it is no use");
-        assert_eq!(told(Network::Spy, ListenerEvent::Here), Some(SnoopEvent::Here));
-        assert!(matches!(told(Network::Spy, gone()), Some(SnoopEvent::Away(_))), "it had come back");
+        let mut event = |network, incoming| snoop.read(Update::Heard(network, incoming, "a.b".into()));
+        assert!(matches!(event(Network::Trace, gone()), Some(SnoopEvent::Away(_))));
+        assert_eq!([event(Network::Spy, gone()), event(Network::Trace, gone())], [None, None]);
+        assert_eq!(event(Network::Trace, ListenerEvent::Here), None, "one network is still disconnected");
+        assert_eq!(event(Network::Spy, ListenerEvent::Here), Some(SnoopEvent::Here));
+        assert!(matches!(event(Network::Spy, gone()), Some(SnoopEvent::Away(_))), "a new outage is reported again");
         let refused = SnoopEvent::Refused("another key (Spy network, routing key \"a.b\")".into());
-        assert_eq!(told(Network::Spy, ListenerEvent::Refused("another key")), Some(refused));
-        assert_eq!(told(Network::Trace, ListenerEvent::Refused("another key")), None);
+        assert_eq!(event(Network::Spy, ListenerEvent::Refused("another key")), Some(refused));
+        assert_eq!(event(Network::Trace, ListenerEvent::Refused("another key")), None);
     }
 }

@@ -65,7 +65,7 @@ impl Clock {
     }
 
     /// Merges a received timestamp, unless it is implausibly far ahead.
-    pub(crate) fn hear(&mut self, time: u64, now: SystemTime) {
+    pub(crate) fn observe(&mut self, time: u64, now: SystemTime) {
         if time < micros(now).saturating_add(AHEAD_MAX) {
             self.0 = self.0.max(time);
         }
@@ -79,21 +79,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_follows_is_later_whatever_the_clocks_say() {
+    fn timestamps_follow_causality_despite_clock_skew() {
         let (early, late) = (UNIX_EPOCH + Duration::from_secs(10), UNIX_EPOCH + Duration::from_secs(12));
         let (mut behind, mut ahead) = (Clock::default(), Clock::default());
         let said = ahead.next(late);
         assert_eq!(said, 12_000_000);
-        behind.hear(said, early);
+        behind.observe(said, early);
         assert_eq!([behind.next(early), behind.next(early)], [12_000_001, 12_000_002]);
         // A timestamp far in the future is ignored.
-        behind.hear(u64::MAX, early);
+        behind.observe(u64::MAX, early);
         assert_eq!(behind.next(late), 12_000_003);
         assert_eq!(behind.next(late + Duration::from_secs(1)), 13_000_000);
     }
 
     #[test]
-    fn a_stamp_comes_back_with_its_key_only() {
+    fn a_stamp_opens_only_with_its_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
         let cause = Cause { by: "east".into(), time: 1, signal: "GO".into() };
         let stamp = Stamp { by: "north".into(), time: 2, cause: Some(cause), chart: None };

@@ -17,7 +17,7 @@ const NAME_CHARS_MAX: usize = 100;
 const LINE_CHARS_MAX: usize = 1_000;
 
 /// Number of recent causes kept per chart, because one step's lines arrive on both networks at different times.
-const HEARD_MAX: usize = 16;
+const CAUSES_MAX: usize = 16;
 
 /// A chart whose descriptors stop for this long counts as stopped.
 const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
@@ -70,15 +70,15 @@ impl TraceAdapter {
         match told {
             SnoopEvent::Line(line, stamp) => self.add(now, line, stamp.as_ref(), out),
             SnoopEvent::Portrait(descriptor, stamp) => self.show(now, descriptor, stamp, out),
-            SnoopEvent::Refused(why) => self.remark(now, "refused", &format!("refused a message: {why}"), out),
+            SnoopEvent::Refused(why) => self.note(now, "refused", &format!("refused a message: {why}"), out),
             SnoopEvent::Away(why) => {
                 self.is_away = true;
-                self.remark(now, "away", &format!("{why}; trying again"), out);
+                self.note(now, "away", &format!("{why}; trying again"), out);
             }
-            SnoopEvent::Alone => self.remark(now, "away", "no other program responds; trying again", out),
+            SnoopEvent::Alone => self.note(now, "away", "no other program responds; trying again", out),
             SnoopEvent::Here => {
                 self.is_away = false;
-                self.remark(now, "here", "listening to the network", out);
+                self.note(now, "here", "listening to the network", out);
                 let now = micros(now);
                 self.charts.values_mut().filter_map(|chart| chart.shown.as_mut()).for_each(|shown| *shown = now);
             }
@@ -87,16 +87,16 @@ impl TraceAdapter {
 
     /// Converts a trace or spy line. A line without a stamp, as from Python, gets the time `now`.
     pub fn add(&mut self, now: SystemTime, line: &Line, stamp: Option<&Stamp>, out: &mut impl Sink) {
-        let (name, time) = (short(&line.name, NAME_CHARS_MAX), time_of(now, stamp));
-        if name.is_empty() || !self.meet(name, time, out) {
+        let (name, time) = (truncate(&line.name, NAME_CHARS_MAX), time_of(now, stamp));
+        if name.is_empty() || !self.touch(name, time, out) {
             return;
         }
         self.follows(name, stamp);
-        let heard = stamp.and_then(|stamp| self.hear(name, time, stamp.cause.as_ref()?, out));
-        let words = short(line.words(), LINE_CHARS_MAX);
+        let heard = stamp.and_then(|stamp| self.deliver(name, time, stamp.cause.as_ref()?, out));
+        let words = truncate(line.words(), LINE_CHARS_MAX);
         let Some((from, to)) = line.states() else {
             let network = if line.network == Network::Spy { "spy" } else { "trace" };
-            self.tell(name, time, Kind::Note, out, |event| {
+            self.emit(name, time, Kind::Note, out, |event| {
                 (event.cause, event.name, event.text) = (heard, network.into(), words.into());
             });
             return;
@@ -104,26 +104,26 @@ impl TraceAdapter {
         // An event without an external cause was posted by the chart itself.
         let own = line.signal().filter(|_| heard.is_none() && from != "top");
         let cause = heard.or_else(|| {
-            let signal = short(own?, NAME_CHARS_MAX).to_string();
-            self.tell(name, time, Kind::Indicated, out, |event| event.name = signal.into())
+            let signal = truncate(own?, NAME_CHARS_MAX).to_string();
+            self.emit(name, time, Kind::Indicated, out, |event| event.name = signal.into())
         });
-        self.go(name, time, (from, to), (cause, words), out);
+        self.transition(name, time, (from, to), (cause, words), out);
     }
 
     /// Handles a descriptor, which shows that the chart is running and gives its state.
     fn show(&mut self, now: SystemTime, descriptor: &ChartDescriptor, stamp: &Stamp, out: &mut impl Sink) {
-        let (name, time) = (short(&stamp.by, NAME_CHARS_MAX), time_of(now, Some(stamp)));
-        if name.is_empty() || !self.meet(name, time, out) {
+        let (name, time) = (truncate(&stamp.by, NAME_CHARS_MAX), time_of(now, Some(stamp)));
+        if name.is_empty() || !self.touch(name, time, out) {
             return;
         }
         self.follows(name, Some(stamp));
         let Some(chart) = self.charts.get_mut(name) else { return };
         chart.shown = Some(micros(now));
         let before = chart.state.clone();
-        let is_news = before.as_ref().is_none_or(|(state, since)| *state != descriptor.state && *since < time);
-        if is_news {
+        let has_changed = before.as_ref().is_none_or(|(state, since)| *state != descriptor.state && *since < time);
+        if has_changed {
             let from = before.map_or_else(|| "top".into(), |(state, _)| state);
-            self.go(name, time, (&from, &descriptor.state), (None, ""), out);
+            self.transition(name, time, (&from, &descriptor.state), (None, ""), out);
         }
     }
 
@@ -136,7 +136,7 @@ impl TraceAdapter {
         }
         let late = self.charts.iter().filter(|(_, chart)| chart.shown.is_some_and(is_late));
         for name in late.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            self.tell(&name, time, Kind::Stopped, out, |event| event.text = "it no longer announces itself".into());
+            self.emit(&name, time, Kind::Stopped, out, |event| event.text = "it no longer announces itself".into());
             if let Some(chart) = self.charts.get_mut(&name) {
                 (chart.shown, chart.state, chart.is_gone) = (None, None, true);
             }
@@ -144,7 +144,7 @@ impl TraceAdapter {
     }
 
     /// Emits a note about the network itself.
-    fn remark(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
+    fn note(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
         self.remarks += 1;
         let mut event = Event::new(EventId::new(0, self.remarks), self.instant(micros(now)), PeerId(0), Kind::Note);
         (event.name, event.text) = (name.into(), text.into());
@@ -152,15 +152,15 @@ impl TraceAdapter {
     }
 
     /// Records a chart's activity, starting or restarting its peer if needed. Returns false at the chart limit.
-    fn meet(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
+    fn touch(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.get_mut(name).is_some_and(|chart| std::mem::take(&mut chart.is_gone)) {
-            self.tell(name, time, Kind::Restarted, out, |_| {});
+            self.emit(name, time, Kind::Restarted, out, |_| {});
         }
-        self.know(name, time, out)
+        self.register(name, time, out)
     }
 
     /// Starts a peer for a chart that is new. Returns false at the chart limit.
-    fn know(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
+    fn register(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
         if self.charts.contains_key(name) {
             return true;
         }
@@ -169,8 +169,8 @@ impl TraceAdapter {
         }
         let number = self.charts() + 1;
         self.charts.insert(name.into(), Chart { number, ..Chart::default() });
-        self.tell(name, time, Kind::Started, out, |_| {});
-        self.tell(name, time, Kind::Note, out, |event| (event.name, event.text) = (LABEL.into(), name.into()));
+        self.emit(name, time, Kind::Started, out, |_| {});
+        self.emit(name, time, Kind::Note, out, |event| (event.name, event.text) = (LABEL.into(), name.into()));
         true
     }
 
@@ -178,11 +178,11 @@ impl TraceAdapter {
     fn follows(&mut self, name: &str, stamp: Option<&Stamp>) {
         let Some(chart) = self.charts.get_mut(name).filter(|chart| chart.community.is_empty()) else { return };
         let follows = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|follows| !follows.is_empty());
-        chart.community = short(follows.unwrap_or(name), NAME_CHARS_MAX).into();
+        chart.community = truncate(follows.unwrap_or(name), NAME_CHARS_MAX).into();
     }
 
     /// Emits the events of a transition.
-    fn go(
+    fn transition(
         &mut self,
         name: &str,
         time: u64,
@@ -190,30 +190,30 @@ impl TraceAdapter {
         (cause, words): (Option<EventId>, &str),
         out: &mut impl Sink,
     ) {
-        let [from, to] = [from, to].map(|state| short(state, NAME_CHARS_MAX).to_string());
+        let [from, to] = [from, to].map(|state| truncate(state, NAME_CHARS_MAX).to_string());
         let state = self.charts.get_mut(name).and_then(|chart| chart.state.replace((to.clone(), time)));
         match state {
             Some(_) if from == "top" => {
-                self.tell(name, time, Kind::Stopped, out, |_| {});
-                self.tell(name, time, Kind::Restarted, out, |_| {});
+                self.emit(name, time, Kind::Stopped, out, |_| {});
+                self.emit(name, time, Kind::Restarted, out, |_| {});
             }
             // The transition into `from` was missed.
             Some((state, _)) if state != from => {
-                _ = self.tell(name, time, Kind::Exited, out, |event| event.name = state.into())
+                _ = self.emit(name, time, Kind::Exited, out, |event| event.name = state.into())
             }
             _ => {}
         }
         if from != "top" {
-            self.tell(name, time, Kind::Exited, out, |event| (event.cause, event.name) = (cause, from.into()));
+            self.emit(name, time, Kind::Exited, out, |event| (event.cause, event.name) = (cause, from.into()));
         }
-        self.tell(name, time, Kind::Entered, out, |event| {
+        self.emit(name, time, Kind::Entered, out, |event| {
             (event.cause, event.name, event.text) = (cause, to.into(), words.into());
         });
     }
 
     /// Emits the sending and delivery of a message once, and returns the delivery event.
-    fn hear(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
-        let [by, signal] = [&cause.by, &cause.signal].map(|text| short(text, NAME_CHARS_MAX).to_string());
+    fn deliver(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
+        let [by, signal] = [&cause.by, &cause.signal].map(|text| truncate(text, NAME_CHARS_MAX).to_string());
         let cause = Cause { by, time: cause.time, signal };
         let heard = self.charts.get(name).into_iter().flat_map(|chart| &chart.heard);
         if let Some((_, event)) = heard.into_iter().find(|(known, _)| *known == cause) {
@@ -221,23 +221,23 @@ impl TraceAdapter {
         }
         // Clock skew must not put the sending after the delivery.
         let sent_at = cause.time.min(time);
-        if !self.know(&cause.by, sent_at, out) {
+        if !self.register(&cause.by, sent_at, out) {
             return None;
         }
         let [from, to] = [&*cause.by, name].map(|name| self.charts.get(name).map(|chart| PeerId(chart.number.into())));
-        let sent = self.tell(&cause.by, sent_at, Kind::Sent, out, |event| {
+        let sent = self.emit(&cause.by, sent_at, Kind::Sent, out, |event| {
             (event.other, event.name) = (to, cause.signal.clone().into());
         });
-        let event = self.tell(name, time, Kind::Delivered, out, |event| {
+        let event = self.emit(name, time, Kind::Delivered, out, |event| {
             (event.other, event.cause, event.name) = (from, sent, cause.signal.clone().into());
         })?;
         let heard = &mut self.charts.get_mut(name)?.heard;
-        heard.truncate(HEARD_MAX - 1);
+        heard.truncate(CAUSES_MAX - 1);
         heard.push_front((cause, event));
         Some(event)
     }
 
-    fn tell(
+    fn emit(
         &mut self,
         name: &str,
         time: u64,
@@ -271,7 +271,7 @@ fn time_of(now: SystemTime, stamp: Option<&Stamp>) -> u64 {
 }
 
 /// Truncates a text to `chars_max` characters.
-fn short(text: &str, chars_max: usize) -> &str {
+fn truncate(text: &str, chars_max: usize) -> &str {
     text.char_indices().nth(chars_max).map_or(text, |(end, _)| &text[..end])
 }
 
@@ -282,9 +282,9 @@ mod tests {
     use super::*;
 
     /// An adapter and the events that it has emitted. Times are in seconds.
-    struct Desk(TraceAdapter, Vec<Event>);
+    struct Fixture(TraceAdapter, Vec<Event>);
 
-    impl Desk {
+    impl Fixture {
         fn new() -> Self {
             Self(TraceAdapter::new(UNIX_EPOCH), Vec::new())
         }
@@ -329,31 +329,31 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_at_rest_is_seen_and_one_that_is_gone_is_missed() {
-        let mut desk = Desk::new();
-        assert_eq!(desk.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
-        assert_eq!(desk.1.last().unwrap().community, "light");
-        assert!(desk.take(4, &descriptor(4, "red")).is_empty() && desk.pass(10).is_empty());
+    fn descriptors_show_an_idle_chart_and_their_absence_stops_it() {
+        let mut fixture = Fixture::new();
+        assert_eq!(fixture.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
+        assert_eq!(fixture.1.last().unwrap().community, "light");
+        assert!(fixture.take(4, &descriptor(4, "red")).is_empty() && fixture.pass(10).is_empty());
         // A descriptor that is older than the last transition is ignored.
-        desk.take(6, &line(Network::Trace, 6, "[now] [east] e->TIME() red->green", None));
-        assert!(desk.take(6, &descriptor(5, "red")).is_empty());
-        assert_eq!(desk.pass(16), [(Kind::Stopped, String::new())]);
-        assert!(desk.pass(17).is_empty());
-        assert_eq!(desk.take(20, &descriptor(20, "red")), [(Kind::Restarted, String::new()), entered("red")]);
+        fixture.take(6, &line(Network::Trace, 6, "[now] [east] e->TIME() red->green", None));
+        assert!(fixture.take(6, &descriptor(5, "red")).is_empty());
+        assert_eq!(fixture.pass(16), [(Kind::Stopped, String::new())]);
+        assert!(fixture.pass(17).is_empty());
+        assert_eq!(fixture.take(20, &descriptor(20, "red")), [(Kind::Restarted, String::new()), entered("red")]);
         // No chart is marked as stopped while the snoop is disconnected.
-        desk.take(21, &SnoopEvent::Away("no broker".into()));
-        assert!(desk.pass(90).is_empty());
-        desk.take(100, &SnoopEvent::Here);
-        assert!(desk.pass(105).is_empty());
-        assert_eq!(desk.pass(110), [(Kind::Stopped, String::new())]);
+        fixture.take(21, &SnoopEvent::Away("no broker".into()));
+        assert!(fixture.pass(90).is_empty());
+        fixture.take(100, &SnoopEvent::Here);
+        assert!(fixture.pass(105).is_empty());
+        assert_eq!(fixture.pass(110), [(Kind::Stopped, String::new())]);
     }
 
     #[test]
-    fn a_chart_is_in_one_state_whatever_was_missed() {
-        let mut desk = Desk::new();
+    fn a_chart_has_one_active_state_despite_missed_lines() {
+        let mut fixture = Fixture::new();
         let exited = |state: &str| (Kind::Exited, state.to_string());
         let mut step = |text: &str| {
-            let told = desk.take(1, &line(Network::Trace, 1, &format!("[now] [east] {text}"), Some(1)));
+            let told = fixture.take(1, &line(Network::Trace, 1, &format!("[now] [east] {text}"), Some(1)));
             told.into_iter().filter(|(kind, _)| !matches!(kind, Kind::Sent | Kind::Delivered)).collect::<Vec<_>>()
         };
         assert_eq!(step("e->start_at() top->red").last(), Some(&entered("red")));
@@ -363,27 +363,27 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_told_once_though_lines_of_two_networks_follow_from_it() {
-        let mut desk = Desk::new();
+    fn a_cause_seen_on_both_networks_is_emitted_once() {
+        let mut fixture = Fixture::new();
         for (time, text) in [(1, "red->green"), (2, "green->red"), (3, "red->green")] {
-            desk.take(9, &line(Network::Trace, 9, &format!("[now] [east] e->GO() {text}"), Some(time)));
+            fixture.take(9, &line(Network::Trace, 9, &format!("[now] [east] e->GO() {text}"), Some(time)));
         }
         for time in [1, 1, 2, 3] {
-            desk.take(9, &line(Network::Spy, 9, "east GO:red", Some(time)));
+            fixture.take(9, &line(Network::Spy, 9, "east GO:red", Some(time)));
         }
-        let count = |kind| desk.1.iter().filter(|event| event.kind == kind).count();
+        let count = |kind| fixture.1.iter().filter(|event| event.kind == kind).count();
         assert_eq!((count(Kind::Sent), count(Kind::Delivered), count(Kind::Entered)), (3, 3, 3));
-        let spied = desk.1.iter().rfind(|event| event.kind == Kind::Note && event.name == "spy").unwrap();
-        assert_eq!((&*spied.text, desk.0.charts()), ("GO:red", 2));
+        let spied = fixture.1.iter().rfind(|event| event.kind == Kind::Note && event.name == "spy").unwrap();
+        assert_eq!((&*spied.text, fixture.0.charts()), ("GO:red", 2));
     }
 
     #[test]
-    fn what_is_too_long_is_cut() {
-        let mut desk = Desk::new();
+    fn long_names_and_lines_are_truncated() {
+        let mut fixture = Fixture::new();
         let long = "ü".repeat(5_000);
-        desk.take(1, &line(Network::Trace, 1, &format!("[now] [{long}] e->{long}() {long}->{long}"), None));
-        let lengths = desk.1.iter().map(|event| event.name.chars().count().max(event.community.chars().count()));
+        fixture.take(1, &line(Network::Trace, 1, &format!("[now] [{long}] e->{long}() {long}->{long}"), None));
+        let lengths = fixture.1.iter().map(|event| event.name.chars().count().max(event.community.chars().count()));
         assert_eq!(lengths.max(), Some(NAME_CHARS_MAX));
-        assert!(desk.1.iter().all(|event| event.text.chars().count() <= LINE_CHARS_MAX));
+        assert!(fixture.1.iter().all(|event| event.text.chars().count() <= LINE_CHARS_MAX));
     }
 }

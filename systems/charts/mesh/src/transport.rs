@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use crate::{Broker, Brokers, Links, lan};
 
 /// Timeout for resolving a broker's host name.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The transport of the networks. Charts and listeners work the same way on each.
 #[derive(Clone)]
@@ -29,7 +29,7 @@ impl Transport {
         match self {
             Self::Brokers(brokers) => {
                 let broker = brokers.own();
-                let asked = timeout(ANSWERS_WITHIN, lookup_host((broker.host(), broker.port()))).await;
+                let asked = timeout(LOOKUP_TIMEOUT, lookup_host((broker.host(), broker.port()))).await;
                 let found = asked.ok().and_then(Result::ok).and_then(|mut found| found.find(SocketAddr::is_ipv4));
                 let found = found.map(|found| found.ip()).filter(|address| !address.is_loopback());
                 found.unwrap_or_else(|| lan::this_address().into())
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn others_are_told_an_address_that_they_know_too() {
+    async fn the_sender_address_is_that_of_the_brokers_machine() {
         let carrier = |host: &str| Transport::from(format!("amqp://guest:guest@{host}").parse::<Broker>().unwrap());
         assert_eq!(carrier("192.0.2.7").address().await, IpAddr::from([192, 0, 2, 7]));
         for here in ["127.0.0.1", "localhost"] {

@@ -102,7 +102,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
 
     /// Posts an event to all machines whose topic matches `key`, and returns how many had room for it.
     pub fn publish(&mut self, key: &str, event: impl Into<Event<P>>) -> usize {
-        self.tell(None, key, &event.into())
+        self.broadcast(None, key, &event.into())
     }
 
     /// Returns the number of events dropped because a queue was full.
@@ -111,7 +111,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
         self.lost
     }
 
-    fn tell(&mut self, from: Option<usize>, key: &str, event: &Event<P>) -> usize {
+    fn broadcast(&mut self, from: Option<usize>, key: &str, event: &Event<P>) -> usize {
         let mut taken = 0;
         for (nth, member) in self.members.iter_mut().enumerate() {
             if from != Some(nth) && topic_matches(&member.topic, key) {
@@ -125,18 +125,18 @@ impl<P: Clone + Send + 'static> Bus<P> {
     }
 
     /// Delivers a machine's outgoing events to the others.
-    fn pass_on(&mut self, nth: usize) {
+    fn deliver_sent(&mut self, nth: usize) {
         for (key, event) in self.members[nth].machine.sent() {
-            self.tell(Some(nth), &key, &event);
+            self.broadcast(Some(nth), &key, &event);
         }
     }
 
     /// Processes one event of the highest-priority machine that has any. Returns false if none has.
     pub fn step(&mut self) -> bool {
         // Events transmitted at startup are delivered only here, when all machines have had a chance to join.
-        (0..self.members.len()).for_each(|nth| self.pass_on(nth));
+        (0..self.members.len()).for_each(|nth| self.deliver_sent(nth));
         let Some(nth) = self.members.iter_mut().position(|member| member.machine.step()) else { return false };
-        self.pass_on(nth);
+        self.deliver_sent(nth);
         true
     }
 
@@ -221,7 +221,7 @@ mod tests {
     type Log = Vec<String>;
 
     /// Returns a machine that logs its events, and publishes two on `TELL`.
-    fn teller(name: &'static str) -> Machine<Log> {
+    fn publisher(name: &'static str) -> Machine<Log> {
         let note = |cx: &mut Cx<'_, Log>, event: &Event| cx.data.push(event.signal.to_string());
         let tell = move |cx: &mut Cx<'_, Log>, _: &Event| {
             cx.data.push("TELL".into());
@@ -240,12 +240,12 @@ mod tests {
 
     fn bus(members: &[(u32, &str, &'static str)]) -> Bus {
         let mut bus = Bus::new();
-        members.iter().for_each(|(priority, topic, name)| bus.join(*priority, *topic, teller(name)).unwrap());
+        members.iter().for_each(|(priority, topic, name)| bus.join(*priority, *topic, publisher(name)).unwrap());
         bus
     }
 
     #[test]
-    fn the_highest_priority_comes_first_and_nobody_hears_itself() {
+    fn the_highest_priority_runs_first_and_a_machine_does_not_receive_its_own_events() {
         let mut bus = bus(&[(1, "#", "low"), (9, "news.*", "high"), (5, "other", "deaf")]);
         bus.post("low", "TELL").unwrap();
         bus.post("high", "TELL").unwrap();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn timers_of_all_machines_come_in_their_order() {
+    fn timers_of_all_machines_fire_in_time_order() {
         let mut bus = bus(&[(1, "#", "one"), (2, "#", "two")]);
         bus.post("one", "SET").unwrap();
         bus.run();
@@ -275,9 +275,9 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_said() {
+    fn duplicate_names_unknown_machines_and_full_queues_are_reported() {
         let mut bus = bus(&[(1, "#", "one")]);
-        assert_eq!(bus.join(1, "#", teller("one")).unwrap_err(), BusError::Twice("one".into()));
+        assert_eq!(bus.join(1, "#", publisher("one")).unwrap_err(), BusError::Twice("one".into()));
         assert_eq!(bus.post("two", "TELL").unwrap_err().to_string(), "unknown machine \"two\"");
         let taken: usize = (0..2 * QUEUE_MAX).map(|_| bus.publish("news", "FIRST")).sum();
         assert_eq!((taken, bus.lost()), (QUEUE_MAX, QUEUE_MAX as u64));

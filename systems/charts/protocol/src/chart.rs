@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rumormill_core::chart::Entry;
 
 use crate::Event;
-use crate::flat::Function;
+use crate::handler::Function;
 use crate::state::{Action, Guard, Reaction, State};
 use crate::validation::ChartError;
 
@@ -47,13 +47,13 @@ pub(crate) struct Node<D, P> {
     pub(crate) regions: Vec<Chart<D, P>>,
     pub(crate) ends: Option<fn(&'static str) -> Event<P>>,
     /// Whether a history transition targets this state.
-    pub(crate) is_gone_back_to: bool,
+    pub(crate) has_history: bool,
     /// The rules of each signal, in declaration order. The first whose guard holds applies.
     pub(crate) rules: Vec<(&'static str, Vec<Rule<D, P>>)>,
     /// The handler function for all other events.
     pub(crate) function: Option<Function<D, P, Id>>,
     /// For each signal that this state or an ancestor has rules for: the innermost such state and the rules' index.
-    pub(crate) heard: Vec<(&'static str, Id, usize)>,
+    pub(crate) handlers: Vec<(&'static str, Id, usize)>,
 }
 
 impl<D, P> Node<D, P> {
@@ -115,13 +115,13 @@ impl<D, P> Chart<D, P> {
     }
 
     /// Returns a state and its ancestors, innermost first.
-    pub(crate) fn around(&self, id: Id) -> impl Iterator<Item = Id> {
+    pub(crate) fn ancestors(&self, id: Id) -> impl Iterator<Item = Id> {
         std::iter::successors(Some(id), |&id| self.parent(id))
     }
 
     /// Whether a state is a proper descendant of `outer`.
     pub(crate) fn is_within(&self, id: Id, outer: Id) -> bool {
-        self.around(id).skip(1).any(|id| id == outer)
+        self.ancestors(id).skip(1).any(|id| id == outer)
     }
 
     /// Returns the sorted signals that any state has a rule for. Those of a [handler function](State::handle) are
@@ -165,13 +165,13 @@ impl<D, P> Builder<D, P> {
         let mut nodes = self.states.into_iter().map(node).collect::<Result<Vec<_>, _>>()?;
         let targets = nodes.iter().flat_map(|node| &node.rules).flat_map(|(_, rules)| rules).filter_map(|it| it.target);
         let back: Vec<Id> = targets.filter(|target| target.way != Entry::Initial).map(|target| target.id).collect();
-        back.into_iter().for_each(|id| nodes[usize::from(id)].is_gone_back_to = true);
+        back.into_iter().for_each(|id| nodes[usize::from(id)].has_history = true);
         let has_functions = nodes.iter().any(|node| node.function.is_some());
         let mut chart = Chart { name: self.name, nodes: nodes.into(), start, is_region: false, has_functions };
         chart.check()?;
-        let heard: Vec<_> = chart.ids().map(|id| chart.handlers(id)).collect();
+        let handlers: Vec<_> = chart.ids().map(|id| chart.handlers(id)).collect();
         let nodes = Arc::get_mut(&mut chart.nodes).into_iter().flatten();
-        nodes.zip(heard).for_each(|(node, heard)| node.heard = heard);
+        nodes.zip(handlers).for_each(|(node, handlers)| node.handlers = handlers);
         Ok(chart)
     }
 }
@@ -195,10 +195,10 @@ fn resolve<D, P>(
         let targets = targets.into_iter().map(|target| find(target, name)).collect::<Result<_, _>>()?;
         Ok(Function { targets, run })
     });
-    let (is_gone_back_to, heard, function) = (false, Vec::new(), function.transpose()?);
+    let (has_history, handlers, function) = (false, Vec::new(), function.transpose()?);
     let parent = parent.map(|parent| find(parent, name)).transpose()?;
     let initial = initial.map(|initial| find(initial, name)).transpose()?;
-    Ok(Node { name, parent, initial, enter, exit, regions, ends, is_gone_back_to, rules, function, heard })
+    Ok(Node { name, parent, initial, enter, exit, regions, ends, has_history, rules, function, handlers })
 }
 
 impl<D, P> fmt::Debug for Chart<D, P> {

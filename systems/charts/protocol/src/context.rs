@@ -145,7 +145,7 @@ impl<D, P> Cx<'_, D, P> {
     }
 
     /// Queues a completion event, which precedes all other events.
-    pub(crate) fn tell_end(&mut self, event: Event<P>) {
+    pub(crate) fn raise_completion(&mut self, event: Event<P>) {
         // This queue fills up only if a chart completes in an endless loop.
         let _ = put(&mut self.queues.ends, event);
     }

@@ -216,7 +216,7 @@ mod tests {
     use crate::{QUEUE_MAX, State};
 
     #[test]
-    fn a_full_queue_takes_nothing_and_loses_nothing() {
+    fn a_full_queue_rejects_new_events_and_keeps_the_queued_ones() {
         let chart = Chart::<u32>::build("counter");
         let counting = State::new("counting").on("ONE").hook(|cx, _| *cx.data += 1);
         let chart = chart.state(counting).begin("counting").unwrap();
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_comes_before_a_timer_and_may_end_it() {
+    fn a_queued_event_precedes_a_timer_and_can_cancel_it() {
         let second = std::time::Duration::from_secs(1);
         let state = State::<u32>::new("it").enter(move |cx| _ = cx.after(second, "LATE"));
         let state = state.on("STOP").hook(|cx, _| _ = cx.cancel_all("LATE")).on("LATE").hook(|cx, _| *cx.data += 1);
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_put_off_comes_back_in_its_order() {
+    fn deferred_events_are_recalled_in_order() {
         type Words = Vec<String>;
         let busy = State::<Words>::new("busy").on("WORK").hook(|cx, event| cx.defer(event.clone()).unwrap());
         let busy = busy.on("MORE").hook(|cx, event| cx.defer(event.clone()).unwrap()).on("REST").go("free");

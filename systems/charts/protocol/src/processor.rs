@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::chart::{Chart, Id, Node, Target};
 use crate::context::Cx;
 use crate::event::Event;
-use crate::flat::Answer;
+use crate::handler::Answer;
 use crate::transition::{Restored, Traversal};
 
 const EMPTY: Cow<'static, str> = Cow::Borrowed("EMPTY_SIGNAL");
@@ -37,7 +37,7 @@ impl Configuration {
 impl<D, P> Chart<D, P> {
     /// Whether the named state is active in this configuration, including its regions.
     pub(crate) fn is_at(&self, place: &Configuration, state: &str) -> bool {
-        self.around(place.state).any(|id| {
+        self.ancestors(place.state).any(|id| {
             let mut regions = self.node(id).regions.iter().zip(place.regions.get(&id).into_iter().flatten());
             self.node(id).name == state || regions.any(|(region, place)| region.is_at(place, state))
         })
@@ -66,14 +66,15 @@ pub(crate) fn dispatch<D, P>(
 ) -> bool {
     let (from, mut asked) = (place.state, Some(place.state));
     // Without a spy log, skip directly to the state that has a rule for the signal.
-    let is_short = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
+    let can_skip = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
     while let Some(mut id) = asked {
         let mut nth = None;
-        if is_short {
-            let Some(heard) = chart.node(id).heard.iter().find(|(signal, ..)| is_same(signal, &event.signal)) else {
+        if can_skip {
+            let Some(handlers) = chart.node(id).handlers.iter().find(|(signal, ..)| is_same(signal, &event.signal))
+            else {
                 return false;
             };
-            (id, nth) = (heard.1, Some(heard.2));
+            (id, nth) = (handlers.1, Some(handlers.2));
         }
         let node = chart.node(id);
         if !node.regions.is_empty() && offer(node, place.regions.get_mut(&id), event, cx) {
@@ -83,12 +84,12 @@ pub(crate) fn dispatch<D, P>(
         asked = node.parent;
         match react(node, nth, event, cx) {
             Reaction::Nothing => {}
-            Reaction::Refused => cx.spy.ask(&EMPTY, node.name),
-            Reaction::Stays => {
+            Reaction::GuardFailed => cx.spy.ask(&EMPTY, node.name),
+            Reaction::Internal => {
                 cx.spy.hook(&event.signal, node.name);
                 return true;
             }
-            Reaction::Leads(target) => {
+            Reaction::Transition(target) => {
                 Traversal { chart, cx, place, restored: Restored::Nothing }.follow(from, id, target);
                 cx.spy.step(Some(&event.signal), chart.node(from).name, chart.node(place.state).name);
                 return true;
@@ -111,7 +112,7 @@ fn offer<D, P>(
     let each = node.regions.iter().zip(&mut *places);
     let done = each.fold(false, |done, (chart, place)| dispatch(chart, place, event, cx) | done);
     if done && !had_ended {
-        tell_end(node, places, cx);
+        raise_completion(node, places, cx);
     }
     done
 }
@@ -122,10 +123,10 @@ fn have_ended<D, P>(node: &Node<D, P>, places: &[Configuration]) -> bool {
 }
 
 /// Queues a state's completion event if all its regions have completed.
-pub(crate) fn tell_end<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &mut Cx<'_, D, P>) {
+pub(crate) fn raise_completion<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &mut Cx<'_, D, P>) {
     let last = node.regions.iter().zip(places).next_back().and_then(|(chart, place)| chart.node(place.state).ends);
     if let Some(ends) = last.filter(|_| have_ended(node, places)) {
-        cx.tell_end(ends(node.name));
+        cx.raise_completion(ends(node.name));
     }
 }
 
@@ -134,11 +135,11 @@ enum Reaction {
     /// The state does not handle the signal.
     Nothing,
     /// No guard held.
-    Refused,
+    GuardFailed,
     /// An internal transition.
-    Stays,
+    Internal,
     /// A transition to this target.
-    Leads(Target),
+    Transition(Target),
 }
 
 /// Runs a state's handler. `nth` is the index of its rules for this signal, if known.
@@ -150,20 +151,20 @@ fn react<D, P>(node: &Node<D, P>, nth: Option<usize>, event: &Event<P>, cx: &mut
         return match &node.function {
             Some(function) => match (function.run)(cx, event) {
                 Answer::Super => Reaction::Nothing,
-                Answer::Unhandled => Reaction::Refused,
-                Answer::Handled => Reaction::Stays,
+                Answer::Unhandled => Reaction::GuardFailed,
+                Answer::Handled => Reaction::Internal,
                 Answer::Trans(to) => {
-                    function.targets.get(to.0).map_or(Reaction::Stays, |&id| Reaction::Leads(id.into()))
+                    function.targets.get(to.0).map_or(Reaction::Internal, |&id| Reaction::Transition(id.into()))
                 }
             },
-            None if nth.is_some() => Reaction::Refused,
+            None if nth.is_some() => Reaction::GuardFailed,
             None => Reaction::Nothing,
         };
     };
     if let Some(reaction) = &rule.reaction {
         reaction(cx, event);
     }
-    rule.target.map_or(Reaction::Stays, Reaction::Leads)
+    rule.target.map_or(Reaction::Internal, Reaction::Transition)
 }
 
 /// Compares signal names. Most equal ones are the same literal, so pointers are compared first.
@@ -192,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_hear_each_event_and_begin_and_end_with_their_state() {
+    fn regions_receive_each_event_and_start_and_stop_with_their_state() {
         let region = |names: [&'static str; 2], signal: &'static str| {
             let [first, second] = names;
             let first = state(first).on(signal).go(second).on("BOTH").go(second);
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn who_goes_back_comes_to_where_it_was() {
+    fn history_transitions_restore_the_last_active_state() {
         let build = |deep: bool| {
             let work = state("work").initial("easy").on("BREAK").go("rest");
             let easy = state("easy").within("work").on("HARD").go("hard");
@@ -227,14 +228,14 @@ mod tests {
         };
         for (deep, last) in [(false, "begin"), (true, "end")] {
             let mut machine = Machine::start(&build(deep), Log::new());
-            assert_eq!(run(&mut machine, &["BACK"]), ["-rest", "work", "easy"], "it was never there");
+            assert_eq!(run(&mut machine, &["BACK"]), ["-rest", "work", "easy"], "there is no history yet");
             run(&mut machine, &["HARD", "ON", "BREAK"]);
             assert_eq!(run(&mut machine, &["BACK"]), ["-rest", "work", "hard", last]);
         }
     }
 
     #[test]
-    fn a_state_hears_when_what_is_in_it_has_ended() {
+    fn a_final_substate_raises_its_parents_completion_event() {
         let job = state("job").initial("doing").on("done.state.job").go("home");
         let chart = Chart::build("it").state(job).state(state("doing").within("job").on("OK").go("over"));
         let chart = chart.state(state("over").within("job").ends()).state(state("home")).begin("job").unwrap();

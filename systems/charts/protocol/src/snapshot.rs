@@ -182,14 +182,14 @@ fn place<D, P>(
         let node = chart.node(id);
         if let Some(name) = left.get(node.name) {
             let inner = find(name)?;
-            if !chart.around(inner).any(|around| around == id) {
+            if !chart.ancestors(inner).any(|around| around == id) {
                 return Err(SnapshotError::Missing(name.clone()));
             }
             place.left.insert(id, inner);
         }
         let known: Vec<_> =
             node.regions.iter().filter_map(|region| Some((region, regions.get(region.name)?))).collect();
-        let is_active = chart.around(place.state).any(|around| around == id);
+        let is_active = chart.ancestors(place.state).any(|around| around == id);
         if known.len() != node.regions.len() && (is_active || !known.is_empty()) {
             return Err(SnapshotError::Regions(node.name));
         }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use rumormill_core::chart::Entry;
 
-use crate::flat::{Answer, Function, To};
+use crate::handler::{Answer, Function, To};
 use crate::{Chart, Cx, Event};
 
 /// An entry or exit action.

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_come_in_their_order_and_as_often_as_they_should() {
+    fn one_shot_and_periodic_timers_fire_in_order() {
         let (second, mut timers) = (Duration::from_secs(1), Timers::<()>::new(Instant::ZERO));
         timers.add(second * 3, None, "ONCE".into()).unwrap();
         let often = timers.add(second, Some(second * 2), "OFTEN".into()).unwrap();
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_an_end_to_how_many_there_are() {
+    fn the_number_of_timers_is_bounded() {
         let mut timers = Timers::<()>::new(Instant::ZERO);
         let added = (0..2 * QUEUE_MAX).filter(|_| timers.add(Duration::ZERO, None, "X".into()).is_ok()).count();
         assert_eq!((added, timers.end(|_, event| event.signal == "X")), (QUEUE_MAX, QUEUE_MAX));

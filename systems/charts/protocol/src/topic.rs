@@ -41,32 +41,34 @@ mod tests {
     use super::*;
 
     /// A reference implementation by backtracking.
-    fn slowly(pattern: &[&str], key: &[&str]) -> bool {
+    fn matches_by_backtracking(pattern: &[&str], key: &[&str]) -> bool {
         match (pattern, key) {
             ([], key) => key.is_empty(),
-            (["#", rest @ ..], _) => (0..=key.len()).any(|skipped| slowly(rest, &key[skipped..])),
-            ([part, rest @ ..], [word, more @ ..]) => (*part == "*" || part == word) && slowly(rest, more),
+            (["#", rest @ ..], _) => (0..=key.len()).any(|skipped| matches_by_backtracking(rest, &key[skipped..])),
+            ([part, rest @ ..], [word, more @ ..]) => {
+                (*part == "*" || part == word) && matches_by_backtracking(rest, more)
+            }
             _ => false,
         }
     }
 
     proptest! {
         #[test]
-        fn it_holds_when_there_is_a_way(
+        fn matching_agrees_with_the_reference_implementation(
             pattern in prop::collection::vec(prop::sample::select(vec!["a", "b", "*", "#"]), 0..7),
             key in prop::collection::vec(prop::sample::select(vec!["a", "b"]), 0..7),
         ) {
-            prop_assert_eq!(topic_matches(&pattern.join("."), &key.join(".")), slowly(&pattern, &key));
+            prop_assert_eq!(topic_matches(&pattern.join("."), &key.join(".")), matches_by_backtracking(&pattern, &key));
         }
 
         #[test]
-        fn no_text_makes_it_panic(pattern: String, key: String) {
+        fn arbitrary_patterns_and_keys_do_not_panic(pattern: String, key: String) {
             let _ = topic_matches(&pattern, &key);
         }
     }
 
     #[test]
-    fn many_patterns_of_any_length_take_no_exponential_time() {
+    fn many_wildcards_do_not_take_exponential_time() {
         assert!(!topic_matches(&"#.a.".repeat(2_000), &"a.".repeat(1_999)));
     }
 }

@@ -7,7 +7,7 @@ use rumormill_core::chart::Entry;
 
 use crate::chart::{Chart, Id, Node, Target};
 use crate::context::Cx;
-use crate::processor::{Configuration, tell_end};
+use crate::processor::{Configuration, raise_completion};
 
 const ENTRY: Cow<'static, str> = Cow::Borrowed("ENTRY_SIGNAL");
 const EXIT: Cow<'static, str> = Cow::Borrowed("EXIT_SIGNAL");
@@ -39,22 +39,22 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     /// Enters a state from the top level, and follows its initial transitions.
     pub(crate) fn begin(&mut self, target: Id) {
         self.enter_within(None, target);
-        self.settle(target);
+        self.follow_initial(target);
     }
 
     /// Takes a transition of `source`, starting from the innermost active state `from`.
     pub(crate) fn follow(&mut self, from: Id, source: Id, target: Target) {
         // Exit before resolving the target, because this exit may record the history that the transition uses.
-        self.leave_up_to(from, source);
+        self.exit_up_to(from, source);
         if target.id == source && target.way != Entry::Initial {
             let around = self.exit_to_parent(source);
             let target = self.resolve(target);
             self.enter_within(around, target);
-            return self.settle(target);
+            return self.follow_initial(target);
         }
         let target = self.resolve(target);
         self.go(source, target);
-        self.settle(target);
+        self.follow_initial(target);
     }
 
     /// Returns the state to enter, which for a history transition comes from the target's history.
@@ -65,7 +65,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
             self.restored = Restored::Within(id);
             return left;
         }
-        self.chart.around(left).find(|&inner| self.chart.parent(inner) == Some(id)).unwrap_or(id)
+        self.chart.ancestors(left).find(|&inner| self.chart.parent(inner) == Some(id)).unwrap_or(id)
     }
 
     fn enter(&mut self, id: Id) {
@@ -77,7 +77,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         }
         let around = node.parent.map(|around| self.node(around).name);
         if let (Some(ends), Some(around)) = (node.ends, around.or(self.chart.is_region.then_some(self.chart.name))) {
-            self.cx.tell_end(ends(around));
+            self.cx.raise_completion(ends(around));
         }
         if !node.regions.is_empty() {
             self.enter_regions(id);
@@ -90,7 +90,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         let regions = &self.node(id).regions;
         let is_restored = match self.restored {
             Restored::Nothing => false,
-            Restored::Within(outer) => self.chart.around(id).any(|id| id == outer),
+            Restored::Within(outer) => self.chart.ancestors(id).any(|id| id == outer),
             Restored::All => true,
         };
         let before = self.place.regions.remove(&id);
@@ -101,7 +101,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
                 if is_restored { (place.state, Restored::All) } else { (chart.start, Restored::Nothing) };
             Traversal { chart, cx: self.cx, place, restored }.begin(target);
         }
-        tell_end(self.node(id), &places, self.cx);
+        raise_completion(self.node(id), &places, self.cx);
         self.place.regions.insert(id, places);
     }
 
@@ -111,7 +111,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
         if !node.regions.is_empty() {
             self.exit_regions(id);
         }
-        if node.is_gone_back_to {
+        if node.has_history {
             self.place.left.insert(id, self.place.state);
         }
         self.cx.spy.ask(&EXIT, node.name);
@@ -149,7 +149,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Exits the states from `from` up to, but not including, `source`.
-    fn leave_up_to(&mut self, from: Id, source: Id) {
+    fn exit_up_to(&mut self, from: Id, source: Id) {
         let mut at = from;
         while at != source {
             let Some(parent) = self.exit_to_parent(at) else { return };
@@ -170,7 +170,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Follows initial transitions from an entered state, and makes the last state the active one.
-    fn settle(&mut self, mut at: Id) {
+    fn follow_initial(&mut self, mut at: Id) {
         loop {
             let node = self.node(at);
             self.cx.spy.ask(&INIT, node.name);
@@ -187,33 +187,33 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
             self.exit(source);
             return self.enter(target);
         }
-        let around_target = self.search(target);
-        if around_target == Some(source) {
+        let target_parent = self.search(target);
+        if target_parent == Some(source) {
             return self.enter(target);
         }
-        let around_source = self.search(source);
-        if around_source == around_target {
+        let source_parent = self.search(source);
+        if source_parent == target_parent {
             self.exit(source);
             return self.enter(target);
         }
-        if around_source == Some(target) {
+        if source_parent == Some(target) {
             self.exit(source);
             return;
         }
-        self.go_far(source, around_source, target, around_target);
+        self.go_general(source, source_parent, target, target_parent);
     }
 
     /// The general case, in which the states are neither siblings nor parent and child.
-    fn go_far(&mut self, source: Id, around_source: Option<Id>, target: Id, around_target: Option<Id>) {
+    fn go_general(&mut self, source: Id, source_parent: Option<Id>, target: Id, target_parent: Option<Id>) {
         // Collect the target's ancestors, stopping at the source if it is one of them.
-        let (mut path, mut around) = (vec![target], around_target);
+        let (mut path, mut around) = (vec![target], target_parent);
         while let Some(id) = around.filter(|&id| id != source) {
             path.push(id);
             around = self.search(id);
         }
         if around.is_none() {
             self.exit(source);
-            let mut left = around_source;
+            let mut left = source_parent;
             while let Some(id) = left.filter(|id| !path.contains(id)) {
                 left = self.exit_to_parent(id);
             }

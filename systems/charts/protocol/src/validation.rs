@@ -63,34 +63,34 @@ impl<D, P> Chart<D, P> {
 
     /// The states in which a machine can rest and ignore a signal.
     fn states_ignoring(&self, signal: &str) -> Vec<&'static str> {
-        let mut deaf = Vec::new();
+        let mut ignoring = Vec::new();
         for id in self.ids().filter(|&id| self.node(id).initial.is_none()) {
             // A handler function may handle any signal.
-            let hears = |id| {
+            let handles = |id| {
                 let node = self.node(id);
-                node.function.is_some() || node.rules.iter().any(|(heard, _)| *heard == signal)
+                node.function.is_some() || node.rules.iter().any(|(handlers, _)| *handlers == signal)
             };
-            if self.around(id).any(hears) {
+            if self.ancestors(id).any(handles) {
                 continue;
             }
-            let regions: Vec<_> = self.around(id).flat_map(|id| &self.node(id).regions).collect();
+            let regions: Vec<_> = self.ancestors(id).flat_map(|id| &self.node(id).regions).collect();
             let each: Vec<_> = regions.iter().map(|region| region.states_ignoring(signal)).collect();
             match each.as_slice() {
-                [] => deaf.push(self.node(id).name),
+                [] => ignoring.push(self.node(id).name),
                 each if each.iter().any(Vec::is_empty) => {}
-                each => deaf.extend(each.iter().flatten()),
+                each => ignoring.extend(each.iter().flatten()),
             }
         }
         // Substates share their ancestors' regions, so remove duplicates.
         let mut seen = BTreeSet::new();
-        deaf.retain(|state| seen.insert(*state));
-        deaf
+        ignoring.retain(|state| seen.insert(*state));
+        ignoring
     }
 
     pub(crate) fn check(&self) -> Result<(), ChartError> {
         for id in self.ids() {
             // A chain of ancestors longer than the number of states must contain a cycle.
-            if self.around(id).nth(self.nodes.len()).is_some() {
+            if self.ancestors(id).nth(self.nodes.len()).is_some() {
                 return Err(ChartError::Circle(self.node(id).name));
             }
         }
@@ -120,15 +120,15 @@ impl<D, P> Chart<D, P> {
 
     /// The rules of a state and its ancestors, with the signal that each handles.
     pub(crate) fn handlers(&self, id: Id) -> Vec<(&'static str, Id, usize)> {
-        let mut heard: Vec<(&'static str, Id, usize)> = Vec::new();
-        for at in self.around(id) {
+        let mut handlers: Vec<(&'static str, Id, usize)> = Vec::new();
+        for at in self.ancestors(id) {
             for (nth, (signal, _)) in self.node(at).rules.iter().enumerate() {
-                if heard.iter().all(|(other, ..)| other != signal) {
-                    heard.push((*signal, at, nth));
+                if handlers.iter().all(|(other, ..)| other != signal) {
+                    handlers.push((*signal, at, nth));
                 }
             }
         }
-        heard
+        handlers
     }
 
     /// Returns whether each state can become active.
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_together_is_named() {
+    fn validation_errors_name_the_offending_state() {
         let state = State::new;
         assert_eq!(wrong(vec![state("a"), state("a")]), "duplicate state \"a\"");
         assert_eq!(wrong(vec![state("a").region(region("r", state("a")))]), "duplicate state \"a\"");
@@ -182,10 +182,11 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_hears_is_named_with_the_state() {
-        let hears = |name, signal| State::new(name).on(signal).hook(|_, _| ());
-        let both = State::new("both").region(region("left", hears("a", "A"))).region(region("right", hears("b", "B")));
-        let outer = hears("outer", "OUTER").initial("inner");
+    fn unhandled_signals_are_listed_with_their_states() {
+        let handles = |name, signal| State::new(name).on(signal).hook(|_, _| ());
+        let both =
+            State::new("both").region(region("left", handles("a", "A"))).region(region("right", handles("b", "B")));
+        let outer = handles("outer", "OUTER").initial("inner");
         let chart =
             Chart::build("it").state(both.on("GO").go("outer")).state(outer).state(State::new("inner").within("outer"));
         let chart = chart.begin("both").unwrap();

@@ -9,7 +9,7 @@ mod alarm;
 mod election;
 
 #[test]
-fn a_term_has_one_leader_and_in_the_end_there_is_one_for_all() {
+fn each_term_has_at_most_one_leader_and_the_election_converges() {
     let mut terms = 0;
     for seed in 0..200 {
         let members = election::elect(seed).unwrap();
@@ -25,11 +25,11 @@ fn a_term_has_one_leader_and_in_the_end_there_is_one_for_all() {
         );
         assert_eq!(now.iter().filter(|(state, _)| *state == "leader").count(), 1, "seed {seed}: {now:?}");
     }
-    assert!(terms > 400, "there was little trouble: {terms} leaders");
+    assert!(terms > 400, "the faults caused too few elections: {terms} leaders");
 }
 
 #[test]
-fn an_alarm_rings_as_the_clock_around_it_shows_the_time() {
+fn the_alarm_rings_in_the_clocks_current_display_mode() {
     let lines = alarm::days().unwrap();
     assert_eq!(lines[..2], ["14:30: it rings", "2:30 pm: it rings"]);
     assert_eq!(

@@ -15,7 +15,7 @@ use rumormill_core::Instant;
 type Log = Vec<String>;
 
 /// The numbers of the W3C tests that do not apply, by reason.
-const LEFT_OUT: [(&str, &str); 12] = [
+const EXCLUDED: [(&str, &str); 12] = [
     (
         "data, conditions and actions are Rust here: no data model, no script, no system variables",
         "147 148 149 150 151 152 153 155 156 159 172 173 174 175 176 178 179 183 210 277 278 279 280 286 287 294 298 301 302 303 304
@@ -23,7 +23,7 @@ const LEFT_OUT: [(&str, &str); 12] = [
          452 453 456 457 459 460 487 488 525 527 528 529 550 551 552 557 558 560 561 562 569 578",
     ),
     (
-        "no machine invokes another: they meet on a bus",
+        "machines do not invoke each other: they communicate over a bus",
         "187 215 216 220 223 224 225 226 228 229 230 232 233 234 235 236 237 239 240 241 242 243 244 245 247 250 252 253 276 338 339
          347 422 530 554",
     ),
@@ -34,24 +34,24 @@ const LEFT_OUT: [(&str, &str); 12] = [
     ),
     ("an error is a value, and not an event", "376 378 401 402"),
     ("a rule is for one signal, by its whole name", "399"),
-    ("nothing happens without an event", "419"),
-    ("a chart names where it begins, and nothing is done on that way", "355 412 579"),
-    ("a region's transitions end in it, and none from outside ends there", "403c 413 504 533 576"),
-    ("a region has done all that follows from an event before the next one hears it", "405"),
-    ("actions do not ask in which states the machine is", "409 411"),
-    ("actions on entering and leaving see no event", "318"),
-    ("history is a way to a state, and no state", "580"),
+    ("there are no eventless transitions", "419"),
+    ("initial states are explicit, and initial transitions have no actions", "355 412 579"),
+    ("transitions do not cross the border of a region", "403c 413 504 533 576"),
+    ("each region processes an event to completion before the next region receives it", "405"),
+    ("actions cannot query the active states", "409 411"),
+    ("entry and exit actions do not see the event", "318"),
+    ("history is a kind of transition, not a pseudostate", "580"),
 ];
 
 /// The size of the suite: 159 mandatory automatic tests, 8 manual ones and 33 optional ones.
 const SUITE: usize = 159 + 8 + 33;
 
 #[test]
-fn every_test_of_the_suite_is_here_or_has_a_reason() {
+fn every_w3c_test_is_ported_or_excluded_with_a_reason() {
     let here = include_str!("scxml.rs").lines().filter_map(|line| line.strip_prefix("fn w3c_")?.split('_').next());
-    let left_out = LEFT_OUT.iter().flat_map(|(_, numbers)| numbers.split_whitespace());
+    let left_out = EXCLUDED.iter().flat_map(|(_, numbers)| numbers.split_whitespace());
     let all: Vec<&str> = here.chain(left_out).collect();
-    assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "one is named twice");
+    assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "a test is listed twice");
     assert_eq!(all.len(), SUITE);
 }
 
@@ -95,14 +95,14 @@ fn run(chart: &Chart<Log>, events: &[&'static str]) -> (Log, &'static str) {
 }
 
 #[test]
-fn w3c_144_events_come_in_the_order_in_which_they_were_raised() {
+fn w3c_144_raised_events_are_processed_in_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["foo", "bar"].into_iter().for_each(|signal| cx.post(signal).unwrap());
     let s0 = State::new("s0").enter(raise).on("foo").hook(heard).on("bar").hook(heard);
     assert_eq!(run(&chart("s0", [s0]), &[]).0, ["foo", "bar"]);
 }
 
 #[test]
-fn w3c_158_an_action_does_one_thing_after_the_other() {
+fn w3c_158_an_action_executes_sequentially() {
     let both = |cx: &mut Cx<'_, Log>, _: &Event| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
     let s0 = State::new("s0").on("go").hook(both).on("1").hook(heard).on("2").hook(heard);
     assert_eq!(run(&chart("s0", [s0]), &["go"]).0, ["1", "2"]);
@@ -117,7 +117,7 @@ fn timed(set: impl Fn(&mut Cx<'_, Log>) + Send + Sync + 'static) -> Log {
 }
 
 #[test]
-fn w3c_185_a_delay_is_kept() {
+fn w3c_185_delayed_events_fire_in_time_order() {
     let set = |cx: &mut Cx<'_, Log>| {
         cx.after(Duration::from_millis(500), "event2").unwrap();
         cx.after(Duration::from_millis(100), "event1").unwrap();
@@ -126,7 +126,7 @@ fn w3c_185_a_delay_is_kept() {
 }
 
 #[test]
-fn w3c_186_a_delayed_event_has_what_it_was_sent_with() {
+fn w3c_186_a_delayed_event_keeps_its_original_payload() {
     let set = |cx: &mut Cx<'_, u32, u32>| {
         cx.after(Duration::from_millis(1), Event::new("event1", *cx.data)).unwrap();
         *cx.data += 1;
@@ -141,7 +141,7 @@ fn w3c_186_a_delayed_event_has_what_it_was_sent_with() {
 }
 
 #[test]
-fn w3c_189_what_a_machine_posts_first_comes_before_what_waits() {
+fn w3c_189_internal_events_precede_queued_events() {
     let both = |cx: &mut Cx<'_, Log>, _: &Event| {
         cx.post("external").unwrap();
         cx.post_first("internal").unwrap();
@@ -151,7 +151,7 @@ fn w3c_189_what_a_machine_posts_first_comes_before_what_waits() {
 }
 
 #[test]
-fn w3c_207_nobody_ends_the_timers_of_another_machine() {
+fn w3c_207_a_machine_cannot_cancel_the_timers_of_another() {
     let set = |cx: &mut Cx<'_, Log>| _ = cx.after(Duration::from_millis(1), "foo").unwrap();
     let s0 = State::new("s0").enter(set).on("foo").hook(heard).on("cancel").hook(|cx, _| _ = cx.cancel_all("foo"));
     let chart = chart("s0", [s0]);
@@ -162,7 +162,7 @@ fn w3c_207_nobody_ends_the_timers_of_another_machine() {
 }
 
 #[test]
-fn w3c_208_a_delayed_event_that_is_canceled_does_not_come() {
+fn w3c_208_a_canceled_timer_does_not_fire() {
     let set = |cx: &mut Cx<'_, Log>| {
         let first = cx.after(Duration::from_millis(100), "event1").unwrap();
         cx.after(Duration::from_millis(200), "event2").unwrap();
@@ -172,7 +172,7 @@ fn w3c_208_a_delayed_event_that_is_canceled_does_not_come() {
 }
 
 #[test]
-fn w3c_364_who_enters_a_state_goes_on_to_where_it_begins() {
+fn w3c_364_entering_a_state_enters_its_initial_substate() {
     let states = [
         state("s0").initial("s01"),
         state("s01").within("s0").initial("s0112"),
@@ -183,28 +183,28 @@ fn w3c_364_who_enters_a_state_goes_on_to_where_it_begins() {
 }
 
 #[test]
-fn w3c_372_a_state_hears_of_its_end_after_the_final_one_is_entered() {
+fn w3c_372_the_completion_event_follows_the_final_states_entry_action() {
     let last = State::new("last").within("s0").enter(|cx| note(cx, "entered")).exit(|cx| note(cx, "left")).ends();
     let s0 = State::new("s0").initial("last").on("done.state.s0").run(heard).go("over");
     assert_eq!(run(&chart("s0", [s0, last, State::new("over")]), &[]).0, ["entered", "done.state.s0", "left"]);
 }
 
 #[test]
-fn w3c_375_what_is_raised_on_entering_comes_in_its_order() {
+fn w3c_375_events_raised_on_entry_keep_their_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
     let s1 = State::new("s1").enter(raise).on("1").hook(heard).on("2").hook(heard);
     assert_eq!(run(&chart("s0", [State::new("s0").on("go").go("s1"), s1]), &["go"]).0, ["1", "2"]);
 }
 
 #[test]
-fn w3c_377_what_is_raised_on_leaving_comes_in_its_order() {
+fn w3c_377_events_raised_on_exit_keep_their_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
     let s1 = State::new("s1").on("1").hook(heard).on("2").hook(heard);
     assert_eq!(run(&chart("s0", [State::new("s0").exit(raise).on("go").go("s1"), s1]), &["go"]).0, ["1", "2"]);
 }
 
 /// Returns a chart with two levels of substates in `s0`, and a state `s1` with history transitions to it.
-fn remembering() -> Chart<Log> {
+fn history_chart() -> Chart<Log> {
     let s0 = State::new("s0").initial("s01").on("to s012").go("s012").on("to s022").go("s022").on("leave").go("s1");
     let pair = |name, first| State::new(name).within("s0").initial(first);
     let inner = |name, around| state(name).within(around);
@@ -215,30 +215,30 @@ fn remembering() -> Chart<Log> {
 }
 
 #[test]
-fn w3c_387_who_goes_back_to_where_it_never_was_begins_there() {
-    assert_eq!(run(&remembering(), &["back"]).1, "s011");
-    assert_eq!(run(&remembering(), &["back deep"]).1, "s011");
+fn w3c_387_an_empty_history_enters_the_initial_state() {
+    assert_eq!(run(&history_chart(), &["back"]).1, "s011");
+    assert_eq!(run(&history_chart(), &["back deep"]).1, "s011");
 }
 
 #[test]
-fn w3c_388_who_goes_back_comes_to_where_it_was() {
-    let there = |state, back| run(&remembering(), &["back", state, "leave", back]).1;
+fn w3c_388_history_restores_the_last_active_state() {
+    let there = |state, back| run(&history_chart(), &["back", state, "leave", back]).1;
     assert_eq!((there("to s012", "back deep"), there("to s012", "back")), ("s012", "s011"));
     assert_eq!((there("to s022", "back deep"), there("to s022", "back")), ("s022", "s021"));
     assert_eq!(
-        run(&remembering(), &["back", "to s022", "leave", "back", "leave", "back deep"]).1,
+        run(&history_chart(), &["back", "to s022", "leave", "back", "leave", "back deep"]).1,
         "s021",
         "the last time counts"
     );
 }
 
 #[test]
-fn w3c_396_an_action_sees_the_name_that_led_to_it() {
+fn w3c_396_an_action_sees_the_name_of_its_event() {
     assert_eq!(run(&chart("s0", [State::new("s0").on("foo").hook(heard)]), &["foo", "bar"]).0, ["foo"]);
 }
 
 #[test]
-fn w3c_403a_the_innermost_state_comes_first_and_in_it_the_first_rule() {
+fn w3c_403a_the_first_enabled_rule_of_the_innermost_state_wins() {
     let s0 = State::new("s0").initial("s01").on("event1").hook(never).on("event2").go("pass");
     let s01 = State::new("s01").within("s0").on("event1").go("s02").on("event1").hook(never);
     let s02 = State::new("s02").within("s0").on("event2").when(|_, _| false).hook(never);
@@ -246,7 +246,7 @@ fn w3c_403a_the_innermost_state_comes_first_and_in_it_the_first_rule() {
 }
 
 #[test]
-fn w3c_403b_what_two_regions_leave_to_their_state_is_done_once() {
+fn w3c_403b_an_event_that_no_region_handles_reaches_their_state_once() {
     let p0 = State::new("p0").within("s0").region(region("a", "A")).region(region("b", "B")).on("event1").hook(heard);
     let s0 = State::new("s0").initial("p0").on("event1").hook(never);
     let (log, _) = run(&chart("s0", [s0, p0]), &["event1"]);
@@ -254,34 +254,34 @@ fn w3c_403b_what_two_regions_leave_to_their_state_is_done_once() {
 }
 
 #[test]
-fn w3c_404_states_are_left_from_the_inside_out_and_the_last_region_first() {
+fn w3c_404_states_are_exited_innermost_first_and_regions_in_reverse_order() {
     let p = state("p").region(region("a", "A")).region(region("b", "B")).on("go").run(heard).go("s");
     assert_eq!(run(&chart("p", [p, state("s")]), &["go"]).0[3..], ["go", "-b1", "-a1", "-p", "s"]);
 }
 
 #[test]
-fn w3c_406_states_are_entered_from_the_outside_in_and_the_first_region_first() {
+fn w3c_406_states_are_entered_outermost_first_and_regions_in_order() {
     let p = state("p").region(region("a", "A")).region(region("b", "B"));
     let s = State::new("s").on("go").run(heard).go("p");
     assert_eq!(run(&chart("s", [s, p]), &["go"]).0, ["go", "p", "a1", "b1"]);
 }
 
 #[test]
-fn w3c_407_something_is_done_on_leaving() {
+fn w3c_407_the_exit_action_runs() {
     assert_eq!(run(&chart("s0", [state("s0").on("go").go("s1"), state("s1")]), &["go"]).0, ["s0", "-s0", "s1"]);
 }
 
 #[test]
-fn w3c_415_a_machine_has_ended_in_a_final_state_that_lies_in_no_other() {
+fn w3c_415_a_top_level_final_state_ends_the_machine() {
     let chart = chart("s0", [State::new("s0").on("go").go("last"), State::new("last").ends()]);
     let mut machine = Machine::start(&chart, Log::new());
     assert!(!machine.has_ended());
     machine.handle("go");
-    assert!(machine.has_ended() && !machine.step(), "nobody is told");
+    assert!(machine.has_ended() && !machine.step(), "no completion event is raised");
 }
 
 #[test]
-fn w3c_416_a_state_hears_when_what_is_in_it_has_ended() {
+fn w3c_416_a_final_substate_raises_its_parents_completion_event() {
     let [s0, s1] = [State::new("s0").initial("s1"), State::new("s1").within("s0").initial("s11")];
     let s11 = State::new("s11").within("s1").on("go").go("s12");
     let states =
@@ -290,7 +290,7 @@ fn w3c_416_a_state_hears_when_what_is_in_it_has_ended() {
 }
 
 #[test]
-fn w3c_417_a_state_hears_when_all_its_regions_have_ended() {
+fn w3c_417_a_state_completes_when_all_its_regions_have_completed() {
     let p = State::new("p").region(region("a", "A")).region(region("b", "B")).on("done.state.p").go("pass");
     let chart = chart("p", [p, State::new("pass")]);
     assert_eq!(run(&chart, &["A"]).1, "p");
@@ -298,7 +298,7 @@ fn w3c_417_a_state_hears_when_all_its_regions_have_ended() {
 }
 
 #[test]
-fn w3c_421_what_a_machine_posts_first_goes_on_until_something_is_done_with_it() {
+fn w3c_421_internal_events_are_consumed_until_one_triggers_a_transition() {
     let raise = |cx: &mut Cx<'_, Log>, _: &Event| {
         cx.post("external").unwrap();
         ["internal3", "internal2", "internal1"].into_iter().for_each(|signal| cx.post_first(signal).unwrap());
@@ -308,30 +308,30 @@ fn w3c_421_what_a_machine_posts_first_goes_on_until_something_is_done_with_it() 
 }
 
 #[test]
-fn w3c_423_events_that_nobody_hears_are_passed_over() {
+fn w3c_423_unhandled_events_are_discarded() {
     assert_eq!(run(&chart("s0", [State::new("s0").on("two").go("s1"), State::new("s1")]), &["one", "two"]).1, "s1");
 }
 
 #[test]
-fn w3c_503_who_goes_nowhere_is_not_left() {
+fn w3c_503_an_internal_transition_does_not_exit_its_state() {
     let s0 = state("s0").on("foo").hook(heard).on("bar").go("s1");
     assert_eq!(run(&chart("s0", [s0, state("s1")]), &["foo", "bar"]).0, ["s0", "foo", "-s0", "s1"]);
 }
 
 #[test]
-fn w3c_505_a_state_is_not_left_when_the_target_lies_in_it() {
+fn w3c_505_a_transition_to_a_substate_does_not_exit_its_source() {
     let states = [state("s1").initial("s11").on("foo").go("s11"), state("s11").within("s1")];
     assert_eq!(run(&chart("s1", states), &["foo"]).0, ["s1", "s11", "-s11", "s11"]);
 }
 
 #[test]
-fn w3c_506_a_state_that_goes_to_itself_is_left() {
+fn w3c_506_a_self_transition_exits_and_reenters_its_state() {
     let states = [state("s1").initial("s11").on("foo").go("s1"), state("s11").within("s1")];
     assert_eq!(run(&chart("s1", states), &["foo"]).0, ["s1", "s11", "-s11", "-s1", "s1", "s11"]);
 }
 
 #[test]
-fn w3c_570_each_region_tells_of_its_end_before_the_state_hears_of_all() {
+fn w3c_570_completion_events_of_regions_precede_that_of_their_state() {
     let p0 = State::new("p0").region(region("a", "A")).region(region("b", "B"));
     let p0 = p0.on("done.state.a").hook(heard).on("done.state.b").hook(heard).on("done.state.p0").hook(heard);
     let (log, _) = run(&chart("p0", [p0]), &["A", "B"]);
@@ -340,7 +340,7 @@ fn w3c_570_each_region_tells_of_its_end_before_the_state_hears_of_all() {
 }
 
 #[test]
-fn who_goes_back_deep_finds_its_regions_as_they_were() {
+fn deep_history_restores_regions() {
     let p = State::new("p").region(region("a", "A")).region(region("b", "B")).on("leave").go("s");
     let s = State::new("s").on("back deep").go_back_deep("p").on("back").go_back("p");
     let chart = chart("p", [p, s]);
@@ -349,7 +349,7 @@ fn who_goes_back_deep_finds_its_regions_as_they_were() {
 }
 
 #[test]
-fn who_goes_back_finds_a_state_as_it_was_left_just_now() {
+fn a_history_transition_sees_the_exit_that_it_causes() {
     let top = state("top").initial("work").on("again").go_back("work");
     let work = state("work").within("top").initial("a").on("self").go_back("work");
     let [a, b] = [("a", "b"), ("b", "a")].map(|(name, other)| state(name).within("work").on("other").go(other));

@@ -95,7 +95,7 @@ fn act(machine: &mut Machine<Notes, u32>, acts: &[Act], now: &mut Instant) -> Ve
 
 proptest! {
     #[test]
-    fn it_goes_on_as_if_nothing_had_been(before in acts(), after in acts()) {
+    fn a_restored_machine_behaves_like_the_original(before in acts(), after in acts()) {
         let (chart, mut now) = (chart(), Instant::ZERO);
         let mut machine = Machine::named(&chart, "it", Notes::default());
         act(&mut machine, &before, &mut now);
@@ -111,7 +111,7 @@ proptest! {
 
     /// A corrupt snapshot is either rejected or yields a machine that runs without panicking.
     #[test]
-    fn a_wrong_snapshot_does_no_harm(before in acts(), after in acts(), at: prop::sample::Index, with: prop::sample::Index) {
+    fn a_corrupt_snapshot_does_not_cause_a_panic(before in acts(), after in acts(), at: prop::sample::Index, with: prop::sample::Index) {
         let (chart, mut now) = (chart(), Instant::ZERO);
         let mut machine = Machine::named(&chart, "it", Notes::default());
         act(&mut machine, &before, &mut now);
@@ -140,7 +140,7 @@ fn gather<'a>(value: &'a mut Value, leaves: &mut Vec<&'a mut Value>) {
 }
 
 #[test]
-fn timers_are_as_far_ahead_as_they_were() {
+fn shifting_a_snapshot_keeps_each_timers_remaining_time() {
     let chart = chart();
     let mut machine = Machine::start(&chart, Notes::default());
     machine.handle(Event::new("SET", 0));
@@ -151,7 +151,7 @@ fn timers_are_as_far_ahead_as_they_were() {
 }
 
 #[test]
-fn a_chart_that_does_not_fit_says_why() {
+fn restoring_into_a_mismatched_chart_reports_the_reason() {
     let refused =
         |chart: &Chart<(), ()>, snapshot: &Snapshot<(), ()>| Machine::restore(chart, snapshot.clone()).unwrap_err();
     let one = |name, state| Chart::build(name).state(State::new(state)).begin(state).unwrap();

@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_peers_did_is_added_to_what_is_published() {
+    fn observed_transitions_are_added_to_the_published_chart() {
         let did = Chart::new("it", "a").state("a").state("b").transition("a", "b", "GO").transition("b", "a", "BACK");
         let mut seen = SeenChart::default();
         seen.publish(&did);

@@ -11,7 +11,7 @@ use rumormill_mesh::{
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::common::{Rabbit, hear, is_here};
+use crate::common::{Rabbit, is_connected, wait_for_event};
 
 /// A chart that adds up the numbers that it receives, and publishes each total under `shop.total`.
 fn counter() -> Chart<u64, Value> {
@@ -27,8 +27,8 @@ fn counter() -> Chart<u64, Value> {
         .unwrap()
 }
 
-fn total(heard: ListenerEvent) -> Option<u64> {
-    match heard {
+fn total(incoming: ListenerEvent) -> Option<u64> {
+    match incoming {
         ListenerEvent::Said(Message::Event { signal, payload, .. }, _) if signal == "TOTAL" => payload.as_u64(),
         _ => None,
     }
@@ -37,14 +37,14 @@ fn total(heard: ListenerEvent) -> Option<u64> {
 /// Returns the last total once no more arrive.
 async fn settled(totals: &mut Listener) -> u64 {
     let mut last = 0;
-    while let Ok(next) = timeout(Duration::from_millis(500), hear(totals, total)).await {
+    while let Ok(next) = timeout(Duration::from_millis(500), wait_for_event(totals, total)).await {
         last = next;
     }
     last
 }
 
 #[tokio::test]
-async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
+async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
     let (Some(mut rabbit), Some(far)) = tokio::join!(Rabbit::start(), Rabbit::start()) else { return };
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let listen =
@@ -55,7 +55,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     let mut stranger = listen(Network::Mesh, "strange", &snoop);
     let mut far_totals = Listener::start(far.broker(), Network::Mesh, "*.total", mesh.clone());
     for listener in [&mut totals, &mut trace, &mut spy, &mut stranger, &mut far_totals] {
-        hear(listener, is_here).await;
+        wait_for_event(listener, is_connected).await;
     }
 
     let mut settings = Settings::new("till", Brokers::new(rabbit.broker(), [far.broker()]), "shop.till", mesh.clone());
@@ -72,7 +72,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
         publisher.publish_stamped(key, &said, Some(&stamp)).await;
     };
     // Retry until the node has subscribed, because earlier messages are discarded.
-    let first = hear(&mut spy, |heard| match heard {
+    let first = wait_for_event(&mut spy, |incoming| match incoming {
         ListenerEvent::Said(Message::Text(line), _) => Some(Line::read(Network::Spy, &line)),
         _ => None,
     });
@@ -80,38 +80,38 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     let mut before = None;
     for _ in 0..100 {
         add("shop.till", 1).await;
-        before = timeout(Duration::from_millis(200), hear(&mut totals, total)).await.ok();
+        before = timeout(Duration::from_millis(200), wait_for_event(&mut totals, total)).await.ok();
         if before.is_some() {
             break;
         }
     }
-    let before = before.expect("the node hears nothing").max(settled(&mut totals).await);
+    let before = before.expect("the node never responded").max(settled(&mut totals).await);
     add("shop.till", 10).await;
-    assert_eq!(settled(&mut totals).await, before + 10, "it counts once what comes twice");
+    assert_eq!(settled(&mut totals).await, before + 10, "a duplicate is counted once");
 
     add("strange", 1).await;
     // A listener with another key rejects each of the two copies once, and neither is redelivered.
-    let is_refused = |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(());
+    let is_refused = |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(());
     for _ in 0..2 {
-        hear(&mut stranger, is_refused).await;
+        wait_for_event(&mut stranger, is_refused).await;
     }
-    assert!(timeout(Duration::from_secs(1), hear(&mut stranger, is_refused)).await.is_err());
+    assert!(timeout(Duration::from_secs(1), wait_for_event(&mut stranger, is_refused)).await.is_err());
 
     rabbit.end();
-    hear(&mut totals, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;
+    wait_for_event(&mut totals, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;
     add("shop.till", 1_000).await;
     // A listener at the other broker still receives messages immediately.
     node.post("ADD", json!(100)).await;
-    hear(&mut far_totals, |heard| total(heard).filter(|total| *total == before + 110)).await;
+    wait_for_event(&mut far_totals, |incoming| total(incoming).filter(|total| *total == before + 110)).await;
     rabbit.begin().await;
-    hear(&mut totals, is_here).await;
+    wait_for_event(&mut totals, is_connected).await;
     // After the restart, the first broker's listeners catch up, and the node counts its message once.
-    hear(&mut totals, |heard| total(heard).filter(|total| *total == before + 110)).await;
-    let all = hear(&mut totals, |heard| total(heard).filter(|total| *total > 1_000)).await;
+    wait_for_event(&mut totals, |incoming| total(incoming).filter(|total| *total == before + 110)).await;
+    let all = wait_for_event(&mut totals, |incoming| total(incoming).filter(|total| *total > 1_000)).await;
     assert_eq!(all.max(settled(&mut totals).await), before + 1_110);
 
     node.post("STOP", Value::Null).await;
-    let stopped = hear(&mut trace, |heard| match heard {
+    let stopped = wait_for_event(&mut trace, |incoming| match incoming {
         ListenerEvent::Said(Message::Text(line), _) => {
             Some(Line::read(Network::Trace, &line)).filter(|line| line.signal() == Some("STOP"))
         }
@@ -123,7 +123,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
 
 /// A chart keeps running when its snoop queues are full.
 #[tokio::test]
-async fn a_chart_goes_on_without_a_broker_though_it_is_to_tell_everything() {
+async fn an_unreachable_broker_does_not_block_a_chart_with_snooping_enabled() {
     let keys: Keys = Keys::generate().parse().unwrap();
     let nowhere: Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
     let mut settings = Settings::new("lonely", nowhere, "lonely", keys.clone());
@@ -139,7 +139,7 @@ async fn a_chart_goes_on_without_a_broker_though_it_is_to_tell_everything() {
         node.post("STOP", Value::Null).await;
         state.wait_for(|state| *state == "stopped").await.unwrap();
     };
-    timeout(Duration::from_secs(20), stopped).await.expect("it is held up");
+    timeout(Duration::from_secs(20), stopped).await.expect("the chart is blocked");
 }
 
 #[tokio::test]

@@ -7,22 +7,22 @@ use rumormill_mesh::{Listener, ListenerEvent};
 use tokio::time::timeout;
 
 /// Waits for the first event that `wanted` accepts.
-pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(ListenerEvent) -> Option<T>) -> T {
-    let heard = async {
+pub async fn wait_for_event<T>(listener: &mut Listener, mut wanted: impl FnMut(ListenerEvent) -> Option<T>) -> T {
+    let incoming = async {
         loop {
-            let heard = listener.next().await.unwrap();
-            if let ListenerEvent::Away(error) = &heard {
+            let incoming = listener.next().await.unwrap();
+            if let ListenerEvent::Away(error) = &incoming {
                 eprintln!("{error}");
             }
-            if let Some(found) = wanted(heard) {
+            if let Some(found) = wanted(incoming) {
                 return found;
             }
         }
     };
-    timeout(Duration::from_secs(30), heard).await.expect("nobody says it")
+    timeout(Duration::from_secs(30), incoming).await.expect("timed out waiting for the event")
 }
 
 /// Accepts the event that reports a connection.
-pub fn is_here(heard: ListenerEvent) -> Option<()> {
-    (heard == ListenerEvent::Here).then_some(())
+pub fn is_connected(incoming: ListenerEvent) -> Option<()> {
+    (incoming == ListenerEvent::Here).then_some(())
 }

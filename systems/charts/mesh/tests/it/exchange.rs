@@ -28,7 +28,7 @@ fn simulation(seed: u64) -> Simulation<Exchange> {
 }
 
 #[test]
-fn one_other_is_enough_to_know_all() {
+fn peers_discover_each_other_from_a_ring_and_after_restarts() {
     for seed in 1..=30 {
         let mut simulation = simulation(seed);
         let know_all = |simulation: &Simulation<Exchange>| {
@@ -59,7 +59,7 @@ fn peer(number: u64, others: &[u64]) -> TestPeer<Exchange> {
 
 /// Delivers messages until none are in flight. Returns the publications that arrived, with their subscribers.
 fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<Exchange>>) -> Vec<(u64, Letter)> {
-    let (mut open, mut heard) = (vec![(from, effects)], Vec::new());
+    let (mut open, mut incoming) = (vec![(from, effects)], Vec::new());
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             match effect {
@@ -67,36 +67,36 @@ fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<
                     let (by, to) = (peers[from].me, to.0 as usize - 1);
                     open.push((to, peers[to].message(by, message)));
                 }
-                Effect::Indicate(Indication::Heard { letter, .. }) => heard.push((peers[from].me.0, letter)),
+                Effect::Indicate(Indication::Heard { letter, .. }) => incoming.push((peers[from].me.0, letter)),
                 _ => {}
             }
         }
     }
-    heard.sort_by_key(|(peer, _)| *peer);
-    heard
+    incoming.sort_by_key(|(peer, _)| *peer);
+    incoming
 }
 
 #[test]
-fn who_hears_a_key_gets_what_is_said_under_it() {
+fn a_message_reaches_exactly_the_subscribers_of_its_key() {
     let mut peers = [peer(1, &[]), peer(2, &[1]), peer(3, &[1])];
     for place in [1, 2] {
         let effects = peers[place].timer(());
         deliver(&mut peers, place, effects);
     }
     let topic = |network, pattern: &str| Topic { network, pattern: pattern.into() };
-    for (place, heard) in [(0, topic(0, "a.*")), (1, topic(0, "#.b")), (2, topic(1, "#"))] {
-        let effects = peers[place].request(Request::Hear(heard));
+    for (place, incoming) in [(0, topic(0, "a.*")), (1, topic(0, "#.b")), (2, topic(1, "#"))] {
+        let effects = peers[place].request(Request::Hear(incoming));
         deliver(&mut peers, place, effects);
     }
     let say = |peers: &mut [TestPeer<Exchange>], by: usize, network, key: &str| -> Vec<u64> {
         let letter = Letter { network, key: key.into(), body: b"GO".to_vec() };
         let effects = peers[by].request(Request::Say(letter.clone()));
-        let heard = deliver(peers, by, effects);
-        assert!(heard.iter().all(|(_, got)| *got == letter));
-        heard.into_iter().map(|(peer, _)| peer).collect()
+        let incoming = deliver(peers, by, effects);
+        assert!(incoming.iter().all(|(_, got)| *got == letter));
+        incoming.into_iter().map(|(peer, _)| peer).collect()
     };
     assert_eq!(say(&mut peers, 2, 0, "a.b"), [1, 2]);
-    assert_eq!(say(&mut peers, 0, 0, "a.c"), [1], "also who says it");
+    assert_eq!(say(&mut peers, 0, 0, "a.c"), [1], "the publisher receives its own message");
     assert_eq!((say(&mut peers, 0, 0, "c"), say(&mut peers, 0, 1, "c")), (vec![], vec![3]));
     let effects = peers[1].request(Request::Ignore(topic(0, "#.b")));
     deliver(&mut peers, 1, effects);
@@ -104,7 +104,7 @@ fn who_hears_a_key_gets_what_is_said_under_it() {
 }
 
 #[test]
-fn who_says_more_than_others_take_is_told_how_far_they_are() {
+fn acknowledgements_advance_the_publishers_window() {
     let mut peers = [peer(1, &[]), peer(2, &[1])];
     let effects = peers[1].timer(());
     deliver(&mut peers, 1, effects);
@@ -148,7 +148,7 @@ fn who_says_more_than_others_take_is_told_how_far_they_are() {
 }
 
 #[test]
-fn nobody_believes_too_much() {
+fn oversized_messages_are_rejected() {
     let mut one = peer(1, &[]);
     let topics = vec![Topic { network: 0, pattern: "#".into() }; TOPICS_MAX + 1];
     let effects = one.message(PeerId(2), Message::Hello { version: 1, topics, seen: 0, asks: false });

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Opens the links of a separate program, and returns them with their folder.
 async fn program(others: &[Contact]) -> (Links, TempDir) {
@@ -20,9 +20,9 @@ async fn program(others: &[Contact]) -> (Links, TempDir) {
     (links, folder)
 }
 
-async fn until_there_are(links: &Links, others: usize) {
+async fn wait_for_peers(links: &Links, others: usize) {
     let mut count = links.others();
-    timeout(PATIENCE, count.wait_for(|count| *count == others)).await.expect("not all are there").unwrap();
+    timeout(TIMEOUT, count.wait_for(|count| *count == others)).await.expect("timed out waiting for peers").unwrap();
 }
 
 /// A chart that publishes each payload twice over, under `doubled`.
@@ -35,12 +35,12 @@ fn doubler() -> Chart<(), Value> {
 }
 
 /// Waits for the next event.
-async fn hear(listener: &mut Listener) -> ListenerEvent {
-    timeout(PATIENCE, listener.next()).await.expect("nobody says anything").unwrap()
+async fn wait_for_event(listener: &mut Listener) -> ListenerEvent {
+    timeout(TIMEOUT, listener.next()).await.expect("timed out waiting for an event").unwrap()
 }
 
 #[tokio::test]
-async fn charts_talk_and_are_looked_at_without_a_broker() {
+async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
     let [mesh, snoop]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
@@ -50,22 +50,24 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
     let mut stranger = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
     let mut spy = Listener::start(second.clone(), Network::Spy, Network::Spy.key(), snoop.clone());
     for listener in [&mut doubled, &mut stranger, &mut spy] {
-        assert_eq!(hear(listener).await, ListenerEvent::Here);
+        assert_eq!(wait_for_event(listener).await, ListenerEvent::Here);
     }
     for links in [&first, &second, &third] {
-        until_there_are(links, 2).await;
+        wait_for_peers(links, 2).await;
     }
 
     let mut settings = Settings::new("doubler", first.clone(), "double", mesh.clone());
     settings.spy = Some(snoop);
     let _node = NetworkedChart::start(&doubler(), (), settings);
-    let ListenerEvent::Said(Message::Text(line), _) = hear(&mut spy).await else { panic!("there is no line") };
+    let ListenerEvent::Said(Message::Text(line), _) = wait_for_event(&mut spy).await else {
+        panic!("there is no line")
+    };
     assert_eq!(Line::read(Network::Spy, &line).text, "doubler START");
 
     let publisher = Publisher::start(third.clone(), Network::Mesh, mesh.clone());
     let ask = |payload: Value| Message::Event { from: String::new(), signal: "DOUBLE".into(), payload };
     // Retry until the chart's subscription has spread, because earlier messages are discarded.
-    while timeout(Duration::from_millis(200), hear(&mut doubled)).await.is_err() {
+    while timeout(Duration::from_millis(200), wait_for_event(&mut doubled)).await.is_err() {
         publisher.publish("double", &ask(json!("?"))).await;
     }
     for (time, payload) in (1..).zip([Value::Null, json!("text"), json!([1, [2, [3.5]]]), json!("x".repeat(10_000))]) {
@@ -74,7 +76,7 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
         let right = json!([payload, payload]);
         let said = loop {
             // Responses to the retries may still arrive.
-            match hear(&mut doubled).await {
+            match wait_for_event(&mut doubled).await {
                 ListenerEvent::Said(Message::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
                 _ => {}
             }
@@ -84,22 +86,22 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
     }
     // A listener with another key rejects the message once.
     publisher.publish("strange", &ask(Value::Null)).await;
-    assert!(matches!(hear(&mut stranger).await, ListenerEvent::Refused(_)));
+    assert!(matches!(wait_for_event(&mut stranger).await, ListenerEvent::Refused(_)));
     assert!(timeout(Duration::from_millis(500), stranger.next()).await.is_err());
 
     // A program can leave without blocking the others, and a new one can publish immediately.
     drop((publisher, third));
-    until_there_are(&first, 1).await;
+    wait_for_peers(&first, 1).await;
     let (fourth, _four) = program(&[second.contact()]).await;
-    until_there_are(&fourth, 2).await;
+    wait_for_peers(&fourth, 2).await;
     Publisher::start(fourth.clone(), Network::Mesh, mesh).publish("double", &ask(json!(4))).await;
-    while !matches!(hear(&mut doubled).await, ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == json!([4, 4]))
+    while !matches!(wait_for_event(&mut doubled).await, ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == json!([4, 4]))
     {
     }
 }
 
 #[tokio::test]
-async fn who_comes_late_sees_a_chart_at_rest() {
+async fn a_late_observer_receives_the_descriptor_of_an_idle_chart() {
     let (first, _one) = program(&[]).await;
     let (second, _two) = program(&[first.contact()]).await;
     let keys: Keys = Keys::generate().parse().unwrap();
@@ -114,7 +116,7 @@ async fn who_comes_late_sees_a_chart_at_rest() {
             }
         }
     };
-    let (descriptor, stamp) = timeout(PATIENCE, descriptor).await.unwrap();
+    let (descriptor, stamp) = timeout(TIMEOUT, descriptor).await.unwrap();
     let state = descriptor.chart.states.first().map(|state| &*state.name);
     assert_eq!((stamp.by.as_str(), Some(&*descriptor.state)), ("doubler", state));
     assert_eq!(stamp.chart.as_deref(), Some(&*descriptor.chart.name));

@@ -10,7 +10,7 @@ use rumormill_mesh::{Broker, Keys, Listener, ListenerEvent, Message, Network, Pu
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
-use crate::common::{Rabbit, hear, is_here};
+use crate::common::{Rabbit, is_connected, wait_for_event};
 use crate::rabbit::free_port;
 
 fn control(rabbit: &Rabbit, arguments: &str) -> Vec<u8> {
@@ -19,9 +19,13 @@ fn control(rabbit: &Rabbit, arguments: &str) -> Vec<u8> {
     output.stdout
 }
 
-async fn why_away(url: String, keys: &Keys) -> String {
+async fn disconnect_reason(url: String, keys: &Keys) -> String {
     let mut listener = Listener::start(url.parse::<Broker>().unwrap(), Network::Mesh, "#", keys.clone());
-    hear(&mut listener, |heard| if let ListenerEvent::Away(why) = heard { Some(why.to_string()) } else { None }).await
+    wait_for_event(
+        &mut listener,
+        |incoming| if let ListenerEvent::Away(why) = incoming { Some(why.to_string()) } else { None },
+    )
+    .await
 }
 
 /// Publishes until the listener receives it.
@@ -33,8 +37,8 @@ async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str
             sleep(Duration::from_millis(200)).await;
         }
     };
-    let is_it = |heard| matches!(heard, ListenerEvent::Said(said, _) if said == message).then_some(());
-    tokio::select! { () = publish => {}, () = hear(listener, is_it) => {} }
+    let is_it = |incoming| matches!(incoming, ListenerEvent::Said(said, _) if said == message).then_some(());
+    tokio::select! { () = publish => {}, () = wait_for_event(listener, is_it) => {} }
 }
 
 #[tokio::test]
@@ -57,10 +61,10 @@ async fn clients_recover_from_an_operators_changes_or_say_what_is_wrong() {
     control(&rabbit, "add_user bob secret");
     control(&rabbit, "set_permissions bob ^$ ^$ ^$");
     let (password, permission, host, certificate) = tokio::join!(
-        why_away(format!("amqp://bob:wrong@127.0.0.1:{port}"), &keys),
-        why_away(format!("amqp://bob:secret@127.0.0.1:{port}"), &keys),
-        why_away(format!("amqp://bob:secret@127.0.0.1:{port}/shop"), &keys),
-        why_away(format!("amqps://guest:guest@127.0.0.1:{tls}"), &keys),
+        disconnect_reason(format!("amqp://bob:wrong@127.0.0.1:{port}"), &keys),
+        disconnect_reason(format!("amqp://bob:secret@127.0.0.1:{port}"), &keys),
+        disconnect_reason(format!("amqp://bob:secret@127.0.0.1:{port}/shop"), &keys),
+        disconnect_reason(format!("amqps://guest:guest@127.0.0.1:{tls}"), &keys),
     );
     assert!(password.ends_with("check the password of the user \"bob\""), "{password}");
     assert!(
@@ -73,7 +77,7 @@ async fn clients_recover_from_an_operators_changes_or_say_what_is_wrong() {
     let broker: Broker =
         format!("amqps://guest:guest@127.0.0.1:{tls}?cacertfile={at}/cert&heartbeat=30").parse().unwrap();
     let mut listener = Listener::start(broker.clone(), Network::Mesh, "#", keys.clone());
-    hear(&mut listener, is_here).await;
+    wait_for_event(&mut listener, is_connected).await;
     let publisher = Publisher::start(broker, Network::Mesh, keys);
     gets_through(&publisher, &mut listener, "over TLS").await;
 
@@ -89,7 +93,7 @@ async fn clients_recover_from_an_operators_changes_or_say_what_is_wrong() {
 
     let stranger = Publisher::start(rabbit.broker(), Network::Mesh, Keys::generate().parse().unwrap());
     stranger.publish("wrong.key", &Message::Text("x".into())).await;
-    hear(&mut listener, |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(())).await;
+    wait_for_event(&mut listener, |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(())).await;
     assert_eq!(listener.refused_key(), "wrong.key");
 
     control(&rabbit, "set_vm_memory_high_watermark 0");

@@ -15,22 +15,22 @@ use tempfile::TempDir;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, timeout};
 
-use crate::common::{Rabbit, hear, is_here};
+use crate::common::{Rabbit, is_connected, wait_for_event};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const ROUNDS: usize = 20;
 
 /// Keys of the mesh, the trace and the spy.
-type Three = [String; 3];
+type NetworkKeys = [String; 3];
 
 /// A Python chart and its output.
-struct Snake {
+struct PythonChart {
     child: Child,
     printed: UnboundedReceiver<String>,
     _folder: TempDir,
 }
 
-impl Snake {
+impl PythonChart {
     /// Returns a Python interpreter that has miros-rabbitmq, if there is one.
     fn python() -> Option<PathBuf> {
         let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
@@ -44,18 +44,18 @@ impl Snake {
     }
 
     /// Starts the chart. About one start in seven hangs and is retried.
-    async fn start(python: &Path, port: u16, keys: &Three) -> Self {
+    async fn start(python: &Path, port: u16, keys: &NetworkKeys) -> Self {
         for _ in 0..8 {
-            let mut snake = Self::spawn(python, port, keys);
-            if timeout(Duration::from_secs(10), snake.prints(&["STARTED"])).await.is_ok() {
-                return snake;
+            let mut python_chart = Self::spawn(python, port, keys);
+            if timeout(Duration::from_secs(10), python_chart.prints(&["STARTED"])).await.is_ok() {
+                return python_chart;
             }
             eprintln!("Python hangs: it is started again");
         }
         panic!("Python does not start");
     }
 
-    fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &Three) -> Self {
+    fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &NetworkKeys) -> Self {
         let folder = tempfile::tempdir().unwrap();
         // A broker cache, so that it scans for no others, and one host that it probes.
         let known = json!({"addresses": ["127.0.0.1"], "amqp_urls": [], "time_out_in_minutes": 30});
@@ -86,15 +86,15 @@ impl Snake {
     async fn prints(&mut self, wanted: &[&str]) {
         let mut missing = wanted.to_vec();
         while !missing.is_empty() {
-            let line = timeout(PATIENCE, self.printed.recv()).await;
+            let line = timeout(TIMEOUT, self.printed.recv()).await;
             let line = line.unwrap_or_else(|_| panic!("Python does not print {missing:?}")).expect("Python has ended");
-            assert!(!line.contains("Alien"), "it takes us for somebody else: {line}");
+            assert!(!line.contains("Alien"), "Python does not recognize the sender: {line}");
             missing.retain(|part| !line.contains(part));
         }
     }
 }
 
-impl Drop for Snake {
+impl Drop for PythonChart {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -118,10 +118,10 @@ fn asker() -> Chart<UnboundedSender<Value>, Value> {
 }
 
 /// Retries until the chart has subscribed, because Python's earlier responses are discarded.
-async fn until_there(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>) {
+async fn wait_until_subscribed(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>) {
     let begun = Instant::now();
     while timeout(Duration::from_millis(500), answers.recv()).await.is_err() {
-        assert!(begun.elapsed() < PATIENCE, "Python does not answer");
+        assert!(begun.elapsed() < TIMEOUT, "Python does not answer");
         node.post("ASK", json!("?")).await;
     }
     while timeout(Duration::from_millis(500), answers.recv()).await.is_ok() {}
@@ -130,19 +130,19 @@ async fn until_there(node: &NetworkedChart, answers: &mut UnboundedReceiver<Valu
 /// Asserts that Python echoes a payload.
 async fn ask(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>, payload: Value) {
     node.post("ASK", payload.clone()).await;
-    let answer = timeout(PATIENCE, answers.recv()).await.expect("Python does not answer").unwrap();
+    let answer = timeout(TIMEOUT, answers.recv()).await.expect("Python does not answer").unwrap();
     assert!(answer == payload, "{answer} is not {payload}");
 }
 
 /// Returns the named chart's next line that contains `part`.
 async fn line(listener: &mut Listener, network: Network, name: &str, part: &str) -> Line {
-    let wanted = |heard| match heard {
+    let wanted = |incoming| match incoming {
         ListenerEvent::Said(Message::Text(text), _) => {
             Some(Line::read(network, &text)).filter(|line| line.name == name && line.text.contains(part))
         }
         _ => None,
     };
-    hear(listener, wanted).await
+    wait_for_event(listener, wanted).await
 }
 
 /// Runs a `rabbitmqctl` listing, and returns its rows.
@@ -177,24 +177,24 @@ fn compare_objects(rabbit: &Rabbit) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
-    let Some(python) = Snake::python() else { return };
+async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
+    let Some(python) = PythonChart::python() else { return };
     let Some(mut rabbit) = Rabbit::start().await else { return };
-    let texts: Three = [(); 3].map(|()| Keys::generate());
+    let texts: NetworkKeys = [(); 3].map(|()| Keys::generate());
     let [mesh, trace, spy]: [Keys; 3] = texts.each_ref().map(|key| key.parse().unwrap());
     let broker = rabbit.broker();
     let listen = |network: Network, keys: &Keys| Listener::start(broker.clone(), network, network.key(), keys.clone());
     let (mut traced, mut spied) = (listen(Network::Trace, &trace), listen(Network::Spy, &spy));
     let mut all = listen(Network::Mesh, &mesh);
     for listener in [&mut traced, &mut spied, &mut all] {
-        hear(listener, is_here).await;
+        wait_for_event(listener, is_connected).await;
     }
 
     // Python first probes for a broker, with a text message.
-    let mut snake = Snake::start(&python, rabbit.port, &texts).await;
+    let mut python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
     let is_scout =
-        |heard| matches!(heard, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
-    hear(&mut all, is_scout).await;
+        |incoming| matches!(incoming, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
+    wait_for_event(&mut all, is_scout).await;
 
     // The Rust chart joins while Python is already running.
     let mut settings = Settings::new("crab_ao", broker.clone(), "rust.#", mesh.clone());
@@ -204,7 +204,7 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     let (tell, mut answers) = unbounded_channel();
     let node = NetworkedChart::start(&asker(), tell, settings);
     line(&mut spied, Network::Spy, "crab_ao", "START").await;
-    until_there(&node, &mut answers).await;
+    wait_until_subscribed(&node, &mut answers).await;
     for _ in 0..ROUNDS {
         for payload in
             [Value::Null, json!("text"), json!([1, [2, ["three", null]], {"é": 4.5}]), json!("x".repeat(10_000))]
@@ -222,16 +222,16 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     assert_eq!(asked.show(None, Colors::Off).to_string(), " [+s] snake_ao WORK:idle");
     let theirs = ["[\x1b[35mcrab_ao\x1b[0m] e->SEND() asking->asking", " [+s] \x1b[35mcrab_ao \x1b[0mSEND:asking"];
     let own = ["[\x1b[34msnake_ao\x1b[0m] e->WORK() idle->busy", " [+s] \x1b[34msnake_ao\x1b[0m WORK:idle"];
-    snake.prints(&[theirs, own].concat()).await;
+    python_chart.prints(&[theirs, own].concat()).await;
 
     node.snoop_scribble("a note from Rust").await;
-    snake.prints(&["crab_ao\x1b[0m] # a note from Rust"]).await;
+    python_chart.prints(&["crab_ao\x1b[0m] # a note from Rust"]).await;
 
     // A listener with another key rejects a message once, and it is not redelivered.
     let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
-    hear(&mut stranger, is_here).await;
+    wait_for_event(&mut stranger, is_connected).await;
     ask(&node, &mut answers, json!("secret")).await;
-    hear(&mut stranger, |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(())).await;
+    wait_for_event(&mut stranger, |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(())).await;
     assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
     compare_objects(&rabbit);
 
@@ -240,23 +240,23 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
         return;
     }
     // Python does not reconnect after a broker outage. The Rust chart does, and sends all that it queued.
-    drop(snake);
+    drop(python_chart);
     rabbit.end();
-    hear(&mut all, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;
+    wait_for_event(&mut all, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;
     for number in 0..ROUNDS {
         node.post("ASK", json!(number)).await;
     }
     tokio::time::sleep(Duration::from_secs(3)).await;
     rabbit.begin().await;
-    hear(&mut all, is_here).await;
+    wait_for_event(&mut all, is_connected).await;
     for number in 0..ROUNDS {
-        let said = |heard| match heard {
+        let said = |incoming| match incoming {
             ListenerEvent::Said(Message::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
             _ => None,
         };
-        assert_eq!(hear(&mut all, said).await, ("crab_ao".into(), json!(number)));
+        assert_eq!(wait_for_event(&mut all, said).await, ("crab_ao".into(), json!(number)));
     }
-    let _snake = Snake::start(&python, rabbit.port, &texts).await;
-    until_there(&node, &mut answers).await;
+    let _python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
+    wait_until_subscribed(&node, &mut answers).await;
     ask(&node, &mut answers, json!("again")).await;
 }

@@ -26,20 +26,20 @@ struct Link<'a> {
     label: &'a str,
 }
 
-type Plan = Graph<NodeLabel, EdgeLabel, GraphLabel>;
+type LayoutGraph = Graph<NodeLabel, EdgeLabel, GraphLabel>;
 
 impl Group<'_, '_> {
     /// Places the group's states and routes the edges between them.
     pub(super) fn arrange(
         self,
-        ways: &[(usize, usize, String)],
+        edges: &[(usize, usize, String)],
         states: Vec<(usize, Piece)>,
     ) -> Result<Piece, SvgError> {
-        let links = self.links(ways);
-        let mut plan = Graph::new(GraphOptions { multigraph: true, ..GraphOptions::default() });
-        plan.set_graph(GraphLabel { nodesep: 1.5 * LINE, ranksep: 1.5 * LINE, ..GraphLabel::default() });
+        let links = self.links(edges);
+        let mut graph = Graph::new(GraphOptions { multigraph: true, ..GraphOptions::default() });
+        graph.set_graph(GraphLabel { nodesep: 1.5 * LINE, ranksep: 1.5 * LINE, ..GraphLabel::default() });
         let mut node =
-            |name, width, height| _ = plan.set_node(name, NodeLabel { width, height, ..NodeLabel::default() });
+            |name, width, height| _ = graph.set_node(name, NodeLabel { width, height, ..NodeLabel::default() });
         if links.iter().any(|link| link.from.is_none() || link.to.is_none()) {
             node(name(None), LINE / 2.0, LINE / 2.0);
         }
@@ -47,14 +47,14 @@ impl Group<'_, '_> {
         for (nth, link) in links.iter().enumerate() {
             let (width, height) = size(&[link.label.to_string()]);
             let label = EdgeLabel { width, height, weight: 1.0, ..EdgeLabel::default() };
-            plan.set_edge_named(name(link.from), name(link.to), Some(nth.to_string()), Some(label));
+            graph.set_edge_named(name(link.from), name(link.to), Some(nth.to_string()), Some(label));
         }
-        dugong::layout(&mut plan).map_err(|error| SvgError(error.to_string()))?;
-        Ok(gather(&plan, &links, states))
+        dugong::layout(&mut graph).map_err(|error| SvgError(error.to_string()))?;
+        Ok(gather(&graph, &links, states))
     }
 
     /// Returns this group's edges: those between different siblings, self-loops, and those from or to the parent.
-    fn links<'a>(self, ways: &'a [(usize, usize, String)]) -> Vec<Link<'a>> {
+    fn links<'a>(self, edges: &'a [(usize, usize, String)]) -> Vec<Link<'a>> {
         let end = |state: usize| self.outline.part(state, self.of, self.region).map(|part| (part, state));
         let begins = match self.of {
             Some(of) => self.outline.begins(of, self.region),
@@ -62,7 +62,7 @@ impl Group<'_, '_> {
         };
         let first = begins.map(|begins| Link { from: None, to: end(begins), label: "" });
         let mut links: Vec<Link<'_>> = first.into_iter().filter(|link| link.to.is_some()).collect();
-        for (from, to, label) in ways {
+        for (from, to, label) in edges {
             let link = Link { from: end(*from), to: end(*to), label };
             let is_here = match (link.from, link.to) {
                 (Some((part, _)), Some((other, _))) => part != other || (part == *from && part == *to),
@@ -84,40 +84,40 @@ fn name(end: End) -> String {
 }
 
 /// Combines the states' drawings at their computed positions, and adds the edges.
-fn gather(plan: &Plan, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece {
+fn gather(graph: &LayoutGraph, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece {
     let mut all = Piece::default();
-    if let Some(area) = place(plan, &name(None)) {
+    if let Some(area) = place(graph, &name(None)) {
         all.frames.push(Frame { area, shape: Shape::Point, text: Vec::new(), state: None });
     }
     for (state, piece) in states {
-        if let Some(Area { x, y, width, height }) = place(plan, &name(Some((state, 0)))) {
+        if let Some(Area { x, y, width, height }) = place(graph, &name(Some((state, 0)))) {
             all.put(piece, x - width / 2.0, y - height / 2.0);
         }
     }
     for (nth, link) in links.iter().enumerate() {
-        let Some(edge) = plan.edge(&name(link.from), &name(link.to), Some(&nth.to_string())) else { continue };
+        let Some(edge) = graph.edge(&name(link.from), &name(link.to), Some(&nth.to_string())) else { continue };
         let mut points: Vec<_> = edge.points.iter().map(|Point { x, y }| (*x, *y)).collect();
         for end in [link.from, link.to] {
             // The layout graph has only the siblings, so extend the edge to the nested state.
             if let Some(area) = end.filter(|(part, state)| part != state).and_then(|(_, state)| all.area(state)) {
-                go_on(&mut points, area);
+                extend_to(&mut points, area);
             }
             points.reverse();
         }
         // An edge without a label has no label position.
         let at = edge.x.zip(edge.y).or(points.first().copied()).unwrap_or_default();
-        all.ways.push(Edge { points, label: link.label.into(), at });
+        all.edges.push(Edge { points, label: link.label.into(), at });
     }
     fit(all)
 }
 
-fn place(plan: &Plan, node: &str) -> Option<Area> {
-    let node = plan.node(node)?;
+fn place(graph: &LayoutGraph, node: &str) -> Option<Area> {
+    let node = graph.node(node)?;
     Some(Area { x: node.x?, y: node.y?, width: node.width, height: node.height })
 }
 
 /// Prepends a segment from the border of `area` to the line's first point.
-fn go_on(points: &mut Vec<(f64, f64)>, area: Area) {
+fn extend_to(points: &mut Vec<(f64, f64)>, area: Area) {
     let Some(&(x, y)) = points.first() else { return };
     let (dx, dy) = (x - area.x, y - area.y);
     let share = (area.width / 2.0 / dx.abs()).min(area.height / 2.0 / dy.abs()).min(1.0);
@@ -132,10 +132,10 @@ fn fit(piece: Piece) -> Piece {
         corners.push((x + width / 2.0, y + height / 2.0));
     };
     piece.frames.iter().for_each(|Frame { area, .. }| corner(area.x, area.y, area.width, area.height));
-    for way in &piece.ways {
-        let (width, height) = size(std::slice::from_ref(&way.label));
-        corner(way.at.0, way.at.1, width, height);
-        way.points.iter().for_each(|(x, y)| corner(*x, *y, 0.0, 0.0));
+    for edge in &piece.edges {
+        let (width, height) = size(std::slice::from_ref(&edge.label));
+        corner(edge.at.0, edge.at.1, width, height);
+        edge.points.iter().for_each(|(x, y)| corner(*x, *y, 0.0, 0.0));
     }
     let least = corners.iter().copied().reduce(|(x, y), (px, py)| (x.min(px), y.min(py))).unwrap_or_default();
     let most = corners.iter().copied().reduce(|(x, y), (px, py)| (x.max(px), y.max(py))).unwrap_or_default();

@@ -23,7 +23,7 @@ impl Display for Dot<'_> {
         if let Some(first) = outline.find(&self.0.initial) {
             writeln!(f, "  begin [shape=point];\n  {}", edge(&outline, None, first, ""))?;
         }
-        for (from, to, label) in outline.ways() {
+        for (from, to, label) in outline.edges() {
             writeln!(f, "  {}", edge(&outline, Some(from), to, &label))?;
         }
         writeln!(f, "}}")

@@ -56,7 +56,7 @@ pub(super) struct Piece {
     pub(super) height: f64,
     /// Outermost first.
     pub(super) frames: Vec<Frame>,
-    pub(super) ways: Vec<Edge>,
+    pub(super) edges: Vec<Edge>,
 }
 
 /// A state whose layout is in progress.
@@ -70,7 +70,7 @@ struct Open {
 
 pub(super) fn lay_out(chart: &Chart) -> Result<Piece, SvgError> {
     let outline = Outline::new(chart);
-    let ways = outline.ways();
+    let edges = outline.edges();
     let mut open = vec![Open::default()];
     for part in outline.parts() {
         match part {
@@ -79,7 +79,7 @@ pub(super) fn lay_out(chart: &Chart) -> Result<Piece, SvgError> {
             Part::RegionEnd(number, region) => {
                 let Some(Open { regions, states }) = open.last_mut() else { continue };
                 let group = Group { outline: &outline, of: Some(number), region };
-                let piece = group.arrange(&ways, std::mem::take(states))?;
+                let piece = group.arrange(&edges, std::mem::take(states))?;
                 regions.push(match region {
                     Some(name) => surround(Shape::Region, None, vec![name.into()], vec![piece]),
                     None => piece,
@@ -101,7 +101,7 @@ pub(super) fn lay_out(chart: &Chart) -> Result<Piece, SvgError> {
         }
     }
     let Open { states, .. } = open.pop().unwrap_or_default();
-    Group { outline: &outline, of: None, region: None }.arrange(&ways, states)
+    Group { outline: &outline, of: None, region: None }.arrange(&edges, states)
 }
 
 /// Places the `inner` drawings side by side, in a frame with a caption.
@@ -113,7 +113,7 @@ fn surround(shape: Shape, state: Option<usize>, text: Vec<String>, inner: Vec<Pi
     let width = inner_width.max(text_width + LINE);
     let height = text_height + LINE / 2.0 + inner_height;
     let area = Area { x: width / 2.0, y: height / 2.0, width, height };
-    let mut piece = Piece { width, height, frames: vec![Frame { area, shape, text, state }], ways: Vec::new() };
+    let mut piece = Piece { width, height, frames: vec![Frame { area, shape, text, state }], edges: Vec::new() };
     let mut left = (width - inner_width) / 2.0 + space;
     for inner in inner {
         let step = inner.width + space;
@@ -131,9 +131,9 @@ impl Piece {
             let (x, y) = moved((frame.area.x, frame.area.y));
             Frame { area: Area { x, y, ..frame.area }, ..frame }
         }));
-        self.ways.extend(inner.ways.into_iter().map(|way| {
-            let points = way.points.into_iter().map(moved).collect();
-            Edge { points, at: moved(way.at), ..way }
+        self.edges.extend(inner.edges.into_iter().map(|edge| {
+            let points = edge.points.into_iter().map(moved).collect();
+            Edge { points, at: moved(edge.at), ..edge }
         }));
     }
 

@@ -74,7 +74,7 @@ impl Display for Mermaid<'_> {
                 }
             }
         }
-        for (from, to, label) in outline.ways() {
+        for (from, to, label) in outline.edges() {
             let colon = if label.is_empty() { "" } else { " : " };
             writeln!(f, "    {} --> {}{colon}{}", id(from), id(to), escape::mermaid(&label))?;
         }

@@ -53,19 +53,19 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns a state and its ancestors, innermost first.
-    fn around(&self, number: usize) -> impl Iterator<Item = usize> {
+    fn ancestors(&self, number: usize) -> impl Iterator<Item = usize> {
         // The limit ends the iteration if the parents form a cycle.
         std::iter::successors(Some(number), |&at| self.parent(at)).take(self.chart.states.len())
     }
 
     /// Whether a state is `outer` or a descendant of it.
     pub(super) fn is_in(&self, number: usize, outer: usize) -> bool {
-        self.around(number).any(|at| at == outer)
+        self.ancestors(number).any(|at| at == outer)
     }
 
     /// Returns the child of `of` (or the top-level state) that is or contains this state, if that child is in `region`.
     pub(super) fn part(&self, number: usize, of: Option<usize>, region: Option<&str>) -> Option<usize> {
-        let part = self.around(number).find(|&at| self.parent(at) == of)?;
+        let part = self.ancestors(number).find(|&at| self.parent(at) == of)?;
         (of.is_none() || self.state(part).region.as_deref() == region).then_some(part)
     }
 
@@ -124,8 +124,8 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns one edge per connected pair of states, labelled with all its triggers.
-    pub(super) fn ways(&self) -> Vec<(usize, usize, String)> {
-        let mut ways: Vec<(usize, usize, String)> = Vec::new();
+    pub(super) fn edges(&self) -> Vec<(usize, usize, String)> {
+        let mut edges: Vec<(usize, usize, String)> = Vec::new();
         let mut known = BTreeMap::new();
         for transition in &self.chart.transitions {
             let Some((from, to)) = self.find(&transition.from).zip(self.find(&transition.to)) else { continue };
@@ -136,17 +136,17 @@ impl<'a> Outline<'a> {
                 Entry::DeepHistory => " (H*)",
             };
             let label = format!("{}{guard}{history}", transition.trigger);
-            let nth = *known.entry((from, to)).or_insert(ways.len());
-            match ways.get_mut(nth) {
+            let nth = *known.entry((from, to)).or_insert(edges.len());
+            match edges.get_mut(nth) {
                 Some((.., labels)) => {
                     if !label.is_empty() && !labels.split(", ").any(|known| known == label) {
                         labels.push_str(if labels.is_empty() { "" } else { ", " });
                         labels.push_str(&label);
                     }
                 }
-                None => ways.push((from, to, label)),
+                None => edges.push((from, to, label)),
             }
         }
-        ways
+        edges
     }
 }

@@ -114,28 +114,28 @@ impl Writer<'_, '_> {
     fn transitions(&mut self, f: &mut fmt::Formatter<'_>, number: usize) -> fmt::Result {
         let state = self.outline.state(number);
         self.histories(f, number)?;
-        for way in self.outline.chart.transitions.iter().filter(|way| way.from == state.name) {
-            let Some(to) = self.outline.find(&way.to) else { continue };
-            if way.trigger.is_empty() {
+        for transition in self.outline.chart.transitions.iter().filter(|transition| transition.from == state.name) {
+            let Some(to) = self.outline.find(&transition.to) else { continue };
+            if transition.trigger.is_empty() {
                 self.line(f, "<!-- a transition to another state, on an unknown event -->")?;
                 continue;
             }
-            if way.is_guarded {
+            if transition.is_guarded {
                 self.line(f, "<!-- only when a guard holds: -->")?;
             }
             let kind = if to != number && self.outline.is_in(to, number) { " type=\"internal\"" } else { "" };
-            let (event, target) = (event(&way.trigger), self.target(to, way));
+            let (event, target) = (event(&transition.trigger), self.target(to, transition));
             self.line(f, format_args!("<transition event=\"{event}\" target=\"{target}\"{kind}/>"))?;
         }
         // The first enabled transition wins. Internal transitions go last, because their guards are unknown.
         state.hooks.iter().try_for_each(|hook| self.line(f, format_args!("<transition event=\"{}\"/>", event(hook))))
     }
 
-    fn target(&self, to: usize, way: &Transition) -> String {
-        match way.entry {
-            Entry::ShallowHistory if self.outline.has_inner(to) => format!("{}.back", id(&way.to)),
-            Entry::DeepHistory if self.outline.has_inner(to) => format!("{}.back.deep", id(&way.to)),
-            _ => id(&way.to),
+    fn target(&self, to: usize, transition: &Transition) -> String {
+        match transition.entry {
+            Entry::ShallowHistory if self.outline.has_inner(to) => format!("{}.back", id(&transition.to)),
+            Entry::DeepHistory if self.outline.has_inner(to) => format!("{}.back.deep", id(&transition.to)),
+            _ => id(&transition.to),
         }
     }
 
@@ -143,9 +143,9 @@ impl Writer<'_, '_> {
     fn histories(&mut self, f: &mut fmt::Formatter<'_>, number: usize) -> fmt::Result {
         let state = self.outline.state(number);
         for (entry, kind) in [(Entry::ShallowHistory, "shallow"), (Entry::DeepHistory, "deep")] {
-            let mut ways = self.outline.chart.transitions.iter();
-            let way = ways.find(|way| way.to == state.name && way.entry == entry);
-            let Some(way) = way.filter(|_| self.outline.has_inner(number)) else { continue };
+            let mut transitions = self.outline.chart.transitions.iter();
+            let transition = transitions.find(|transition| transition.to == state.name && transition.entry == entry);
+            let Some(transition) = transition.filter(|_| self.outline.has_inner(number)) else { continue };
             let first = match self.kind(number) {
                 "parallel" => {
                     let regions = self.outline.regions(number);
@@ -154,7 +154,7 @@ impl Writer<'_, '_> {
                 }
                 _ => self.begins(number, None),
             };
-            let name = self.target(number, way);
+            let name = self.target(number, transition);
             self.line(
                 f,
                 format_args!("<history id=\"{name}\" type=\"{kind}\"><transition target=\"{first}\"/></history>"),

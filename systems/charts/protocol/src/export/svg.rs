@@ -13,7 +13,7 @@ pub(super) struct Svg(pub(super) Piece);
 const MARGIN: f64 = 10.0;
 
 /// The arrowhead marker.
-const TIP: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
+const ARROWHEAD: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
     orient=\"auto\"><path d=\"M0 0 8 4 0 8z\"/></marker></defs>";
 
 impl Display for Svg {
@@ -21,16 +21,20 @@ impl Display for Svg {
         let (width, height) = (self.0.width + 2.0 * MARGIN, self.0.height + 2.0 * MARGIN);
         write!(f, "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width:.0}\" height=\"{height:.0}\"")?;
         write!(f, " viewBox=\"-{MARGIN} -{MARGIN} {width:.0} {height:.0}\"")?;
-        writeln!(f, " font-family=\"sans-serif\" font-size=\"14\" text-anchor=\"middle\">\n{TIP}")?;
+        writeln!(f, " font-family=\"sans-serif\" font-size=\"14\" text-anchor=\"middle\">\n{ARROWHEAD}")?;
         writeln!(f, "<rect x=\"-{MARGIN}\" y=\"-{MARGIN}\" width=\"100%\" height=\"100%\" fill=\"#fff\"/>")?;
         self.0.frames.iter().try_for_each(|frame| write_frame(f, frame))?;
-        for way in &self.0.ways {
-            writeln!(f, "<path d=\"{}\" fill=\"none\" stroke=\"#333\" marker-end=\"url(#tip)\"/>", curve(&way.points))?;
+        for edge in &self.0.edges {
+            writeln!(
+                f,
+                "<path d=\"{}\" fill=\"none\" stroke=\"#333\" marker-end=\"url(#tip)\"/>",
+                curve(&edge.points)
+            )?;
         }
-        for way in self.0.ways.iter().filter(|way| !way.label.is_empty()) {
+        for edge in self.0.edges.iter().filter(|edge| !edge.label.is_empty()) {
             let ((x, y), about) =
-                (way.at, "font-size=\"12\" stroke=\"#fff\" stroke-width=\"4\" paint-order=\"stroke\"");
-            writeln!(f, "<text x=\"{x:.1}\" y=\"{:.1}\" {about}>{}</text>", y + 4.0, escape::xml(&way.label))?;
+                (edge.at, "font-size=\"12\" stroke=\"#fff\" stroke-width=\"4\" paint-order=\"stroke\"");
+            writeln!(f, "<text x=\"{x:.1}\" y=\"{:.1}\" {about}>{}</text>", y + 4.0, escape::xml(&edge.label))?;
         }
         writeln!(f, "</svg>")
     }

@@ -26,7 +26,7 @@ fn player() -> Chart {
 }
 
 #[test]
-fn states_regions_and_histories_are_all_there() {
+fn every_format_exports_states_regions_and_history() {
     insta::assert_snapshot!("player.mmd", mermaid(&player()));
     insta::assert_snapshot!("player.dot", dot(&player()));
     insta::assert_snapshot!("player.scxml", scxml(&player()));
@@ -61,7 +61,7 @@ fn structures() -> impl Strategy<Value = Chart> {
 
 proptest! {
     #[test]
-    fn any_structure_becomes_whole_text(chart in structures()) {
+    fn any_structure_exports_to_well_formed_text(chart in structures()) {
         let (scxml, dot, mermaid) = (scxml(&chart).to_string(), dot(&chart).to_string(), mermaid(&chart).to_string());
         let document = roxmltree::Document::parse(&scxml).unwrap();
         let elements = |names: &[&str]| document.descendants().filter(|it| names.contains(&it.tag_name().name())).count();

@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use clap::ValueEnum;
 use rumormill_mesh::{Broker, Links, Search, this_address};
 
-use super::place::Place;
+use super::address::Address;
 use rumormill_cli::{Failure, output};
 
 /// How charts are looked for.
@@ -19,15 +19,15 @@ pub(crate) enum Find {
 }
 
 /// Discovers charts on the network of the local address `at`. Brokers are tried with the port and user of `like`.
-pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Result<Place, Failure> {
+pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Result<Address, Failure> {
     let at = at.unwrap_or_else(this_address);
     let (programs, brokers) = match how {
         Find::Subnet => (Ok(Vec::new()), Search::Subnet.brokers(at, like).await),
         Find::Mdns => tokio::join!(Links::find(at.into()), Search::Mdns.brokers(at, like)),
     };
     let (programs, brokers) = (programs.map_err(Failure::run)?, brokers.map_err(Failure::run)?);
-    let places = brokers.into_iter().map(|broker| Place::Broker(Box::new(broker)));
-    let programs = (!programs.is_empty()).then_some(Place::Programs(programs));
+    let places = brokers.into_iter().map(|broker| Address::Broker(Box::new(broker)));
+    let programs = (!programs.is_empty()).then_some(Address::Programs(programs));
     let mut places = programs.into_iter().chain(places);
     let Some(place) = places.next() else {
         let port = like.port();

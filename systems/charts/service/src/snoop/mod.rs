@@ -1,8 +1,8 @@
 //! `rumormill snoop`, which observes remote statecharts, and `rumormill keygen`, which generates their network keys.
 
+mod address;
 mod find;
-mod joined;
-mod place;
+mod lab;
 
 use std::env;
 use std::net::Ipv4Addr;
@@ -22,14 +22,14 @@ use serde_json::json;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
+use address::Address;
 pub(crate) use find::Find;
-use place::Place;
 use rumormill_cli::JsonArgs;
 use rumormill_cli::interrupt::Interrupt;
 use rumormill_cli::{CommandResult, Exit, Failure, output, size};
 
-use joined::Charts;
-pub(super) use joined::Statecharts;
+use lab::Charts;
+pub(super) use lab::Statecharts;
 
 /// The experiment name and the title of a run recorded from snoop messages.
 const NAME: &str = "snoop";
@@ -116,11 +116,11 @@ impl SnoopArgs {
         self.key.clone().map_or_else(|| from_environment(self.network.networks()), Ok)
     }
 
-    async fn place(&self) -> Result<Place, Failure> {
+    async fn place(&self) -> Result<Address, Failure> {
         match (self.find, &*self.join) {
             (Some(how), _) => find::find(how, self.at, &self.broker).await,
-            (None, []) => Ok(Place::Broker(Box::new(self.broker.clone()))),
-            (None, programs) => Ok(Place::Programs(programs.to_vec())),
+            (None, []) => Ok(Address::Broker(Box::new(self.broker.clone()))),
+            (None, programs) => Ok(Address::Programs(programs.to_vec())),
         }
     }
 }
@@ -139,7 +139,7 @@ pub(super) fn keygen(args: &JsonArgs) -> CommandResult {
 /// Prints snoop messages until it is interrupted or the time is up.
 pub(super) fn snoop(args: &SnoopArgs) -> CommandResult {
     let keys = args.keys()?;
-    runtime()?.block_on(hear(args, keys))
+    runtime()?.block_on(listen(args, keys))
 }
 
 pub(crate) fn runtime() -> Result<Runtime, Failure> {
@@ -185,13 +185,13 @@ impl Outputs {
     }
 
     /// Adds a snoop event to the diagram and the recording.
-    fn take(&mut self, adapter: &mut TraceAdapter, told: &SnoopEvent) {
+    fn take(&mut self, adapter: &mut TraceAdapter, event: &SnoopEvent) {
         let now = SystemTime::now();
-        if let (SnoopEvent::Portrait(descriptor, _), Some(recorder)) = (told, &mut self.recorder) {
+        if let (SnoopEvent::Portrait(descriptor, _), Some(recorder)) = (event, &mut self.recorder) {
             recorder.publish(&descriptor.chart);
         }
         adapter.pass(now, self);
-        adapter.take(now, told, self);
+        adapter.take(now, event, self);
     }
 
     /// Prints the diagram if it was requested, and closes the recording.
@@ -235,7 +235,7 @@ impl Sink for Outputs {
     }
 }
 
-async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
+async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
     let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
     interrupt.tell({
         let asked = Arc::clone(&asked);
@@ -245,21 +245,21 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
         place = args.place() => place?,
         () = asked.notified() => return Ok(Exit::Interrupted),
     };
-    let (mut snoop, _folder) = place.look(args.network.networks(), &keys).await.map_err(Failure::run)?;
+    let (mut snoop, _folder) = place.snoop(args.network.networks(), &keys).await.map_err(Failure::run)?;
     let (begun, mut adapter, mut kept) = (Instant::now(), TraceAdapter::new(SystemTime::now()), Outputs::begin(args)?);
     let over = tokio::time::sleep(args.span.unwrap_or(Duration::MAX));
     tokio::pin!(over);
     let (closed, mut was_connected) = (when_output_closes(), false);
     let (ended, outcome) = loop {
-        let told = tokio::select! {
-            told = snoop.next() => told,
+        let event = tokio::select! {
+            event = snoop.next() => event,
             () = asked.notified() => break (Exit::Interrupted, Outcome::Stopped),
             () = closed.notified() => break (Exit::Success, Outcome::Stopped),
             () = &mut over => break (Exit::Success, Outcome::Completed),
         };
-        let Some(told) = told else { break (Exit::Success, Outcome::Completed) };
-        was_connected |= told == SnoopEvent::Here;
-        match &told {
+        let Some(event) = event else { break (Exit::Success, Outcome::Completed) };
+        was_connected |= event == SnoopEvent::Here;
+        match &event {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
             // Descriptors would add charts that the filter excludes.
             SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
@@ -270,7 +270,7 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
             SnoopEvent::Here => output::note(&output::quiet(&format!("listening to {place}"))),
             _ => {}
         }
-        kept.take(&mut adapter, &told);
+        kept.take(&mut adapter, &event);
     };
     kept.end(args, adapter.charts(), begun.elapsed(), outcome)?;
     if outcome == Outcome::Completed && !was_connected {

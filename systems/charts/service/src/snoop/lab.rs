@@ -8,18 +8,18 @@ use rumormill_lab_server::networks::{
 };
 use rumormill_mesh::{Keys, Network, SnoopEvent, TraceAdapter};
 
-use super::place::Place;
+use super::address::Address;
 use super::{NAME, TITLE};
 
 /// Interval between checks for stopped charts.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// The lab's source of statechart networks.
 pub(crate) struct Statecharts;
 
 /// A statechart network that the lab can join.
 pub(super) struct Charts {
-    pub(super) place: Place,
+    pub(super) place: Address,
     pub(super) networks: &'static [Network],
     pub(super) keys: Keys,
     /// Maximum size of the recording, in bytes.
@@ -28,7 +28,8 @@ pub(super) struct Charts {
 
 impl Networks for Statecharts {
     fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Joined>, Problems> {
-        let place = wanted.place.reveal().parse::<Place>().map_err(|error| Problem::field("place", error.to_string()));
+        let place =
+            wanted.place.reveal().parse::<Address>().map_err(|error| Problem::field("place", error.to_string()));
         let keys = wanted.key.reveal().parse::<Keys>().map_err(|error| Problem::field("key", error.to_string()));
         match (place, keys) {
             (Ok(place), Ok(keys)) => {
@@ -42,7 +43,7 @@ impl Networks for Statecharts {
 
 impl Joined for Charts {
     fn about(&self) -> NetworkInfo {
-        let place = if matches!(self.place, Place::Broker(_)) { "broker" } else { "joined_by" };
+        let place = if matches!(self.place, Address::Broker(_)) { "broker" } else { "joined_by" };
         let hears = match self.networks {
             [Network::Trace] => "trace",
             [Network::Spy] => "spy",
@@ -54,7 +55,7 @@ impl Joined for Charts {
     }
 
     fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
-        Box::pin(async move { hear(&self, sink).await.map_err(|error| error.to_string()) })
+        Box::pin(async move { listen(&self, sink).await.map_err(|error| error.to_string()) })
     }
 }
 
@@ -66,22 +67,22 @@ const fn networks(hears: SnoopMode) -> &'static [Network] {
     }
 }
 
-async fn hear(charts: &Charts, mut sink: NetworkSink) -> std::io::Result<()> {
-    let (mut snoop, _folder) = charts.place.look(charts.networks, &charts.keys).await?;
+async fn listen(charts: &Charts, mut sink: NetworkSink) -> std::io::Result<()> {
+    let (mut snoop, _folder) = charts.place.snoop(charts.networks, &charts.keys).await?;
     let mut adapter = TraceAdapter::new(sink.began());
-    let mut look = tokio::time::interval(LOOK_EVERY);
+    let mut look = tokio::time::interval(CHECK_EVERY);
     loop {
-        let told = tokio::select! {
-            told = snoop.next() => told,
+        let event = tokio::select! {
+            event = snoop.next() => event,
             _ = look.tick() => {
                 adapter.pass(SystemTime::now(), &mut sink);
                 continue;
             }
         };
-        let Some(told) = told else { return Ok(()) };
-        if let SnoopEvent::Portrait(descriptor, _) = &told {
+        let Some(event) = event else { return Ok(()) };
+        if let SnoopEvent::Portrait(descriptor, _) = &event {
             sink.publish(&descriptor.chart);
         }
-        adapter.take(SystemTime::now(), &told, &mut sink);
+        adapter.take(SystemTime::now(), &event, &mut sink);
     }
 }

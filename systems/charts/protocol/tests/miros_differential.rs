@@ -162,7 +162,7 @@ fn run(chart: &Value, is_flat: bool) -> Value {
 }
 
 #[test]
-fn states_as_functions_do_the_same_and_so_does_who_tells_nothing() {
+fn handler_functions_and_uninstrumented_machines_behave_like_rules() {
     for seed in 0..CHARTS {
         let chart = draw(&mut Rng::new(seed));
         let told = run(&chart, false);
@@ -178,7 +178,7 @@ fn states_as_functions_do_the_same_and_so_does_who_tells_nothing() {
 
 /// The two-state example of miros's networking guide. The expected lines come from miros 4.2.1.
 #[test]
-fn two_states_tell_what_they_tell_in_the_guide() {
+fn the_example_from_the_miros_guide_gives_the_same_spy_and_trace() {
     fn outer(_: &mut Cx<'_, ()>, event: &Event, [inner]: [To; 1]) -> Answer {
         match &*event.signal {
             "to_inner" | "other_to_inner" => Answer::Trans(inner),
@@ -211,7 +211,7 @@ fn two_states_tell_what_they_tell_in_the_guide() {
 }
 
 #[test]
-fn random_charts_do_the_same_in_python() {
+fn random_charts_behave_as_in_miros() {
     let Some(python) = python() else {
         rumormill_test_kit::skip("there is no Python with miros; `cargo xtask test` installs it");
         return;

@@ -12,7 +12,7 @@ use rumormill_cli::temp_dir;
 
 /// The address of a statechart network.
 #[derive(Clone, Debug)]
-pub(super) enum Place {
+pub(super) enum Address {
     /// A broker.
     Broker(Box<Broker>),
     /// Some of the programs that are connected by direct links.
@@ -21,7 +21,7 @@ pub(super) enum Place {
 
 /// The text is not a valid network address.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum PlaceError {
+pub(super) enum AddressError {
     #[error(transparent)]
     Broker(#[from] BrokerError),
     // The input is not echoed, because it may contain a password.
@@ -32,9 +32,9 @@ pub(super) enum PlaceError {
     Neither,
 }
 
-impl Place {
+impl Address {
     /// Starts snooping at this address. The caller must keep the temporary directory for as long as the snoop.
-    pub(super) async fn look(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
+    pub(super) async fn snoop(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
         let (transport, folder) = match self {
             Self::Broker(broker) => (Transport::from(Broker::clone(broker)), None),
             Self::Programs(programs) => {
@@ -57,20 +57,20 @@ impl Place {
     }
 }
 
-impl FromStr for Place {
-    type Err = PlaceError;
+impl FromStr for Address {
+    type Err = AddressError;
 
-    fn from_str(text: &str) -> Result<Self, PlaceError> {
+    fn from_str(text: &str) -> Result<Self, AddressError> {
         let text = text.trim();
         if text.contains("://") {
             return Ok(Self::Broker(Box::new(text.parse()?)));
         }
-        text.parse().map(|program| Self::Programs(vec![program])).map_err(|_| PlaceError::Neither)
+        text.parse().map(|program| Self::Programs(vec![program])).map_err(|_| AddressError::Neither)
     }
 }
 
 /// Omits passwords.
-impl fmt::Display for Place {
+impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Broker(broker) => write!(f, "{broker}"),
