@@ -9,22 +9,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::Id;
 
-/// The most bytes of data in one block.
+/// Maximum number of data bytes in one block.
 pub const DATA_MAX: usize = 1 << 15;
 
-/// The most children of a branch.
+/// Maximum number of children of a branch.
 const CHILDREN_MAX: usize = 1 << 10;
 
-/// Bytes before the hashes of a branch: its tag and its length.
+/// Size of a branch's header: its tag and its length.
 const BRANCH_HEAD: usize = 9;
 
-/// The most bytes of a block.
+/// Maximum size of an encoded block in bytes.
 pub const BLOCK_MAX: usize = BRANCH_HEAD + 32 * CHILDREN_MAX;
 
-/// What the bytes of a content are.
+/// The type of a content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Kind {
-    /// Any bytes.
+    /// Arbitrary bytes.
     File,
     /// A list of entries: see [`Listing`](super::Listing).
     Directory,
@@ -43,56 +43,56 @@ impl Kind {
     }
 }
 
-/// Why a block or an entry is not taken.
+/// Why a block or a directory entry was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refused {
-    /// These are other bytes than those that were asked for.
+    /// The bytes do not match the expected hash.
     #[error("the block does not match its hash")]
     Hash,
-    /// The bytes have the right hash, and are no block all the same.
+    /// The bytes match the hash, but are not a valid block.
     #[error("malformed block: unknown tag, or the wrong number of hashes for its length")]
     Malformed,
-    /// The block is in a place where a block of another length belongs.
+    /// The block does not cover the length that its position in the tree requires.
     #[error("the block covers {is} bytes; expected {should}")]
     Length {
-        /// What the block says.
+        /// The length that the block declares.
         is: u64,
-        /// What what leads to it says.
+        /// The length that its parent declares.
         should: u64,
     },
-    /// A directory where a file belongs, or a file where a directory does.
+    /// A directory was found where a file was expected, or the reverse.
     #[error("a file where a directory is expected, or the reverse")]
     Kind,
-    /// A directory has an entry that no directory can have.
+    /// A directory entry has an invalid, duplicate or unsorted name.
     #[error("the directory has a name that is empty, escapes the directory, or is unsorted")]
     Name,
-    /// A directory ends within an entry.
+    /// Truncated: the directory ends in the middle of an entry.
     #[error("the directory has a truncated entry")]
     Cut,
 }
 
-/// What is known of a block before it is there.
+/// The properties that a block must have, known before it is fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected {
-    /// Its hash, and its place on the ring.
+    /// The block's hash, which is also its key on the ring.
     pub hash: Id,
-    /// Whether it belongs to a file or to a directory; unknown of a root.
+    /// Whether it belongs to a file or a directory; `None` for a root.
     pub kind: Option<Kind>,
-    /// How many bytes of data it stands for; unknown of a root.
+    /// The number of data bytes that it covers; `None` for a root.
     pub length: Option<u64>,
 }
 
-/// A block that was verified.
+/// A verified block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Block<'a> {
-    /// Some of the content.
+    /// A leaf, which holds data.
     Data(Kind, &'a [u8]),
-    /// What leads to more of it.
+    /// An inner node of the tree.
     Branch(Branch<'a>),
 }
 
-/// A block that leads to others.
+/// A block that holds the hashes of its children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Branch<'a> {
     kind: Kind,
@@ -100,7 +100,7 @@ pub struct Branch<'a> {
     hashes: &'a [u8],
 }
 
-/// A root, of which only the hash is known.
+/// Expects a root, of which only the hash is known.
 impl From<Id> for Expected {
     fn from(root: Id) -> Self {
         Self { hash: root, kind: None, length: None }
@@ -108,10 +108,10 @@ impl From<Id> for Expected {
 }
 
 impl Expected {
-    /// The block in these bytes, if it is the one that belongs here.
+    /// Verifies `bytes` against this expectation and parses them.
     ///
     /// # Errors
-    /// When it is another one, or none.
+    /// If the hash, kind or length differs, or the block is malformed.
     pub fn open(self, bytes: &[u8]) -> Result<Block<'_>, Refused> {
         if bytes.len() > BLOCK_MAX || Id::of(bytes) != self.hash {
             return Err(Refused::Hash);
@@ -128,10 +128,10 @@ impl Expected {
 }
 
 impl<'a> Block<'a> {
-    /// The block in bytes that are known to be the right ones.
+    /// Parses bytes whose hash has been verified.
     ///
     /// # Errors
-    /// When they are no block.
+    /// If they are not a valid block.
     fn parse(bytes: &'a [u8]) -> Result<Self, Refused> {
         let (&tag, rest) = bytes.split_first().ok_or(Refused::Malformed)?;
         let kind = if tag < 2 { Kind::File } else { Kind::Directory };
@@ -148,7 +148,7 @@ impl<'a> Block<'a> {
         }
     }
 
-    /// What it belongs to.
+    /// Returns whether the block belongs to a file or a directory.
     #[must_use]
     pub const fn kind(&self) -> Kind {
         match self {
@@ -156,7 +156,7 @@ impl<'a> Block<'a> {
         }
     }
 
-    /// How many bytes of data it stands for.
+    /// Returns the number of data bytes that the block covers.
     #[must_use]
     pub const fn length(&self) -> u64 {
         match self {
@@ -167,19 +167,19 @@ impl<'a> Block<'a> {
 }
 
 impl<'a> Branch<'a> {
-    /// What it belongs to.
+    /// Returns whether the branch belongs to a file or a directory.
     #[must_use]
     pub const fn kind(self) -> Kind {
         self.kind
     }
 
-    /// How many bytes of data it stands for.
+    /// Returns the number of data bytes that the branch covers.
     #[must_use]
     pub const fn length(self) -> u64 {
         self.length
     }
 
-    /// Its children, in the order of the content.
+    /// Returns the children in content order.
     pub fn children(self) -> impl DoubleEndedIterator<Item = Expected> + ExactSizeIterator + use<'a> {
         let Self { kind, length, hashes } = self;
         let span = child_span(length);
@@ -191,7 +191,7 @@ impl<'a> Branch<'a> {
     }
 }
 
-/// The bytes of data below each child but the last of a branch for `length` bytes, which are more than [`DATA_MAX`].
+/// Returns the data length of each child but the last, in a branch that covers `length` bytes (above [`DATA_MAX`]).
 fn child_span(length: u64) -> u64 {
     let mut span = DATA_MAX as u64;
     while length.div_ceil(span) > CHILDREN_MAX as u64 {
@@ -200,24 +200,23 @@ fn child_span(length: u64) -> u64 {
     span
 }
 
-/// Is this block a branch? Only its tag is looked at.
+/// Returns whether the block has a branch's tag, without validating the rest.
 pub(super) fn is_branch(block: &[u8]) -> bool {
     [Kind::File, Kind::Directory].iter().any(|kind| block.first() == Some(&kind.branch_tag()))
 }
 
-/// Can a branch with so many children have no more?
 pub(super) const fn is_full(children: usize) -> bool {
     children == CHILDREN_MAX
 }
 
-/// A block of data: its tag, and room for the data.
+/// Returns an empty data block: its tag, with capacity for the data.
 pub(super) fn empty_data(kind: Kind) -> Vec<u8> {
     let mut block = Vec::with_capacity(1 + DATA_MAX);
     block.push(kind.data_tag());
     block
 }
 
-/// A branch for `length` bytes.
+/// Encodes a branch that covers `length` bytes.
 pub(super) fn branch(kind: Kind, length: u64, children: &[Id]) -> Vec<u8> {
     let mut block = Vec::with_capacity(BRANCH_HEAD + 32 * children.len());
     block.push(kind.branch_tag());

@@ -3,18 +3,18 @@
 use super::block::{self, DATA_MAX, Kind};
 use crate::ring::Id;
 
-/// Cuts content into blocks as its bytes come. It holds less than one block of data, and the hashes of one unfinished
+/// Splits content into blocks incrementally. It buffers at most one data block, and the hashes of one unfinished
 /// branch for each level of the tree: at most 200 KB.
 #[derive(Clone, Debug)]
 pub struct Builder {
     kind: Kind,
     length: u64,
     data: Vec<u8>,
-    /// Hashes that are in no branch yet, those of data first; each level leads to the one before it.
+    /// The unfinished branch of each level, starting with the parent of the data blocks.
     levels: Vec<Level>,
 }
 
-/// What waits for its branch, and the data below it.
+/// An unfinished branch: its children and the data length that they cover.
 #[derive(Clone, Debug, Default)]
 struct Level {
     children: Vec<Id>,
@@ -24,31 +24,31 @@ struct Level {
 /// A finished block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Built {
-    /// Its hash.
+    /// The block's hash.
     pub hash: Id,
-    /// The block itself, of at most [`BLOCK_MAX`](super::BLOCK_MAX) bytes.
+    /// The encoded block, of at most [`BLOCK_MAX`](super::BLOCK_MAX) bytes.
     pub bytes: Vec<u8>,
 }
 
 impl Builder {
-    /// For content of this kind.
+    /// Creates a builder for content of this kind.
     #[must_use]
     pub fn new(kind: Kind) -> Self {
         Self { kind, length: 0, data: block::empty_data(kind), levels: Vec::new() }
     }
 
-    /// How many bytes there were so far.
+    /// Returns the number of bytes pushed.
     #[must_use]
     pub const fn length(&self) -> u64 {
         self.length
     }
 
-    /// Goes on with these bytes, and returns the blocks that are finished now: to be stored, in any order.
+    /// Appends `bytes` and returns the blocks that they complete, which can be stored in any order.
     #[must_use]
     pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Built> {
         let mut done = Vec::new();
         while !bytes.is_empty() {
-            // A full block waits for what comes after it: so a file that ends here has a last block.
+            // A full block is closed only when more data follows, so that `finish` always has a last block.
             if self.data.len() > DATA_MAX {
                 self.close_data(&mut done);
             }
@@ -60,7 +60,7 @@ impl Builder {
         done
     }
 
-    /// Ends the content: its root, and the last blocks to be stored.
+    /// Ends the content, and returns its root and the remaining blocks.
     #[must_use]
     pub fn finish(mut self) -> (Id, Vec<Built>) {
         let mut done = Vec::new();
@@ -68,7 +68,7 @@ impl Builder {
         let mut length = data.len() as u64 - 1;
         let mut top = keep(data, &mut done);
         for Level { mut children, length: before } in self.levels {
-            // What would be an only child takes the place of its branch.
+            // A branch never has a single child: the child takes its place.
             if !children.is_empty() {
                 children.push(top);
                 length += before;
@@ -85,7 +85,7 @@ impl Builder {
         self.add(hash, length, done);
     }
 
-    /// Adds a full child to the lowest level, and what becomes full by that to the next ones.
+    /// Adds a full child to the lowest level, and carries each branch that fills up to the next level.
     fn add(&mut self, mut child: Id, mut length: u64, done: &mut Vec<Built>) {
         for place in 0.. {
             if place == self.levels.len() {
@@ -110,11 +110,11 @@ fn keep(bytes: Vec<u8>, done: &mut Vec<Built>) -> Id {
     hash
 }
 
-/// The root of a file with these bytes.
+/// Returns the root of a file with these bytes.
 #[must_use]
 pub fn root_of(bytes: &[u8]) -> Id {
     let mut builder = Builder::new(Kind::File);
-    // Hashing needs the blocks one at a time.
+    // Pushing in chunks keeps only one block in memory at a time.
     for part in bytes.chunks(DATA_MAX) {
         drop(builder.push(part));
     }

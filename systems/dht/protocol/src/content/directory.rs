@@ -8,34 +8,34 @@
 use super::block::{Expected, Kind, Refused};
 use crate::ring::Id;
 
-/// The most bytes of a name.
+/// Maximum length of a name in bytes.
 pub const NAME_MAX: usize = u8::MAX as usize;
 
-/// Bytes before the name in an entry.
+/// Size of an entry without its name.
 const HEAD: usize = 42;
 
-/// One name in a directory.
+/// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Up to [`NAME_MAX`] bytes of any kind but `/` and NUL; neither `.` nor `..`. Systems where more than this leads
-    /// elsewhere (backslashes, drives) must refuse more.
+    /// Up to [`NAME_MAX`] bytes other than `/` and NUL; neither `.` nor `..`. On systems with further path syntax
+    /// (backslashes, drive letters), the caller must reject that too.
     pub name: Vec<u8>,
-    /// What it names.
+    /// The entry's type.
     pub kind: EntryKind,
-    /// The length of the file in bytes, or of the directory's own list.
+    /// The length in bytes of the file, or of the directory's encoded listing.
     pub length: u64,
     /// The root of the file or directory.
     pub root: Id,
 }
 
-/// What a name in a directory stands for.
+/// The type of a directory entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryKind {
     /// A file.
     File,
-    /// A file that can be run as a program.
+    /// An executable file.
     Program,
-    /// Another directory.
+    /// A subdirectory.
     Directory,
 }
 
@@ -46,7 +46,7 @@ impl Entry {
             && !name.iter().any(|byte| matches!(byte, b'/' | 0))
     }
 
-    /// The first entry in these bytes, and how many it has; none when there are too few.
+    /// Parses the first entry and returns it with its encoded size, or `None` if it is incomplete.
     fn read(bytes: &[u8]) -> Result<Option<(Self, usize)>, Refused> {
         let Some((&[kind, name_length, ref rest @ ..], after)) = bytes.split_first_chunk::<HEAD>() else {
             return Ok(None);
@@ -64,7 +64,7 @@ impl Entry {
     }
 }
 
-/// What is known of the block that an entry leads to.
+/// Expects the root block of the entry's content.
 impl From<&Entry> for Expected {
     fn from(entry: &Entry) -> Self {
         let kind = if entry.kind == EntryKind::Directory { Kind::Directory } else { Kind::File };
@@ -72,10 +72,10 @@ impl From<&Entry> for Expected {
     }
 }
 
-/// The bytes of a directory with these entries, given in any order: content of the kind [`Kind::Directory`].
+/// Encodes a directory with these entries, given in any order, as content of the kind [`Kind::Directory`].
 ///
 /// # Errors
-/// When a name is one that no directory can have, or is there twice.
+/// If a name is invalid or occurs twice.
 pub fn list(mut entries: Vec<Entry>) -> Result<Vec<u8>, Refused> {
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     let is_twice = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
@@ -92,11 +92,11 @@ pub fn list(mut entries: Vec<Entry>) -> Result<Vec<u8>, Refused> {
     Ok(bytes)
 }
 
-/// Reads the entries of a directory as its bytes come. It holds less than one entry.
+/// Parses a directory's entries incrementally. It buffers less than one entry.
 ///
-/// What an entry leads to is checked when it is read: [`Reader::new`](super::Reader::new) takes an entry. No directory
-/// can contain itself, but a few blocks can name the same directory again and again, to any depth and number: whoever
-/// unpacks one sets limits.
+/// An entry's content is verified when it is read: [`Reader::new`](super::Reader::new) takes an entry. No directory
+/// can contain itself, but a few blocks can repeat one directory to any depth and number, so a caller that unpacks a
+/// directory must set limits.
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     rest: Vec<u8>,
@@ -104,10 +104,10 @@ pub struct Listing {
 }
 
 impl Listing {
-    /// The entries that end within these bytes, which follow those given before.
+    /// Appends `bytes` and returns the entries that they complete.
     ///
     /// # Errors
-    /// When there is one that no directory can have.
+    /// If an entry is invalid or out of order.
     pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<Entry>, Refused> {
         self.rest.extend_from_slice(bytes);
         let (mut entries, mut read) = (Vec::new(), 0);
@@ -123,10 +123,10 @@ impl Listing {
         Ok(entries)
     }
 
-    /// The directory ends here.
+    /// Ends the directory.
     ///
     /// # Errors
-    /// When it ends within an entry.
+    /// If it ends in the middle of an entry.
     pub fn finish(self) -> Result<(), Refused> {
         if self.rest.is_empty() { Ok(()) } else { Err(Refused::Cut) }
     }

@@ -7,17 +7,16 @@ use proptest::prelude::*;
 use super::*;
 use crate::ring::Id;
 
-/// Blocks by hash, as a disk or a hash table has them.
 type Store = BTreeMap<Id, Vec<u8>>;
 
-/// Bytes of which no two blocks are equal.
+/// Returns pseudorandom bytes, so that no two blocks are equal.
 fn bytes(length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
     blake3::Hasher::new().update(&length.to_le_bytes()).finalize_xof().fill(&mut bytes);
     bytes
 }
 
-/// Stores content that comes in parts of this length.
+/// Builds a content by pushing chunks of `part` bytes.
 fn store(kind: Kind, bytes: &[u8], part: usize) -> (Id, Store) {
     let mut builder = Builder::new(kind);
     let mut blocks: Vec<Built> = bytes.chunks(part).flat_map(|part| builder.push(part)).collect();
@@ -28,7 +27,6 @@ fn store(kind: Kind, bytes: &[u8], part: usize) -> (Id, Store) {
     (root, blocks.into_iter().map(|block| (block.hash, block.bytes)).collect())
 }
 
-/// Reads content from its beginning on, or from later.
 fn read(store: &Store, mut reader: Reader) -> Result<Vec<u8>, Refused> {
     let mut bytes = Vec::new();
     while let Some(next) = reader.next_hash() {
@@ -38,7 +36,7 @@ fn read(store: &Store, mut reader: Reader) -> Result<Vec<u8>, Refused> {
     Ok(bytes)
 }
 
-/// A branch as somebody might forge it.
+/// Encodes a branch without validating it.
 fn forged(tag: u8, length: u64, children: &[Id]) -> (Id, Vec<u8>) {
     let mut block = vec![tag];
     block.extend(length.to_le_bytes());
@@ -94,7 +92,7 @@ fn a_root_that_lies_about_its_length_is_refused() {
 
 #[test]
 fn the_greatest_length_needs_no_more_than_a_few_blocks_at_a_time() {
-    // Every child is the same one: a few blocks that stand for as many bytes as there can be.
+    // All children are equal, so a few blocks describe nearly 2^64 bytes.
     let (mut child, mut blocks) = store(Kind::File, &bytes(DATA_MAX), DATA_MAX);
     let mut length = DATA_MAX as u64;
     for _ in 0..4 {
@@ -125,7 +123,7 @@ fn a_directory_knows_no_way_out() {
         list(vec![entry(name)]).unwrap();
     }
     assert_eq!(list(vec![entry(b"a"), entry(b"b"), entry(b"a")]), Err(Refused::Name), "one name twice");
-    // What `list` does not write, somebody else may.
+    // The parser also rejects listings that `list` would not produce.
     let (a, b) = (list(vec![entry(b"a")]).unwrap(), list(vec![entry(b"b")]).unwrap());
     let up = [&a[..a.len() - 1], b"/"].concat();
     for wrong in [[&b[..], &a].concat(), [&a[..], &a].concat(), up] {
@@ -136,7 +134,7 @@ fn a_directory_knows_no_way_out() {
     assert_eq!(listing.finish(), Err(Refused::Cut));
 }
 
-/// Entries with any names that a directory can have.
+/// Generates entries with arbitrary valid names.
 fn entries() -> impl Strategy<Value = Vec<Entry>> {
     let name = prop::collection::vec(any::<u8>(), 1..8).prop_filter("names that lead nowhere else", |name| {
         !matches!(name.as_slice(), b"." | b"..") && !name.contains(&b'/') && !name.contains(&0)

@@ -12,11 +12,11 @@ use super::message::Route;
 use super::range_digest::NAMED_MAX;
 use super::{Message, VALUE_MAX, Write};
 
-/// Seconds of its allowance that a peer may use at once.
+/// The burst size, in seconds of the rate limit.
 const SAVED_SECONDS: u64 = 10;
 
-/// Peers whose use is counted, at most: beyond that, whoever has all of its allowance is forgotten, and when nobody has, no
-/// other one is heard.
+/// Maximum number of peers tracked. At the limit, peers with no usage are evicted; if there are none, writes from
+/// untracked peers are dropped.
 const COUNTED_MAX: usize = 4096;
 
 /// The write rate limit of each peer.
@@ -31,7 +31,7 @@ struct RateLimit {
 }
 
 impl RateLimit {
-    /// How much is used later, when so much comes back each second.
+    /// Returns the usage at `now`, which drains by `each_second` bytes per second.
     fn used_at(self, now: Instant, each_second: u64) -> u64 {
         let back = now.since(self.at).as_micros().saturating_mul(each_second.into()) / 1_000_000;
         self.used.saturating_sub(u64::try_from(back).unwrap_or(u64::MAX))
@@ -39,7 +39,7 @@ impl RateLimit {
 }
 
 impl RateLimits {
-    /// Counts what a peer wants kept. False when it is more than it may: as though the message had been lost.
+    /// Charges a message to its sender's limit. Returns false if it exceeds the limit and must be dropped.
     pub(super) fn permit(&mut self, from: PeerId, message: &Message, now: Instant, each_second: u64) -> bool {
         let bytes = to_be_kept(message);
         if bytes == 0 {
@@ -52,7 +52,7 @@ impl RateLimits {
             }
         }
         let used = self.0.get(&from).map_or(0, |allowance| allowance.used_at(now, each_second));
-        // Whoever has used nothing may always have something kept, however large.
+        // A peer with no usage may send one message of any size.
         let is_permitted = used == 0 || used + bytes <= each_second.saturating_mul(SAVED_SECONDS);
         let used = if is_permitted { used + bytes } else { used };
         self.0.insert(from, RateLimit { used, at: now });
@@ -60,7 +60,7 @@ impl RateLimits {
     }
 }
 
-/// Bytes that the sender wants this node to keep. What this node has asked for does not count.
+/// Returns the bytes that the message asks this node to store. Data that this node requested does not count.
 fn to_be_kept(message: &Message) -> u64 {
     let size = match message {
         Message::Write { write, .. } => 64 + write.value.as_ref().map_or(0, |(value, _)| value.len()),
@@ -71,7 +71,7 @@ fn to_be_kept(message: &Message) -> u64 {
     size as u64
 }
 
-/// Why a message is not heard, if it is not.
+/// Returns why the message is invalid, if it is.
 pub(super) fn refusal(message: &Message) -> Option<&'static str> {
     match message {
         Message::Write { write: Write { value: Some((value, _)), .. }, .. } if value.len() > VALUE_MAX => {

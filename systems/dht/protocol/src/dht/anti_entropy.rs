@@ -14,70 +14,68 @@ use super::range_digest::{Compared, NAMED_MAX};
 use super::{Dht, Indication, Message, Timer, Versions};
 use crate::ring::Id;
 
-/// Bytes of copies in one message, about: one copy more may be in it.
+/// Target size of a batch of versions in bytes. The last key may exceed it.
 const BATCH_BYTES: usize = 64 * 1024;
 
-/// Ranges that wait to be compared in a session, at most: sixteen for each time that a range was split.
+/// Maximum number of ranges queued in a session. Each split adds up to sixteen.
 const RANGES_MAX: usize = 1024;
 
-/// How often something is asked before the other is given up.
+/// Number of attempts at a request before the session fails.
 const TRIES: u32 = 4;
 
-/// Sessions that this node leads, by the number of their last question.
+/// The sessions that this node initiated, keyed by the ticket of their pending request.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Sessions {
     open: BTreeMap<u64, Session>,
     next: u64,
 }
 
-/// Going through a range with another node.
+/// The reconciliation of one range with one peer.
 #[derive(Clone, Debug, Serialize)]
 struct Session {
     with: PeerId,
     purpose: Purpose,
-    /// Still to be compared, the next one last.
+    /// Stack of ranges still to be compared.
     ranges: Vec<Range>,
-    /// Keys of which the other has more.
+    /// Keys to pull from the peer.
     fetch: VecDeque<Id>,
-    /// Keys of which this node has more.
+    /// Keys to push to the peer.
     give: VecDeque<Id>,
-    /// So many of those are under way.
+    /// The number of keys at the front of `give` that are in flight.
     given: usize,
     tries: u32,
-    /// Did this node learn anything?
+    /// Whether this node received any new version.
     news: bool,
 }
 
-/// Why two nodes compare what they hold.
+/// The reason for a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Purpose {
-    /// This node owns the range, and the other keeps copies of it.
+    /// This node owns the range and the peer replicates it.
     Own,
-    /// This node holds something that is the other's: it only gives.
+    /// Handoff: this node only pushes keys that belong to the peer.
     HandOver,
 }
 
-/// How a session ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The other has all that this node has; and did this node learn anything?
+    /// The peer has all of this node's versions. `news` says whether this node received any.
     Through { news: bool },
-    /// The other does not answer.
+    /// The peer did not respond, or its response was invalid.
     Silent,
 }
 
 impl Sessions {
-    /// Is there one for this purpose?
     pub(super) fn has(&self, purpose: Purpose) -> bool {
         self.open.values().any(|session| session.purpose == purpose)
     }
 
-    /// Ends those for this purpose.
+    /// Aborts all sessions with this purpose.
     pub(super) fn stop(&mut self, purpose: Purpose) {
         self.open.retain(|_, session| session.purpose != purpose);
     }
 
-    /// Numbers of an earlier life are not used again.
+    /// Sets the first ticket, so that the tickets of an earlier incarnation are not reused.
     pub(super) fn begin_at(&mut self, number: u64) {
         self.next = number;
     }
@@ -99,7 +97,7 @@ impl Dht {
         self.ask_next(cx, session);
     }
 
-    /// Asks the next question of a session, or ends it.
+    /// Sends the session's next request, or ends the session if nothing is left.
     fn ask_next(&mut self, cx: &mut Context<'_, Self>, mut session: Session) {
         self.sessions.next = self.sessions.next.wrapping_add(1);
         let ticket = self.sessions.next;
@@ -120,7 +118,6 @@ impl Dht {
         self.sessions.open.insert(ticket, session);
     }
 
-    /// A session is over.
     fn session_over(&mut self, cx: &mut Context<'_, Self>, session: &Session, end: End) {
         match session.purpose {
             Purpose::Own => self.own_session_over(cx, end),
@@ -128,7 +125,7 @@ impl Dht {
         }
     }
 
-    /// A question of a session was not answered in time.
+    /// Retries a request that timed out, or fails the session after the last attempt.
     pub(super) fn session_late(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(mut session) = self.sessions.open.remove(&ticket) else { return };
         session.tries += 1;
@@ -139,7 +136,7 @@ impl Dht {
         }
     }
 
-    /// The session whose last question this was, if it was asked of this peer.
+    /// Removes and returns the session that awaits this response from this peer.
     fn answered(&mut self, from: PeerId, ticket: u64) -> Option<Session> {
         self.sessions.open.get(&ticket).filter(|session| session.with == from)?;
         let mut session = self.sessions.open.remove(&ticket)?;
@@ -147,7 +144,7 @@ impl Dht {
         Some(session)
     }
 
-    /// The other says how much of a range is the same.
+    /// Queues the subranges and keys that differ according to the peer's response.
     pub(super) fn handle_compared(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, answer: Compared) {
         let Some(mut session) = self.answered(from, ticket) else { return };
         let difference = session.ranges.pop().and_then(|range| self.key_store.differ(range, answer));
@@ -163,7 +160,7 @@ impl Dht {
         self.ask_next(cx, session);
     }
 
-    /// The other sends copies that were asked for.
+    /// Merges the versions that this node pulled.
     pub(super) fn handle_fetched(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -173,7 +170,7 @@ impl Dht {
         copies: ReplicaBatch,
     ) {
         let Some(mut session) = self.answered(from, ticket) else { return };
-        // At least one, or it would never end.
+        // Always advance by at least one key, so that the session terminates.
         let keys = (keys as usize).clamp(1, session.fetch.len().max(1));
         let asked: Vec<Id> = session.fetch.drain(..keys.min(session.fetch.len())).collect();
         let asked_for = copies.received(cx.now).filter(|(key, _)| asked.contains(key));
@@ -183,7 +180,7 @@ impl Dht {
         self.ask_next(cx, session);
     }
 
-    /// The other has taken copies.
+    /// Handles the acknowledgement of a push.
     pub(super) fn handle_taken(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let Some(mut session) = self.answered(from, ticket) else { return };
         let given = std::mem::take(&mut session.given).min(session.give.len());
@@ -191,13 +188,13 @@ impl Dht {
         self.ask_next(cx, session);
     }
 
-    /// Another leads a session, and wants copies.
+    /// Responds to the initiator's pull.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, keys: Vec<Id>) {
         let (keys, copies) = self.copies(cx, keys);
         cx.send(from, Message::Fetched { ticket, keys: keys as u32, copies });
     }
 
-    /// Another leads a session, and has copies for this node.
+    /// Merges and acknowledges the initiator's push.
     pub(super) fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, copies: ReplicaBatch) {
         for (key, versions) in copies.received(cx.now) {
             if self.repair(cx, key, versions) {
@@ -207,7 +204,8 @@ impl Dht {
         cx.send(from, Message::Taken { ticket });
     }
 
-    /// As many copies of these keys as fit into a message, and how many keys that is. Some may not be held any more.
+    /// Batches the versions of as many keys as fit in a message. The returned count includes keys that are no longer
+    /// stored, which the batch omits.
     fn copies(&self, cx: &mut Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
         let (mut copies, mut bytes, mut count) = (Vec::new(), 0, 0);
         for key in keys {
@@ -225,7 +223,7 @@ impl Dht {
 }
 
 impl ReplicaBatch {
-    /// The copies with times of this clock.
+    /// Returns the versions with their timestamps converted to the local clock.
     fn received(self, now: rumormill_core::Instant) -> impl Iterator<Item = (Id, Versions)> {
         let sent = self.now;
         self.copies.into_iter().map(move |(key, versions)| (key, versions.moved(sent, now)))

@@ -8,23 +8,23 @@ use super::version_vector::{CallId, Write};
 use super::{Dht, Message, Options, Timer, VALUE_MAX, Value};
 use crate::ring::Id;
 
-/// What attackers do. Whom they name to those who look keys up is the ring's: its `liars`.
+/// An attack on stored data. Attacks on lookups are configured by the ring's `liars`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Attack {
-    /// They say that they have written, and keep nothing; and whatever they are asked for, there is nothing.
+    /// Attackers acknowledge writes without storing them, and report every key as missing.
     Drop,
-    /// They answer with a value of their own, as the newest.
+    /// Attackers answer reads with a forged value that supersedes the others.
     Forge,
-    /// They write as much as they can.
+    /// Attackers issue writes at a high rate.
     Flood,
 }
 
-/// Values that a flooding peer writes at a time, and the pause after them.
+/// The number of writes in a flooding burst, and the pause after it.
 const FLOOD: (u64, std::time::Duration) = (20, std::time::Duration::from_millis(100));
 
 impl Dht {
-    /// Is this peer an attacker, and of which kind?
+    /// Returns the attack that this peer performs, if it is an attacker.
     pub(super) fn attack(&self, cx: &Context<'_, Self>) -> Option<Attack> {
         cx.config.attack.filter(|_| self.seat.peerid >= cx.config.attackers)
     }
@@ -52,7 +52,7 @@ impl Dht {
         true
     }
 
-    /// A flooding peer goes on.
+    /// Issues one burst of writes and schedules the next.
     pub(super) fn flood(&mut self, cx: &mut Context<'_, Self>) {
         let (values, pause) = FLOOD;
         for _ in 0..values {
@@ -64,11 +64,11 @@ impl Dht {
     }
 }
 
-/// Replaces what is there, as though the writer had seen all of it.
+/// Replaces the versions with a forged value whose causal context covers them all.
 fn forge(cx: &Context<'_, Dht>, key: Id, versions: &mut super::Versions) {
     let value = Value::from("forged");
     if key.is_an_authors() {
-        // The best that it can do is to sign with its own key.
+        // The attacker can sign only with its own key.
         let signed = super::signed::Signed::new(cx, key, cx.now.as_nanos(), Some(value));
         *versions = super::Versions::of_signed(cx.now.as_nanos(), &signed, None);
         return;

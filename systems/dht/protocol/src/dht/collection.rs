@@ -41,7 +41,7 @@ pub struct Roots {
 }
 
 impl Roots {
-    /// Adds another node's.
+    /// Adds another node's roots.
     pub fn extend(&mut self, other: Self) {
         self.ranges.extend(other.ranges);
         self.keys.extend(other.keys);

@@ -12,10 +12,10 @@ use crate::ring::{self, Ring};
 /// The maximum number of replicas per key.
 pub const REPLICATION_FACTOR_MAX: usize = 16;
 
-/// What all nodes of a hash table share.
+/// Configuration shared by all nodes of a hash table.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The ring's.
+    /// The configuration of the underlying ring.
     pub ring: ring::Config,
     /// Replication factor N: replicas per key, 1 to [`REPLICATION_FACTOR_MAX`], if the ring has that many peers.
     #[doc(alias = "replication_factor")]
@@ -39,9 +39,9 @@ pub struct Config {
     /// return with an empty disk, or it resurrects deleted values.
     #[doc(alias = "tombstone")]
     pub remember_deleted: Duration,
-    /// A node that leaves hands over what it has for so long, at most.
+    /// Maximum time that a leaving node spends handing off its keys.
     pub leave_within: Duration,
-    /// What each node does by itself.
+    /// The synthetic load that each node generates.
     pub load: load::Config,
     /// Rate limit: the bytes per second that one peer may store on this node, with a burst of ten seconds' worth.
     /// `None` is unlimited.
@@ -53,9 +53,9 @@ pub struct Config {
     /// The bytes of values beyond which a node refuses writes. It still accepts repairs and handoffs, which protect
     /// acknowledged data.
     pub quota: Option<u64>,
-    /// What attackers do, if there are any.
+    /// The attack that the attackers perform, if any.
     pub attack: Option<Attack>,
-    /// Peers with this number and higher ones are attackers.
+    /// The first seat of an attacker. All later seats are attackers too.
     pub(super) attackers: u32,
     /// Injected bug, to show that the checks find it.
     #[doc(alias = "injected_bug")]
@@ -66,8 +66,8 @@ pub struct Config {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {
-    /// A write is acknowledged when one holder has it. The others get it when the owner next goes through its range with
-    /// them; if the holder loses its disk before, nobody has it.
+    /// A write is acknowledged once a single replica has it. The others receive it only through anti-entropy, so it is
+    /// lost if that replica loses its disk first.
     AnswersAlone,
     /// A leaving node still stores keys for others. Nodes that leave together hand their keys to each other, and all
     /// delete them.
@@ -93,7 +93,7 @@ impl Config {
         Ok(Self {
             ring,
             copies,
-            // A ring with fewer copies asks fewer.
+            // The quorums are capped at the replication factor.
             read: count(parameters, "read_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
             write: count(parameters, "write_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
             answer_within: span(parameters, "response_timeout", Duration::from_millis(300))?,
@@ -115,7 +115,7 @@ impl Config {
     }
 }
 
-/// A mistake by its name, or `none`.
+/// Parses the parameter `bug`.
 fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let bugs = [
         ("answers-alone", InjectedBug::AnswersAlone),
@@ -126,12 +126,12 @@ fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> 
     one_of(parameters, "bug", &bugs)
 }
 
-/// An attack by its name, or `none`.
+/// Parses the parameter `attack`.
 fn attack(parameters: &Parameters) -> Result<Option<Attack>, ParameterError> {
     one_of(parameters, "attack", &[("drop", Attack::Drop), ("forge", Attack::Forge), ("flood", Attack::Flood)])
 }
 
-/// What one of these words stands for; nothing for `none`, and when the parameter is left out.
+/// Parses a parameter that names one of `known`. Returns `None` if it is absent or `none`.
 fn one_of<T: Copy>(parameters: &Parameters, name: &str, known: &[(&str, T)]) -> Result<Option<T>, ParameterError> {
     let name = declared_name(parameters, name);
     let word = if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" };
@@ -146,7 +146,7 @@ fn one_of<T: Copy>(parameters: &Parameters, name: &str, known: &[(&str, T)]) -> 
     }
 }
 
-/// A count that may be left out.
+/// Parses an optional count, which must lie in `least..=most`.
 pub(super) fn count(
     parameters: &Parameters,
     name: &str,
@@ -165,7 +165,7 @@ pub(super) fn count(
     }
 }
 
-/// A span that may be left out.
+/// Parses an optional duration of at least 1 ms.
 pub(super) fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
     let name = declared_name(parameters, name);
     let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };

@@ -14,10 +14,10 @@ use super::{Content, Dht, Failure, Indication, Options, Value, VersionVector, Ve
 use crate::ring::{self, Id, Node};
 use rumormill_core::Bytes;
 
-/// Calls under way at a node, at most; further ones fail at once.
+/// Maximum number of in-flight calls at a node. Further calls fail immediately.
 pub const CALLS_MAX: usize = 4096;
 
-/// Calls that a node sees to.
+/// The calls that a node coordinates, by ticket.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Calls {
     open: BTreeMap<u64, Call>,
@@ -26,50 +26,48 @@ pub(super) struct Calls {
     full: BTreeSet<PeerId>,
 }
 
-/// A call under way.
+/// An in-flight call.
 #[derive(Clone, Debug, Serialize)]
 struct Call {
-    /// Whose it is, and by which number.
     asker: Caller,
     key: Id,
     deed: Operation,
-    /// So many holders must answer, if there are as many.
+    /// Overrides the configured quorum.
     quorum: Option<usize>,
-    /// It fails at this time.
+    /// The deadline.
     until: Instant,
     stage: Stage,
-    /// Grows whenever holders are asked: an old timer means nothing.
+    /// Incremented for each attempt, so that stale timers are ignored.
     round: u32,
-    /// Who can be asked, each a peer of its own: first those that hold the key, then those that may stand in for them.
+    /// The preference list, one node for each peer: the key's replicas, then their stand-ins.
     nodes: Nodes,
-    /// Did the ring say so, just now? Otherwise it is remembered, and may be old.
+    /// Whether `nodes` is current, as opposed to cached and possibly stale.
     is_fresh: bool,
-    /// So many of them were asked.
+    /// The length of the prefix of `nodes` that has been contacted.
     asked: usize,
-    /// These answered.
     answered: SmallVec<[PeerId; 4]>,
-    /// So many of them have all that there is, as far as can be known.
+    /// The number of responses from replicas whose data is complete, as far as they know.
     whole: usize,
-    /// The prints of what they have, in the same order.
+    /// The fingerprint of each response, in the order of `answered`.
     prints: SmallVec<[u128; 2]>,
-    /// What they have.
+    /// The merged versions of all responses.
     found: Versions,
     /// Whether a read has found nothing, at nodes that may lack the key.
     is_unsure: bool,
     /// Whether a node that has just joined has answered.
     has_new_replica: bool,
-    /// Was a holder asked to write?
+    /// Whether the write has been sent to a replica.
     is_written: bool,
-    /// What the writer has seen now, if one holder could tell.
+    /// The writer's new causal context, if a replica returned one.
     seen: Option<VersionVector>,
 }
 
 /// The origin of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Caller {
-    /// The layer above, by this number.
+    /// The layer above, with its call number.
     Above(u64),
-    /// The made-up load.
+    /// The synthetic load.
     Load(u64),
 }
 
@@ -79,31 +77,28 @@ pub(super) enum Operation {
     Locate,
     Get,
     GetBlock,
-    /// A copy that every holder takes as it is: a block, or what is signed.
+    /// Stores versions unchanged on every replica: a block or a signed value.
     Keep(Versions),
-    /// A value of this node's own to sign, or none to delete it.
+    /// Signs and stores a value under this node's key; `None` deletes.
     Sign {
-        /// The hash of its name.
+        /// The hash of the value's name.
         name: Id,
         value: Option<Value>,
         keep_for: Option<Duration>,
     },
-    /// A value and how long it stays, or none to delete; and what it replaces, if the writer says so.
+    /// A value with its time to live (`None` deletes), and the writer's causal context if it has one.
     Write(Option<(Value, Option<Duration>)>, Option<VersionVector>),
 }
 
-/// How far a call is.
+/// The phase of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 enum Stage {
-    /// Who holds the key?
     Locating,
-    /// What do they have?
     Reading,
-    /// They shall have this.
     Writing,
 }
 
-/// The end of a call.
+/// The result of a call.
 #[derive(Clone, Debug)]
 pub(super) enum Outcome {
     Got(Result<Content, Failure>),
@@ -113,19 +108,18 @@ pub(super) enum Outcome {
 }
 
 impl Calls {
-    /// How many are under way.
     pub(super) fn len(&self) -> usize {
         self.open.len()
     }
 
-    /// Numbers of an earlier life are not used again: answers to them may still be under way.
+    /// Sets the first ticket. Those of an earlier incarnation must not be reused, as responses may still be in flight.
     pub(super) fn begin_at(&mut self, number: u64) {
         self.next = number;
     }
 }
 
 impl Dht {
-    /// Begins a call.
+    /// Starts a call.
     pub(super) fn call(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -175,15 +169,15 @@ impl Dht {
         self.locate(cx, ticket);
     }
 
-    /// Begins with whoever holds the key, as far as this node knows; otherwise the ring is asked.
+    /// Finds the key's replicas in this node's own ranges or its route cache, or else starts a lookup.
     fn locate(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         call.stage = Stage::Locating;
-        // Whoever asks where a key is wants to know it exactly.
+        // `Locate` needs a current answer, so it bypasses the cache.
         let (key, is_exact) = (call.key, matches!(call.deed, Operation::Locate));
         self.wait(cx, ticket);
         let own = PreferenceList::own(&self.ring, key);
-        // Who is remembered as the owner may have been this node.
+        // A cached route that names this node as the owner is stale.
         let remembered = || self.routes.find(key).filter(|known| !is_exact && known.nodes[0].peer() != cx.me);
         match own.as_ref().or_else(remembered) {
             Some(known) => {
@@ -194,7 +188,7 @@ impl Dht {
         }
     }
 
-    /// The ring knows who owns a key: calls that wait for that go on.
+    /// Resumes the calls that wait for the lookup of `key`.
     pub(super) fn found_owners(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
         let waits =
             |(&ticket, call): (&u64, &Call)| (call.key == key && call.stage == Stage::Locating).then_some(ticket);
@@ -214,7 +208,7 @@ impl Dht {
             }
             Operation::Keep(_) => self.begin(cx, ticket, Stage::Writing),
             Operation::Write(_, Some(_)) if is_fresh => self.begin(cx, ticket, Stage::Writing),
-            // Whoever does not say what it replaces, replaces what is there. And by reading, old holders are noticed.
+            // A blind write reads first, to replace the current values. The read also detects a stale route.
             Operation::Get | Operation::GetBlock | Operation::Write(..) | Operation::Sign { .. } => {
                 self.begin(cx, ticket, Stage::Reading);
             }

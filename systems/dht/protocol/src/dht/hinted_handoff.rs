@@ -17,39 +17,38 @@ use super::range_digest::RangeDigest;
 use super::{Dht, InjectedBug, Message, PreferenceList};
 use crate::ring::{self, Id, Node};
 
-/// Keys looked at in one go for whether they are strays.
+/// Maximum number of keys examined in one scan for keys to hand off.
 const LOOK_AT: usize = 4096;
 
 /// The progress of hinted handoff, which transfers one range at a time.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct HintedHandoff {
-    /// Where to look next.
+    /// The key at which the next scan starts.
     next: Id,
     job: Option<Job>,
-    /// The node wants to leave.
     leaving: Option<Leaving>,
     /// While it leaves: the nodes that took nothing, because they are down or leave too.
     skipped: Vec<PeerId>,
 }
 
-/// A node that hands over all that it has before it leaves.
+/// The state of a graceful leave.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Leaving {
-    /// It does not wait longer than this.
+    /// The deadline for the handoff.
     until: Instant,
-    /// What is still to be handed over.
+    /// The range still to be handed off.
     left: Option<Range>,
 }
 
-/// Strays that have one owner.
+/// The handoff of keys that have the same owner.
 #[derive(Clone, Debug, Serialize)]
 struct Job {
-    /// The first of them.
+    /// The first of the keys.
     key: Id,
     since: Instant,
-    /// Once the owner is known: the range, and what was in it.
+    /// Once the owner is known: the range, and its digest when the handoff began.
     range: Option<(Range, RangeDigest)>,
-    /// So many of those who should have it are still being told.
+    /// The number of sessions still running.
     open: usize,
     silent: bool,
 }
@@ -86,7 +85,7 @@ impl Dht {
                 key
             }
             None if self.collection.is_some() => return,
-            // Owners need some time to say what this node is in charge of.
+            // A new member waits until the owners have announced the ranges that it replicates.
             None if self.member_since.is_none_or(|since| cx.now.since(since) < patience) => return,
             None => {
                 let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
@@ -116,11 +115,11 @@ impl Dht {
         let holders: Vec<PeerId> =
             holders.filter(|peer| !self.strays.skipped.contains(peer)).take(cx.config.copies).collect();
         if holders.is_empty() {
-            // Nobody else is there.
+            // No other node can take the keys.
             return self.depart(cx);
         }
         if holders.contains(&cx.me) {
-            // It is in charge, and has only not heard so yet.
+            // This node is a replica, but the owner has not announced that yet.
             self.strays.job = None;
             self.strays.next = next(range.upto);
             return;
@@ -144,7 +143,7 @@ impl Dht {
             return;
         }
         let Some(Job { range: Some((range, sum)), silent, .. }) = self.strays.job.take() else { return };
-        // What has changed in the meantime, some may not have.
+        // If the range changed during the handoff, some replicas may lack the change.
         let is_done = !silent && self.key_store.digest(range) == sum;
         if let Some(leaving) = &mut self.strays.leaving {
             if is_done {
@@ -163,7 +162,7 @@ impl Dht {
         self.start_handoff(cx);
     }
 
-    /// Hands over everything, and leaves then.
+    /// Starts a graceful leave, which hands off all keys first.
     pub(super) fn leave(&mut self, cx: &mut Context<'_, Self>) {
         if !self.is_member() || self.strays.leaving.is_some() {
             return;
@@ -176,7 +175,7 @@ impl Dht {
         self.start_handoff(cx);
     }
 
-    /// Leaves. What was handed over it lets go of; what was not stays on its disk.
+    /// Leaves the ring. Keys that were handed off are deleted, and the others stay on disk.
     fn depart(&mut self, cx: &mut Context<'_, Self>) {
         let HintedHandoff { leaving: Some(Leaving { left, .. }), skipped, .. } = std::mem::take(&mut self.strays)
         else {

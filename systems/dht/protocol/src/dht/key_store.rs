@@ -13,10 +13,10 @@ use super::version_vector::{Actor, Crowded};
 use super::{Dht, Value, Versions, Write};
 use crate::ring::Id;
 
-/// The print of what is not compared any more.
+/// The fingerprint that excludes an old tombstone from anti-entropy.
 const HIDDEN: u128 = 0;
 
-/// Before each key on disk.
+/// The prefix of each record's name on disk.
 const KEY: &[u8] = b"key/";
 
 /// The key of [`KeyStore::epoch`].
@@ -33,7 +33,7 @@ pub struct KeyStore {
     cached_bytes: usize,
     /// The roots of the content that each key refers to.
     roots: BTreeMap<Id, Vec<Id>>,
-    /// Of all values.
+    /// The total size of all values.
     bytes: u64,
     /// Mixed into every actor, and drawn anew after a rollback: the lost writes have used the old actors' next dots.
     epoch: u64,
@@ -98,19 +98,19 @@ impl KeyStore {
         store
     }
 
-    /// How many keys, also deleted ones that are remembered.
+    /// Returns the number of keys, including tombstones.
     #[must_use]
     pub fn len(&self) -> usize {
         self.index.len()
     }
 
-    /// Is there none?
+    /// Returns whether the store has no keys.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.index.is_empty()
     }
 
-    /// Bytes of all values.
+    /// Returns the total size of all values in bytes.
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.bytes
@@ -191,7 +191,7 @@ impl KeyStore {
         }
     }
 
-    /// Writes a value that replaces what the writer has seen, or deletes that.
+    /// Applies a write or delete, which replaces the values in its causal context.
     pub(super) fn write(&mut self, cx: &mut Context<'_, Dht>, key: Id, write: Write) -> Result<(), Crowded> {
         let (now, record) = (cx.now, self.record(cx, key));
         self.change(cx, key, record, |versions, actor| versions.write(actor, write, now).map(|()| true)).map(drop)
@@ -241,7 +241,7 @@ impl KeyStore {
         change: impl FnOnce(&mut Versions, Actor) -> Result<bool, Crowded>,
     ) -> Result<bool, Crowded> {
         let mut record = record.unwrap_or_else(|| {
-            // Never one that it had before: see `Actor`.
+            // A fresh actor, so that no dot is reused: see `Actor`.
             let actor = Actor::holder(cx.rng.next_u64() ^ cx.now.as_nanos());
             Record { versions: Versions::default(), actor, print: 0 }
         });
@@ -309,7 +309,7 @@ impl Record {
     }
 }
 
-/// Where a key is on disk.
+/// Returns the name of a key's record on disk.
 fn name(key: Id) -> Vec<u8> {
     [KEY, &key.to_bytes()].concat()
 }

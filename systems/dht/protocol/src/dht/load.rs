@@ -15,23 +15,22 @@ use super::{Content, Dht, Options, TARGET, Timer, Value, signed_key};
 use crate::ring::Id;
 use rumormill_core::parameters::flag;
 
-/// Where a node keeps on its disk what it wrote.
+/// The disk key under which a node records its writes.
 const KEY: &[u8] = b"load";
 
-/// What each node does by itself.
+/// The configuration of each node's synthetic load.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Calls of each node.
+    /// The number of calls that each node makes.
     pub operations: usize,
-    /// Keys that each node writes.
+    /// The number of keys that each node writes.
     pub keys: usize,
-    /// The time between two calls, about.
+    /// The mean interval between calls.
     pub pause: Duration,
-    /// Does each node read only what it wrote, and say whether it was right?
+    /// Whether each node reads only its own keys, and reports whether the result was correct.
     pub own: bool,
-    /// Does it sign what it writes? Others do not know where that is, so each reads its own.
+    /// Whether writes are signed. Other nodes do not know the resulting keys, so each node reads its own.
     pub signed: bool,
-    /// How many nodes there are.
     peers: u32,
     /// Only the nodes up to this number make calls.
     writers: usize,
@@ -39,7 +38,7 @@ pub struct Config {
     pub(super) stale_siblings: bool,
 }
 
-/// What a node did by itself.
+/// The progress and write history of a node's synthetic load.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Load {
     begun: usize,
@@ -53,14 +52,14 @@ pub struct Load {
     pub(super) seen: BTreeMap<Id, super::VersionVector>,
 }
 
-/// What a node wrote under one of its keys.
+/// The history of a node's writes to one of its keys. `None` stands for a delete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mine {
-    /// The last write that was acknowledged: a value, or a delete.
+    /// The last acknowledged write.
     pub acknowledged: Option<Option<Value>>,
-    /// Those after it, of which nobody knows whether they were done.
+    /// The later writes, whose outcome is unknown.
     pub tried: Vec<Option<Value>>,
-    /// Those before it, of which nobody knew: they may still come to light.
+    /// The earlier writes whose outcome is unknown. Their values may still appear.
     pub unknown: Vec<Option<Value>>,
 }
 
@@ -82,7 +81,7 @@ impl Config {
 }
 
 impl Load {
-    /// What it did before it crashed. A call that was under way is over.
+    /// Restores the load from the disk. A call that was in flight at the crash counts as finished.
     pub(super) fn restored(cx: &Context<'_, Dht>) -> Self {
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Self>(&bytes).ok());
         stored.map(|load| Self { over: load.begun, ..load }).unwrap_or_default()
@@ -92,14 +91,13 @@ impl Load {
         cx.write(KEY.to_vec(), postcard::to_stdvec(self).ok());
     }
 
-    /// What it wrote, by key.
+    /// Returns the write history of each of this node's keys.
     #[must_use]
     pub const fn mine(&self) -> &BTreeMap<Id, Mine> {
         &self.mine
     }
 
-    /// Is this one of the answers that are right for a key of its own? None when it has never written there: nobody had
-    /// anything to spoil.
+    /// Returns whether `content` is a valid result for one of this node's keys, or `None` if it never wrote the key.
     fn is_right(&self, key: Id, content: &Content) -> Option<bool> {
         let Mine { acknowledged, tried, unknown } = self.mine.get(&key)?;
         let found = match content {
@@ -122,14 +120,14 @@ impl Load {
         self.false_misses += usize::from(matches!(self.mine.get(&key), Some(Mine { acknowledged: Some(Some(_)), .. })));
     }
 
-    /// Calls that failed.
+    /// Returns the number of failed calls.
     #[must_use]
     pub const fn failed(&self) -> usize {
         self.failed
     }
 }
 
-/// A key of a peer.
+/// Returns a peer's key with this number.
 fn key(peerid: u32, number: u64) -> Id {
     Id::of(format!("{peerid}/{number}").as_bytes())
 }
@@ -140,9 +138,9 @@ impl Dht {
         if self.seat.peerid as usize <= cx.config.load.writers { cx.config.load.operations } else { 0 }
     }
 
-    /// A member begins with its calls, or goes on with them.
+    /// Schedules the next call, or the end of the load.
     pub(super) fn start_load(&mut self, cx: &mut Context<'_, Self>) {
-        // The last one counts only when its copies have had time to arrive.
+        // The last call counts as progress only once it has had time to replicate.
         let operations = self.operations(cx);
         cx.progress(TARGET, self.load.over.min(operations.saturating_sub(1)) as u64, operations as u64);
         if self.load.over >= operations {
@@ -153,7 +151,7 @@ impl Dht {
         cx.set_timer(pause, Timer::Load);
     }
 
-    /// It is time for the next call.
+    /// Issues the next call.
     pub(super) fn next_call(&mut self, cx: &mut Context<'_, Self>) {
         let operations = self.operations(cx);
         if self.load.over >= operations {
@@ -180,7 +178,7 @@ impl Dht {
         let value = format!("{}.{}", self.seat.peerid, self.load.begun);
         let value = (!cx.rng.chance(0.1)).then(|| Value::from(value.as_str()));
         self.load.mine.entry(own).or_default().tried.push(value.clone());
-        // Before anybody hears of it.
+        // Record the write durably before any other node sees it.
         self.load.store(cx);
         let deed = match config.signed {
             true => Operation::Sign { name, value, keep_for: None },
@@ -189,7 +187,7 @@ impl Dht {
         self.call(cx, asker, own, deed, &Options::default());
     }
 
-    /// A call is over.
+    /// Records the outcome of a call, and schedules the next.
     pub(super) fn handle_load(&mut self, cx: &mut Context<'_, Self>, key: Id, outcome: &Outcome) {
         self.load.over += 1;
         match outcome {

@@ -15,76 +15,77 @@ pub(super) const OVER_QUOTA: u64 = 1 << 63;
 /// Marks the ticket of a [`Message::Have`] from a node that lacks keys because it is new, and not because others are down.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
-/// What nodes say to each other. `ticket` is the number of a call at whoever was asked for it; answers have it, too.
+/// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and
+/// the response repeats it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// The ring's.
+    /// A message of the underlying ring.
     Ring(ring::Message),
-    /// What do you have of this key?
+    /// Read request for a replica's versions of a key.
     Read {
-        /// Which call.
+        /// The call's ticket.
         ticket: u64,
         /// The key.
         key: Id,
-        /// The sender takes the receiver for the owner, and this is whom it takes for the holders: see
+        /// If the sender believes that the receiver owns the key, a hash of the replicas that it assumes: see
         /// [`Have::route`](Message::Have).
         view: Option<u64>,
     },
     /// Read response: the replica's versions of the key.
     #[doc(alias = "read_response")]
     Have {
-        /// Which call. The highest bit is set by a node that has just joined for the first time.
+        /// The call's ticket. The highest bit is set by a node that has just joined for the first time.
         ticket: u64,
-        /// What the sender has.
+        /// The sender's versions.
         copy: ReplicaState,
-        /// Is that all that there is? Not when it is new here, or was away.
+        /// Whether the sender's data is complete. It is not after a join or an absence.
         whole: bool,
-        /// To who was mistaken about the holders: who they are.
+        /// A correction of the coordinator's view of the replicas.
         route: Route,
     },
-    /// Write this, and let others have it.
+    /// Write request: the receiver applies the write and replicates it.
     Write {
-        /// Which call.
+        /// The call's ticket.
         ticket: u64,
         /// The key.
         key: Id,
-        /// What.
+        /// The write.
         write: Write,
-        /// The other holders.
+        /// The other replicas.
         others: Vec<PeerId>,
     },
     /// Replication request: the receiver replicates the key to these peers as well.
     #[doc(alias = "replicate")]
     Spread {
-        /// Which call.
+        /// The call's ticket.
         ticket: u64,
         /// The key.
         key: Id,
-        /// Whom.
+        /// The additional replicas.
         to: Vec<PeerId>,
     },
     /// Replica write: store these versions and acknowledge to the coordinator.
     #[doc(alias = "replicate")]
     Keep {
-        /// Which call, and who sees to it.
+        /// The coordinator and the call's ticket.
         call: (PeerId, u64),
         /// The key.
         key: Id,
-        /// What the sender has.
+        /// The versions to store.
         copy: ReplicaState,
     },
     /// Write acknowledgement: the versions are on disk.
     #[doc(alias = "ack")]
     Kept {
-        /// Which call.
+        /// The call's ticket.
         ticket: u64,
-        /// What the writer has seen now, when nothing else stands beside what it wrote.
+        /// The writer's new causal context, if the write has no siblings.
         seen: Option<VersionVector>,
     },
     /// Write refusal: the key has too many values that the writer has not seen, or the sender has reached its quota.
     #[doc(alias = "too_many_siblings")]
     Crowded {
-        /// Which call. The highest bit, which no call's number has, is set for the quota.
+        /// The call's ticket. The highest bit, which no ticket uses, is set for the quota.
         ticket: u64,
     },
     /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. Sent back to the
@@ -93,87 +94,87 @@ pub enum Message {
     Charge {
         /// The range.
         range: Range,
-        /// Has the receiver all that there is?
+        /// Whether the replica has every key of the range.
         whole: bool,
     },
     /// Anti-entropy request: the sender's digest of a range.
     #[doc(alias = "anti_entropy")]
     Compare {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
         /// The range.
         range: Range,
-        /// What the sender holds.
+        /// The sender's digest of the range.
         sum: RangeDigest,
     },
-    /// That is the same, or not.
+    /// Anti-entropy response: how the range differs.
     Compared {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
-        /// How far it is.
+        /// The result of the comparison.
         answer: Compared,
     },
-    /// Let the sender have copies of these.
+    /// Pull request for the versions of these keys.
     Fetch {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
         /// The keys.
         keys: Vec<Id>,
     },
-    /// Here they are.
+    /// Pull response.
     Fetched {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
-        /// How many of the keys that is, from the first; those that are not held are left out.
+        /// The number of requested keys that this response covers, from the first. Keys not stored are omitted.
         keys: u32,
-        /// The copies.
+        /// The versions.
         copies: ReplicaBatch,
     },
-    /// Take these copies.
+    /// Push request: the receiver merges these versions.
     Take {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
-        /// The copies.
+        /// The versions.
         copies: ReplicaBatch,
     },
-    /// They are on disk.
+    /// Push acknowledgement: the versions are on disk.
     Taken {
-        /// Which session.
+        /// The session's ticket.
         ticket: u64,
     },
 }
 
-/// What the receiver of [`Message::Read`] says to whom the sender takes for the holders.
+/// The response to the view of the replicas in a [`Message::Read`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Route {
-    /// They are the holders; or that was not asked.
+    /// The view is correct, or the request had none.
     Right,
-    /// These are.
+    /// The view is stale, and this is the current preference list.
     Changed(PreferenceList),
-    /// The receiver is not the owner.
+    /// The responder does not own the key.
     Elsewhere,
 }
 
 /// A replica's versions of several keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaBatch {
-    /// What the sender has.
+    /// Each key with its versions.
     pub copies: Vec<(Id, Versions)>,
-    /// What its clock shows.
+    /// The sender's clock reading.
     pub now: Instant,
 }
 
 /// A replica's versions of one key, with the sender's clock reading, to which their timestamps are relative.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaState {
-    /// What it has.
+    /// The versions.
     pub versions: Versions,
-    /// What its clock shows.
+    /// The sender's clock reading.
     pub now: Instant,
 }
 
 impl ReplicaState {
-    /// The same with times of this clock.
+    /// Returns the versions with their timestamps converted to the local clock.
     pub(super) fn received(self, now: Instant) -> Versions {
         self.versions.moved(self.now, now)
     }
@@ -197,7 +198,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// Room for the most values that may stand beside each other.
+    /// Large enough for a key with the maximum number of siblings.
     const MAX_BYTES: usize = 256 * 1024;
 
     fn kind(&self) -> &'static str {

@@ -2,9 +2,8 @@
 //!
 //! Each key has a position on the identifier circle and is replicated on its preference list: the owner and its
 //! successors. `coordinator` finds these replicas and collects quorums, and `replica` serves its requests.
-//! `anti_entropy` and `hinted_handoff` repair and move data, and `coverage` tells a missing key from an unreachable one.
-//! [`Versions`] is a replica's state for one key (a tombstone
-//! once it is deleted), and [`KeyStore`] stores it.
+//! `anti_entropy` and `hinted_handoff` repair and move data, and `coverage` tells a missing key from an unreachable
+//! one. [`Versions`] is a replica's state for one key (a tombstone once it is deleted), and [`KeyStore`] stores it.
 //!
 //! **Bounds.** In-flight operations per node: [`CALLS_MAX`]; bytes per value: [`VALUE_MAX`]; concurrent versions
 //! (siblings) per key: [`SIBLINGS_MAX`].
@@ -56,10 +55,10 @@ pub use version_vector::{Actor, CallId, Dot, SIBLINGS_MAX, Sibling, Value, Versi
 use crate::ring::{self, Id, Phase, Ring};
 use coordinator::{Caller, Operation};
 
-/// Bytes of a value under one key, at most. What is longer is kept in blocks: see [`Request::PutBlock`].
+/// Maximum size of a value in bytes. Larger values are stored in blocks: see [`Request::PutBlock`].
 pub const VALUE_MAX: usize = 4096;
 
-/// The name of the target: made-up calls that are over.
+/// The name of the progress target, which counts the finished calls of the synthetic load.
 pub const TARGET: &str = "operations";
 
 /// A node of a distributed hash table.
@@ -67,7 +66,6 @@ pub const TARGET: &str = "operations";
 pub struct Dht {
     seat: Seat,
     ring: Ring,
-    /// Since when it has been a member.
     member_since: Option<Instant>,
     #[serde(rename = "shelf")] // The released name in JSON.
     key_store: KeyStore,
@@ -80,32 +78,32 @@ pub struct Dht {
     allowances: admission::RateLimits,
     collection: Option<collection::Collection>,
     load: load::Load,
-    /// A sum of who holds copies of what it owns, as last said.
+    /// A hash of the replicas last published for the lab.
     shown: u64,
 }
 
-/// What a timer hands back.
+/// The hash table's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// The ring's.
+    /// A timer of the underlying ring.
     Ring(ring::Timer),
-    /// Some did not answer in time.
+    /// The replica timeout of a call.
     Late {
-        /// Which call.
+        /// The call's ticket.
         ticket: u64,
-        /// How often others had been asked.
+        /// The attempt that set the timer.
         round: u32,
     },
-    /// A question of this session was not answered in time.
+    /// The timeout of the anti-entropy request with this ticket.
     Session(u64),
-    /// Go through the own range with successors, and look for strays: as a member since then.
+    /// Starts a round of anti-entropy and handoff, if the node's membership still dates from this time.
     Sync(Instant),
-    /// Make the next call of the load.
+    /// Issues the next call of the synthetic load.
     Load,
 }
 
 impl Dht {
-    /// Its place on the ring.
+    /// Returns the underlying ring node.
     #[must_use]
     pub const fn ring(&self) -> &Ring {
         &self.ring
@@ -117,19 +115,19 @@ impl Dht {
         &self.key_store
     }
 
-    /// What it did by itself.
+    /// Returns the state of the synthetic load.
     #[must_use]
     pub const fn load(&self) -> &load::Load {
         &self.load
     }
 
-    /// Is it a member of the ring?
+    /// Returns whether this node is a member of the ring.
     #[must_use]
     pub fn is_member(&self) -> bool {
         self.ring.phase() == Phase::Member
     }
 
-    /// How it is.
+    /// Returns a summary of the node's state.
     #[must_use]
     pub fn status(&self, config: &Config, now: Instant) -> Status {
         let surroundings = self.ring.neighbors();
@@ -145,14 +143,14 @@ impl Dht {
         }
     }
 
-    /// Activates the ring, and does what follows from what it reports.
+    /// Activates the ring and handles its indications.
     fn drive(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Ring, &mut Context<'_, Ring>)) {
         let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.ring, cx)).into();
         while let Some(indication) = heard.pop_front() {
             match indication {
                 ring::Indication::Found { key, owners, .. } => {
                     if self.is_unknown_to(cx, &owners) {
-                        // Calls that wait for it ask again.
+                        // The calls that wait for this lookup retry on their timeout.
                         continue;
                     }
                     let owners = preference_list::distinct(owners);
@@ -174,21 +172,21 @@ impl Dht {
                     self.moved(cx);
                 }
                 ring::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
-                // Calls that wait for it ask again.
+                // The calls that wait for this lookup retry on their timeout.
                 ring::Indication::NotFound { .. } => {}
             }
         }
     }
 
-    /// Whoever names fewer nodes than its list can hold means all that there are. When this one is missing, it has only just
-    /// joined: to write to those few would be to write too few copies.
+    /// Whether a lookup result predates this node's join. A short list claims to be the whole ring, so if it omits this
+    /// node, a write to it would have too few replicas.
     fn is_unknown_to(&self, cx: &Context<'_, Self>, owners: &[ring::Node]) -> bool {
         let are_all = owners.len() < cx.config.ring.successors.min(cx.config.copies);
         are_all && self.is_member() && owners.iter().all(|node| node.peer() != cx.me)
     }
 
-    /// Hears a message that may be heard. Whoever is no member holds nothing that others could count on: it is silent, as
-    /// though it were dead.
+    /// Dispatches an admitted message. A non-member ignores requests, as if it were down, because others must not count
+    /// it as a replica.
     fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         if (message.is_request() && !self.is_member()) || self.refuses_while_leaving(cx, &message) {
             return;

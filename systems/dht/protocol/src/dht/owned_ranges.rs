@@ -15,8 +15,8 @@ use super::range::Range;
 use super::{Dht, Indication, Message, PreferenceList, Timer};
 use crate::ring::Id;
 
-/// Ranges of which a node keeps copies, at most: for each of its places as many as there may be copies, and some that
-/// have changed hands.
+/// Maximum number of ranges that a node replicates: the maximum replication factor for each of its virtual nodes, plus
+/// ranges that have changed owners.
 const OWNERS_MAX: usize = 1024;
 
 /// A node stops being responsible for a range after this many rounds without a message from its owner.
@@ -25,26 +25,26 @@ pub(super) const LEASE_ROUNDS: u32 = 4;
 /// The ranges that a node owns or replicates.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct OwnedRanges {
-    /// The ranges that it has been through with all successors.
+    /// The owned ranges that have been reconciled with all their replicas.
     whole: Vec<Range>,
     round: Option<Round>,
-    /// What it keeps copies of, by the owner's place.
+    /// The replicated ranges, by the owner's identifier.
     owners: BTreeMap<Id, ReplicatedRange>,
 }
 
-/// Going through the own ranges, one at each place, with successors.
+/// An anti-entropy round over the owned ranges, of which each virtual node has one.
 #[derive(Clone, Debug, Serialize)]
 struct Round {
     ranges: Vec<Range>,
-    /// With whom it goes through which.
+    /// The peer and range of each session.
     with: Vec<(PeerId, Range)>,
-    /// So many are not done.
+    /// The number of sessions still running.
     open: usize,
-    /// Did it learn anything?
+    /// Whether this node received any new version.
     news: bool,
-    /// Did somebody not answer?
+    /// Whether a session failed.
     silent: bool,
-    /// Is it the second one?
+    /// Whether this is the second round, which distributes the versions that the first one collected.
     second: bool,
     /// The parts of the ranges that a replica covers.
     vouched: Vec<Range>,
@@ -54,7 +54,7 @@ struct Round {
 #[derive(Clone, Debug, Serialize)]
 struct ReplicatedRange {
     range: Range,
-    /// The part of it that it has all of.
+    /// The part of the range for which this node has every key.
     whole: Option<Range>,
     heard: Instant,
 }
@@ -66,7 +66,7 @@ impl Dht {
         self.ring.owns(key) || self.charges.owners.values().any(is_kept)
     }
 
-    /// Has this node all that was ever written under a key, as far as can be known?
+    /// Whether this node's data for a key is complete, as far as it can know.
     pub(super) fn is_whole(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         let has = |range: &Range| range.has(key);
         let is_fresh = |charge: &&ReplicatedRange| cx.now.since(charge.heard) < cx.config.sync_every * LEASE_ROUNDS;
@@ -77,7 +77,7 @@ impl Dht {
         is_synced && self.covered(cx).is_some_and(|arc| arc.has(key)) && !self.is_leaving()
     }
 
-    /// It is time to go through the own range again.
+    /// Runs the periodic maintenance: expiry, anti-entropy and handoff.
     pub(super) fn sync(&mut self, cx: &mut Context<'_, Self>, since: Instant) {
         if self.member_since != Some(since) {
             return;
@@ -98,7 +98,7 @@ impl Dht {
         self.start_handoff(cx);
     }
 
-    /// It is a member from now on.
+    /// Starts the maintenance and the synthetic load after the node has joined.
     pub(super) fn joined(&mut self, cx: &mut Context<'_, Self>) {
         self.member_since = Some(cx.now);
         cx.indicate(Indication::Joined);
@@ -107,14 +107,14 @@ impl Dht {
         self.start_load(cx);
     }
 
-    /// Others are next to it than before, or may be: it may own more, and others may have to keep copies.
+    /// Starts a round unless one is running, since the owned ranges or their replicas may have changed.
     pub(super) fn moved(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_member() && !self.sessions.has(Purpose::Own) {
             self.begin_round(cx, false);
         }
     }
 
-    /// Goes through the own ranges with all that keep copies of them.
+    /// Starts a session for each owned range with each of its replicas.
     fn begin_round(&mut self, cx: &mut Context<'_, Self>, second: bool) {
         let own: Vec<PreferenceList> = PreferenceList::all(&self.ring).collect();
         let others = |own: &PreferenceList| {
@@ -136,7 +136,7 @@ impl Dht {
         }
     }
 
-    /// A session about an own range is over.
+    /// Handles the end of a session over an owned range, and completes the round after the last one.
     pub(super) fn own_session_over(&mut self, cx: &mut Context<'_, Self>, end: End) {
         let Some(round) = &mut self.charges.round else { return };
         round.open = round.open.saturating_sub(1);
@@ -152,7 +152,7 @@ impl Dht {
             return;
         }
         if round.news && !round.second && round.with.len() > 1 {
-            // Who was first lacks what came from the last one.
+            // Replicas whose sessions ended early lack the versions that came from the later ones.
             return self.begin_round(cx, true);
         }
         self.complete_round(cx, round.ranges, round.vouched);

@@ -14,10 +14,10 @@ use smallvec::SmallVec;
 use super::range::Range;
 use crate::ring::{Id, Node, Ring, chord};
 
-/// Ranges whose owners a node remembers, at most; beyond that, one near a new one is forgotten.
+/// Maximum number of cached routes. At the limit, a new route evicts the next one on the circle.
 const ROUTES_MAX: usize = 4096;
 
-/// Peers that can be asked for a key: first those who hold it, then those who may stand in for them.
+/// The nodes to contact for a key: its replicas, then their stand-ins.
 pub(super) type Nodes = SmallVec<[Node; 4]>;
 
 /// A range and the nodes that replicate its keys.
@@ -25,22 +25,21 @@ pub(super) type Nodes = SmallVec<[Node; 4]>;
 pub struct PreferenceList {
     /// The range.
     pub range: Range,
-    /// Its owner, and those after it, each peer once.
+    /// The range's owner and its successors, each peer once.
     pub nodes: Vec<Node>,
 }
 
-/// Who owns which range, as far as a node has heard.
+/// The route cache: the known preference lists, by the end of their range.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Routes(BTreeMap<Id, PreferenceList>);
 
 impl Routes {
-    /// Who holds a key.
     pub(super) fn find(&self, key: Id) -> Option<&PreferenceList> {
         let next = self.0.range(key..).next().or_else(|| self.0.first_key_value());
         next.map(|(_, territory)| territory).filter(|territory| territory.range.has(key))
     }
 
-    /// An owner says what it owns. Whatever lay in there is the past.
+    /// Caches an owner's preference list, and evicts the routes that end within its range.
     pub(super) fn learn(&mut self, territory: PreferenceList) {
         let upto = territory.range.upto;
         let inside: Vec<Id> =
@@ -54,26 +53,26 @@ impl Routes {
         self.0.insert(upto, territory);
     }
 
-    /// Who was taken for the owner of a key is not, or does not answer.
+    /// Evicts the route for a key, whose owner is wrong or unresponsive.
     pub(super) fn forget(&mut self, key: Id) {
         if let Some(upto) = self.find(key).map(|territory| territory.range.upto) {
             self.0.remove(&upto);
         }
     }
 
-    /// A peer cannot be reached: whoever asks next finds out who took over.
+    /// Evicts all routes that include an unreachable peer.
     pub(super) fn lose(&mut self, peer: PeerId) {
         self.0.retain(|_, territory| territory.nodes.iter().all(|node| node.peer() != peer));
     }
 }
 
 impl PreferenceList {
-    /// What a node owns at the place where a key is, if it owns that.
+    /// Returns the preference list of the range that contains `key`, if this node owns it.
     pub(super) fn own(ring: &Ring, key: Id) -> Option<Self> {
         Self::all(ring).find(|own| own.range.has(key))
     }
 
-    /// What a node owns at each of its places, as far as it knows.
+    /// Returns the preference list of each virtual node whose range is known.
     pub(super) fn all(ring: &Ring) -> impl Iterator<Item = Self> {
         ring.virtual_nodes().filter_map(|place| {
             let (me, after) = (place.me(), place.successors());
@@ -83,19 +82,19 @@ impl PreferenceList {
         })
     }
 
-    /// Could a correct peer have sent it?
+    /// Returns whether a correct peer could have sent it.
     pub(super) fn is_sound(&self) -> bool {
         let is_owner = self.nodes.first().is_some_and(|owner| owner.id() == self.range.upto);
         is_owner && self.nodes.len() <= chord::SUCCESSORS_MAX + 1
     }
 }
 
-/// Who is taken for the holders of a key, in one number.
+/// Returns a hash of the first `copies` peers, by which nodes compare their views of a key's replicas.
 pub(super) fn view(nodes: &[Node], copies: usize) -> u64 {
     nodes.iter().take(copies).fold(0, |sum, node| mix(sum ^ node.peer().0))
 }
 
-/// The first node of each peer. Copies at several nodes of one peer would be lost together.
+/// Keeps the first node of each peer, because replicas on one peer would fail together.
 pub(super) fn distinct(nodes: impl IntoIterator<Item = Node>) -> Nodes {
     let mut distinct = Nodes::new();
     for node in nodes {
@@ -110,7 +109,7 @@ pub(super) fn distinct(nodes: impl IntoIterator<Item = Node>) -> Nodes {
 mod tests {
     use super::*;
 
-    /// The circle of these peers, cut up between them.
+    /// Partitions the circle among these peers.
     fn territories(peers: &[u64]) -> Vec<PreferenceList> {
         let mut nodes: Vec<Node> = peers.iter().map(|&peer| Node::new(PeerId(peer), 0)).collect();
         nodes.sort_unstable();
@@ -132,7 +131,7 @@ mod tests {
         territories(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
         let before = owners(&routes);
         assert!(before.iter().all(Option::is_some));
-        // Two more join, and are gone again.
+        // Two more peers join, and later leave.
         territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| routes.learn(it));
         let mut fresh = Routes::default();
         territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| fresh.learn(it));

@@ -9,7 +9,6 @@ use super::visualization::shown;
 use super::{Dht, Value, Versions};
 use crate::ring::{Id, Node};
 
-/// What must hold of a hash table.
 pub(super) fn properties() -> Vec<Property<Dht>> {
     vec![
         Property::eventually(
@@ -25,7 +24,7 @@ pub(super) fn properties() -> Vec<Property<Dht>> {
     ]
 }
 
-/// The members that are up, in the order of the circle.
+/// Returns the virtual nodes of all live members, in ring order.
 fn members<'a>(world: &World<'a, Dht>) -> BTreeMap<Node, Peer<'a, Dht>> {
     let members = world.peers().filter(|peer| peer.state.is_member());
     members.flat_map(|peer| peer.state.ring().virtual_nodes().map(move |place| (place.me(), peer))).collect()
@@ -86,7 +85,7 @@ fn kept(world: &World<'_, Dht>) -> Result<(), String> {
     Ok(())
 }
 
-/// Can these values be what is left of what one node wrote, one after the other?
+/// Checks that `found` is a possible result of one node's sequential writes to a key.
 fn judge(
     Mine { acknowledged, tried, unknown }: &Mine,
     found: &[Value],
@@ -98,7 +97,7 @@ fn judge(
         acknowledged.is_some_and(is) || tried.iter().chain(unknown).any(is) || is_concurrent(value)
     };
     match acknowledged {
-        // One of those after it may have replaced it.
+        // The acknowledged value may be absent only if a later write could have replaced it.
         Some(Some(value)) if tried.is_empty() && !found.contains(value) => {
             Err(format!("{} was acknowledged and is lost", shown(value)))
         }

@@ -4,23 +4,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::Id;
 
-/// The places after one, up to and with another. From a place to itself it is the whole circle.
+/// The interval `(after, upto]` of the identifier circle. Equal bounds denote the whole circle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Range {
-    /// The place before the first.
+    /// The exclusive start.
     pub after: Id,
-    /// The last place.
+    /// The inclusive end.
     pub upto: Id,
 }
 
 impl Range {
-    /// Does a place lie in it?
+    /// Returns whether the range contains an identifier.
     #[must_use]
     pub fn has(self, place: Id) -> bool {
         place == self.upto || place.is_between(self.after, self.upto)
     }
 
-    /// Does another part lie in it?
+    /// Returns whether `other` is a subrange.
     #[must_use]
     pub fn contains(self, other: Self) -> bool {
         let is_all = self.after == self.upto;
@@ -28,13 +28,13 @@ impl Range {
         is_all || (other.after != other.upto && self.has(other.upto) && first < last)
     }
 
-    /// What comes after a place in it; none when that is the last one.
+    /// Returns the part of the range after one of its identifiers, or `None` if that is the last.
     #[must_use]
     pub fn rest(self, after: Id) -> Option<Self> {
         (after != self.upto).then_some(Self { after, ..self })
     }
 
-    /// As one or two stretches of numbers, first and last place of each, in the order of the circle.
+    /// Splits the range into one or two intervals that do not wrap around, in ring order.
     pub(super) fn stretches(self) -> impl Iterator<Item = (std::ops::Bound<Id>, std::ops::Bound<Id>)> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         let (after, upto) = (Excluded(self.after), Included(self.upto));
@@ -44,12 +44,12 @@ impl Range {
     }
 }
 
-/// The place before one.
+/// Returns the preceding identifier.
 pub(super) fn before(place: Id) -> Id {
     Id::default().plus_power(0).distance(place)
 }
 
-/// The place after one.
+/// Returns the following identifier.
 pub(super) fn next(place: Id) -> Id {
     before(Id::default()).distance(place)
 }
@@ -62,7 +62,7 @@ mod tests {
 
     use super::*;
 
-    /// A place on a small circle within the large one.
+    /// Maps a position on a small circle to an identifier.
     fn place(number: u8) -> Id {
         let mut bytes = [0; 32];
         bytes[0] = number;

@@ -11,49 +11,49 @@ use super::range::{Range, before};
 use super::{KeyStore, Versions};
 use crate::ring::Id;
 
-/// Parts that a range is split into.
+/// Number of parts into which a differing range is split.
 const PARTS: usize = 16;
 
-/// Keys in a range that are named rather than split, when one of the two has no more.
+/// A range is listed instead of split if either node has at most this many keys in it.
 const FEW: usize = 16;
 
-/// Keys named in one message, at most.
+/// Maximum number of keys listed in one message.
 pub const NAMED_MAX: usize = 256;
 
 /// A digest of the versions that a node stores in a range.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RangeDigest {
-    /// Of the prints of all keys, modulo 2^128. Who wants two ranges to look equal that are not can find such keys; whoever
-    /// may write may also delete, so nothing is won by it.
+    /// The sum of all fingerprints, modulo 2^128. An attacker can construct collisions, but gains nothing, because any
+    /// writer can also delete.
     total: u128,
-    /// How many keys.
+    /// The number of keys.
     keys: u32,
 }
 
-/// How much of a range two nodes have in common.
+/// The result of comparing a range's digests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Compared {
-    /// All of it.
+    /// The digests are equal.
     Same,
-    /// These are the sums of its parts, each from the end of the one before.
+    /// The end and digest of each subrange. Each begins where the previous one ends.
     Parts(Vec<(Id, RangeDigest)>),
-    /// These are the keys of its beginning, up to and with a place.
+    /// The keys of a prefix of the range.
     Keys {
-        /// Up to where.
+        /// The inclusive end of the prefix.
         upto: Id,
-        /// Each with its print.
+        /// Each key with its fingerprint.
         keys: Vec<(Id, u128)>,
     },
 }
 
-/// What differs when two nodes hold different things.
+/// The differences between two nodes in a range.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Difference {
-    /// Ranges in which something does.
+    /// The subranges that need a further comparison.
     pub ranges: Vec<Range>,
-    /// Keys that the other has otherwise than this node, or alone.
+    /// The peer's keys that this node lacks or has in another version.
     pub theirs: Vec<Id>,
-    /// Keys that this node has otherwise than the other, or alone.
+    /// This node's keys that the peer lacks or has in another version.
     pub mine: Vec<Id>,
 }
 
@@ -83,7 +83,7 @@ impl KeyStore {
         self.fingerprints(range).fold(RangeDigest::default(), |sum, (_, print)| sum.add(print))
     }
 
-    /// Answers a node that holds this much of a range.
+    /// Compares a peer's digest of a range with this node's.
     pub(super) fn compare(&self, range: Range, theirs: RangeDigest) -> Compared {
         let mine = self.digest(range);
         if mine == theirs {
@@ -104,7 +104,7 @@ impl KeyStore {
                 parts.push((key, std::mem::take(&mut sum)));
             }
         }
-        // The last part goes to the end of the range, where the other may have keys, too.
+        // The last part extends to the end of the range, where the peer may have keys too.
         match parts.last_mut() {
             Some((upto, _)) if *upto == range.upto => {}
             _ => parts.push((range.upto, sum)),
@@ -112,7 +112,7 @@ impl KeyStore {
         Compared::Parts(parts)
     }
 
-    /// What differs in a range, by what another node answered. None when that cannot be an answer.
+    /// Computes the differences in a range from a peer's response. Returns `None` if the response is invalid.
     pub(super) fn differ(&self, range: Range, answer: Compared) -> Option<Difference> {
         let mut difference = Difference::default();
         match answer {
@@ -131,7 +131,7 @@ impl KeyStore {
                 }
             }
             Compared::Keys { upto, keys } => {
-                // In the order in which a range is walked.
+                // Ring order, starting at the beginning of the range.
                 let order = |place: Id| range.after.distance(before(place));
                 let is_sorted = keys.is_sorted_by(|(one, _), (next, _)| order(*one) < order(*next));
                 if keys.len() > NAMED_MAX || !range.has(upto) || !is_sorted {

@@ -8,12 +8,12 @@ use super::{Dht, HELD_MAX, Held, Message, Write};
 use crate::ring::Id;
 
 impl Dht {
-    /// Says something to a peer; to itself without delay.
+    /// Sends a message, or handles it immediately if it is addressed to this node.
     pub(super) fn tell(&mut self, cx: &mut Context<'_, Self>, to: PeerId, message: Message) {
         if to == cx.me { self.hear(cx, to, message) } else { cx.send(to, message) }
     }
 
-    /// Somebody reads a key.
+    /// Handles a read request.
     pub(super) fn read(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -27,7 +27,7 @@ impl Dht {
         self.tell(cx, from, Message::Have { ticket, copy, whole, route });
     }
 
-    /// Who takes this node for the owner of a key, and these for the holders, hears what is right.
+    /// Checks the coordinator's view of a key's replicas against this node's preference list.
     fn correct(&self, cx: &Context<'_, Self>, key: Id, theirs: u64) -> Route {
         match PreferenceList::own(&self.ring, key) {
             Some(own) if view(&own.nodes, cx.config.copies) == theirs => Route::Right,
@@ -36,7 +36,7 @@ impl Dht {
         }
     }
 
-    /// Somebody writes a key: it is written here first, and then copied.
+    /// Handles a write request: applies the write locally, then replicates it.
     pub(super) fn write(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -58,7 +58,7 @@ impl Dht {
         }
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
-        // What stands beside it the writer has not seen, and must not be taken to have.
+        // The writer has not seen any siblings, so it must not receive a causal context that covers them.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
         self.tell(cx, from, Message::Kept { ticket, seen });
@@ -72,7 +72,7 @@ impl Dht {
         }
     }
 
-    /// Keeps a copy.
+    /// Stores replicated versions, and acknowledges to the coordinator.
     pub(super) fn keep(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -89,7 +89,7 @@ impl Dht {
         self.tell(cx, peer, Message::Kept { ticket, seen: None });
     }
 
-    /// What this node holds after a key.
+    /// Returns a page of the locally stored keys, starting after `after`.
     pub(super) fn held(&self, cx: &mut Context<'_, Self>, after: Option<Id>) -> Vec<Held> {
         let held = |key| {
             let versions = self.key_store.read(cx, key)?;
@@ -103,7 +103,7 @@ impl Dht {
             .collect()
     }
 
-    /// What this node has of a key.
+    /// Returns this node's versions of a key.
     fn copy(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
         ReplicaState { versions: self.key_store.read(cx, key).unwrap_or_default(), now: cx.now }
     }

@@ -9,101 +9,101 @@ use super::{Value, VersionVector};
 use crate::ring::{Id, Node};
 use rumormill_core::Bytes;
 
-/// What the layer above asks of a node. Whichever node is asked sees to the rest.
+/// A request from the layer above. Any node can coordinate it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// What is there under a key? [`Indication::Got`] answers.
+    /// Reads a key. The response is [`Indication::Got`].
     Get {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
-        /// The key. A name's is [`Id::of`] it.
+        /// The key. Use [`Id::of`] to derive one from a name.
         key: Id,
-        /// How.
+        /// The options of the call.
         options: Options,
     },
-    /// Write a value. [`Indication::Done`] answers.
+    /// Writes a value. The response is [`Indication::Done`].
     Put {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
         /// The key.
         key: Id,
-        /// The value: any bytes, also none.
+        /// The value, which may be empty.
         value: Value,
-        /// How.
+        /// The options of the call.
         options: Options,
     },
-    /// Delete what is there. [`Indication::Done`] answers.
+    /// Deletes a key. The response is [`Indication::Done`].
     Delete {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
         /// The key.
         key: Id,
-        /// How.
+        /// The options of the call.
         options: Options,
     },
-    /// Write a value, or delete it, under a key where nobody else can: [`signed_key`](super::signed_key) of this node's
-    /// public key and the name. [`Indication::Done`] answers, with that key.
+    /// Writes or deletes a value under a key that only this node can write: the [`signed_key`](super::signed_key) of its
+    /// public key and the name. The response is [`Indication::Done`], with that key.
     Sign {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
         /// The hash of the name.
         name: Id,
-        /// The value; none deletes.
+        /// The value; `None` deletes.
         value: Option<Value>,
-        /// How; what was seen does not matter, for the last value replaces those before.
+        /// The options of the call. The causal context is ignored, because the last value replaces all earlier ones.
         options: Options,
     },
-    /// Keep a block: its key is its hash, [`Id::of`] its bytes. [`Indication::Done`] answers, with that key. What is larger
-    /// than [`VALUE_MAX`](super::VALUE_MAX) is kept like this: [`content::Builder`](crate::content::Builder) cuts it into
-    /// blocks, to be put a few at a time, and then a [`Value::Content`] is put under the key.
+    /// Stores a block under its hash, [`Id::of`] its bytes. The response is [`Indication::Done`], with that key. To store
+    /// more than [`VALUE_MAX`](super::VALUE_MAX) bytes, split them with [`content::Builder`](crate::content::Builder),
+    /// put the blocks a few at a time, and then put a [`Value::Content`] under the key.
     PutBlock {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
-        /// The block: of 1 to [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes.
+        /// The block, of 1 to [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes.
         block: Bytes,
-        /// How; what was seen does not matter.
+        /// The options of the call. The causal context is ignored.
         options: Options,
     },
-    /// Give back a block. [`Indication::Block`] answers.
+    /// Reads a block. The response is [`Indication::Block`].
     GetBlock {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
-        /// Its hash.
+        /// The block's hash.
         hash: Id,
-        /// How; one holder that has it is enough.
+        /// The options of the call. The quorum is ignored, because one replica with the block suffices.
         options: Options,
     },
-    /// Who holds a key? [`Indication::Located`] answers.
+    /// Finds a key's replicas. The response is [`Indication::Located`].
     Locate {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
         /// The key.
         key: Id,
     },
-    /// What does this node itself hold? [`Indication::Held`] answers.
+    /// Lists the keys that this node stores. The response is [`Indication::Held`].
     Held {
-        /// Comes back with the answer.
+        /// An id that the response repeats.
         call: u64,
-        /// Begins with the first key after this one; none: with the first of all.
+        /// The listing starts after this key, or at the first key for `None`.
         after: Option<Id>,
     },
-    /// Report [`Indication::Status`].
+    /// Requests an [`Indication::Status`].
     Status,
-    /// Look after the successors now, and not only in the next round.
+    /// Runs stabilization immediately.
     Stabilize,
-    /// Join the ring, after having left it.
+    /// Rejoins the ring after a leave.
     Join,
-    /// Hand over what it holds, and leave the ring; [`Indication::Left`] says that it has.
+    /// Hands off all keys and leaves the ring. [`Indication::Left`] reports the completion.
     Leave,
 }
 
-/// How a call is made.
+/// The options of a call.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// So many holders must answer a read, or have written; none: as configured.
+    /// The read or write quorum. `None` uses the configured one.
     pub quorum: Option<usize>,
-    /// What the writer has seen, from [`Content`] or [`Indication::Done`]: that is what a write replaces, and what others
-    /// wrote in the meantime stays beside it. None: it replaces whatever is there.
+    /// Causal context, from [`Content`] or [`Indication::Done`]. A write replaces the values in it, and becomes a sibling
+    /// of concurrent writes. With `None`, it replaces all current values.
     pub seen: Option<VersionVector>,
     /// Time to live of the value. `None` never expires.
     #[doc(alias = "ttl")]
@@ -113,102 +113,102 @@ pub struct Options {
     pub patience: Option<Duration>,
 }
 
-/// What a node reports.
+/// An indication to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// The answer to [`Request::Get`].
+    /// The response to [`Request::Get`].
     Got {
-        /// The request's number.
+        /// The request's id.
         call: u64,
         /// The key.
         key: Id,
-        /// What is there, or why that is not known.
+        /// The key's content, or why the read failed.
         result: Result<Content, Failure>,
     },
-    /// The answer to [`Request::GetBlock`].
+    /// The response to [`Request::GetBlock`].
     Block {
-        /// The request's number.
+        /// The request's id.
         call: u64,
-        /// Its hash.
+        /// The block's hash.
         hash: Id,
-        /// The block, which has this hash; none when nobody has it. Or why that is not known.
+        /// The verified block, `None` if no replica has it, or why the read failed.
         result: Result<Option<Bytes>, Failure>,
     },
-    /// The answer to [`Request::Put`], [`Request::Sign`], [`Request::PutBlock`] and [`Request::Delete`].
+    /// The response to [`Request::Put`], [`Request::Sign`], [`Request::PutBlock`] and [`Request::Delete`].
     Done {
-        /// The request's number.
+        /// The request's id.
         call: u64,
         /// The key.
         key: Id,
-        /// It is written: and when nothing else stands beside it, this is what the writer has seen now. Or why it is not.
+        /// The writer's new causal context if the write has no siblings, or why the write failed.
         result: Result<Option<VersionVector>, Failure>,
     },
-    /// The answer to [`Request::Locate`].
+    /// The response to [`Request::Locate`].
     Located {
-        /// The request's number.
+        /// The request's id.
         call: u64,
         /// The key.
         key: Id,
-        /// Its owner, and those after it: the first few, each a peer of its own, hold the key. Or why that is not known.
+        /// The preference list (the owner and its successors, each peer once, replicas first), or why the lookup failed.
         result: Result<Vec<Node>, Failure>,
     },
-    /// The answer to [`Request::Held`].
+    /// The response to [`Request::Held`].
     Held {
-        /// The request's number.
+        /// The request's id.
         call: u64,
-        /// The next keys, in the order of their numbers, at most [`HELD_MAX`]: none are left when there are fewer.
+        /// The next keys in ascending order. A page with fewer than [`HELD_MAX`] is the last.
         held: Vec<Held>,
     },
-    /// How it is.
+    /// The node's status.
     Status(Box<Status>),
-    /// It is a member of the ring.
+    /// The node has joined the ring.
     Joined,
-    /// Who is next to it has changed.
+    /// The node's neighbors have changed.
     Moved,
-    /// It is no member any more.
+    /// The node has left the ring.
     Left {
-        /// So many keys could not be handed over: others may have them, or not.
+        /// The number of keys that could not be handed off. Other nodes may or may not have them.
         behind: usize,
     },
     /// A peer sent something that no correct peer sends.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// The violation.
         why: &'static str,
     },
 }
 
-/// Keys that a node tells of at a time, at most.
+/// Maximum number of keys in one page of a node's listing.
 pub const HELD_MAX: usize = 256;
 
-/// What a node itself holds of a key, as owner or as one of those that keep copies.
+/// A key that a node stores, as its owner or as a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Held {
     /// The key.
     pub key: Id,
-    /// Its values; none when it was deleted, or there is only a block.
+    /// The key's values; empty for a tombstone, or if there is only a block.
     pub values: Vec<Value>,
-    /// The length of the block that has the key as its hash, if it is there.
+    /// The length of the block whose hash is this key, if it is stored.
     pub block: Option<usize>,
 }
 
-/// What is there under a key.
+/// The result of reading a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// Nothing, and nobody remembers that there ever was.
+    /// The key has no value and no tombstone.
     Missing,
     /// Tombstone: the value was deleted or has expired.
     #[doc(alias = "tombstone")]
     Deleted {
-        /// For the next write.
+        /// Causal context for the next write.
         seen: VersionVector,
     },
-    /// This. There are several values when they were written by some who did not know of each other's.
+    /// The key's value, or several siblings after concurrent writes.
     Values {
-        /// The values, each different: never none.
+        /// The distinct values; never empty.
         values: Vec<Value>,
-        /// For the next write, which then replaces all of them.
+        /// Causal context for the next write, which then replaces all these values.
         seen: VersionVector,
     },
 }
@@ -221,28 +221,28 @@ pub enum Failure {
     #[doc(alias = "no_quorum")]
     #[error("no quorum: {answered} of {needed} replicas responded in time; a write may or may not have taken effect")]
     TooFew {
-        /// So many did.
+        /// The number of replicas that responded.
         answered: usize,
-        /// So many were needed.
+        /// The quorum.
         needed: usize,
     },
-    /// Nobody could tell in time who holds the key.
+    /// The lookup of the key's replicas timed out.
     #[error("the lookup of the key's replicas failed; is the ring partitioned?")]
     NotLocated,
-    /// The node is no member of a ring.
+    /// Not a member: the node has not joined a ring, or has left it.
     #[error("this node is not a member of a ring: join one first")]
     Away,
     /// Sibling limit reached: the key already has too many unread concurrent values.
     #[doc(alias = "too_many_siblings")]
     #[error("the key has too many concurrent values: read it, then write")]
     Crowded,
-    /// The value is larger than may be under one key, or a block has no bytes or too many.
+    /// The value exceeds the size limit, or a block is empty or too large.
     #[error("the value is too large for one key: split it into blocks")]
     Large,
-    /// The key is an author's.
+    /// Signed key: only its author can write it.
     #[error("only the key's author can write it")]
     Authors,
-    /// Too many calls are under way at this node.
+    /// Overloaded: the node has too many calls in flight.
     #[error("the node is overloaded: try again later")]
     Full,
     /// No node that would know the key could be reached.
@@ -256,24 +256,24 @@ pub enum Failure {
     Quota,
 }
 
-/// How a node is, for people.
+/// A summary of a node's state, for display.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Status {
     /// The node.
     pub node: Node,
-    /// Is it a member of a ring?
+    /// Whether it is a member of a ring.
     pub is_member: bool,
-    /// Who is before it, if that is known.
+    /// Its predecessor, if known.
     pub predecessor: Option<Node>,
-    /// Those after it, the nearest first.
+    /// Its successor list, nearest first.
     pub successors: Vec<Node>,
-    /// Keys that it holds, also deleted ones that it remembers.
+    /// The number of stored keys, including tombstones.
     pub keys: usize,
     /// Hinted handoff backlog: how many of these keys are stored for other nodes until they take them.
     #[doc(alias = "hinted_handoff")]
     pub strays: usize,
-    /// Bytes of all values.
+    /// The total size of all values in bytes.
     pub bytes: u64,
-    /// Calls that it sees to at the moment.
+    /// The number of calls that it is coordinating.
     pub calls: usize,
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::{Dht, Value, Versions};
 use crate::ring::Id;
 
-/// What is signed begins with this, so that a signature means nothing elsewhere; and so does what a key is the hash of.
+/// The domain separation prefix for signatures and for key derivation.
 const DOMAIN: &[u8] = b"rumormill signed value 1\0";
 
 /// A value with its author's signature.
@@ -18,32 +18,31 @@ const DOMAIN: &[u8] = b"rumormill signed value 1\0";
 pub(super) struct Signed {
     /// The author's public key.
     author: [u8; 32],
-    /// The hash of its name.
+    /// The hash of the value's name.
     name: Id,
-    /// None: it is deleted.
+    /// `None` for a deletion.
     value: Option<Value>,
     signature: Signature,
 }
 
-/// Where the owner of a public key writes what it signs under a name, of which this is the hash.
+/// Returns the key of an author's signed value, from the author's public key and the hash of the value's name.
 #[must_use]
 pub fn signed_key(author: &[u8; 32], name: Id) -> Id {
     Id::of(&[DOMAIN, author, &name.to_bytes()].concat()).of_an_author()
 }
 
 impl Signed {
-    /// Signs a value as this peer's `number`th of this name.
+    /// Signs a value with this peer's key and the sequence number `number`.
     pub(super) fn new(cx: &Context<'_, Dht>, name: Id, number: u64, value: Option<Value>) -> Self {
         let signature = cx.sign(&signed_bytes(name, number, value.as_ref()));
         Self { author: cx.public_key(), name, value, signature }
     }
 
-    /// The value; none when it is deleted.
     pub(super) fn into_value(self) -> Option<Value> {
         self.value
     }
 
-    /// Is it what the author of this key signed as its `number`th value?
+    /// Verifies that the author of `key` signed this value with the sequence number `number`.
     fn is_right(&self, cx: &Context<'_, Dht>, key: Id, number: u64) -> bool {
         let signed = || signed_bytes(self.name, number, self.value.as_ref());
         signed_key(&self.author, self.name) == key && cx.verify_key(&self.author, &signed(), &self.signature)
@@ -55,8 +54,8 @@ fn signed_bytes(name: Id, number: u64, value: Option<&Value>) -> Vec<u8> {
     [DOMAIN, &name.to_bytes(), &number.to_be_bytes(), &value].concat()
 }
 
-/// May these versions lie under a key? Blocks lie under their hashes, and under an author's key lies only what the author
-/// signed. What is `known` to be right is not checked again.
+/// Returns whether these versions are valid under `key`: a block must match its hash, and a signed key holds only its
+/// author's value. A signed value that equals the one in `known` is not verified again.
 pub(super) fn may_lie(cx: &Context<'_, Dht>, key: Id, versions: &Versions, known: Option<&Versions>) -> bool {
     if versions.block().is_some_and(|block| Id::of(block) != key) {
         return false;
@@ -83,7 +82,7 @@ mod tests {
         TestPeer::new(Dht::peer(&config, Seat { peerid: id as u32, peers: 3 }), config, PeerId(id), &[])
     }
 
-    /// What a peer signs.
+    /// Returns the key and versions of a value that `author` signed.
     fn signed(author: u64, name: &str, number: u64, value: &str) -> (Id, Versions) {
         let mut made = None;
         peer(author).activate(|_, cx| {
@@ -108,7 +107,7 @@ mod tests {
         assert!(!may_lie(key, &other.1) && may_lie(other.0, &other.1));
         assert!(!may_lie(signed(1, "other page", 5, "").0, &versions), "each name is a key of its own");
         assert!(!may_lie(Id::of(b"page"), &versions), "and no other key is an author's");
-        // A later number would make it the last one.
+        // The signature covers the sequence number, so an old value cannot be replayed as the latest.
         let (_, value) = versions.signed().unwrap();
         assert!(!may_lie(key, &Versions::of_signed(9, &value, None)));
         let block = Versions::of_block("mine".into(), None);

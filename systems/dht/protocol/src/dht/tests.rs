@@ -10,11 +10,11 @@ mod space;
 use super::*;
 use crate::content::{Builder, Kind, Reader};
 
-/// Nodes that begin as a ring, and what they reported.
+/// Nodes that start as a ring, and their indications.
 struct Table {
     nodes: Vec<TestPeer<Dht>>,
     heard: Vec<(u64, Indication)>,
-    /// Hashes of keys and ranges that they sent each other.
+    /// The number of digests and fingerprints exchanged.
     hashes: usize,
     /// The effects of each node's start.
     started: Vec<Vec<EffectOf<Dht>>>,
@@ -49,7 +49,7 @@ impl Table {
         self
     }
 
-    /// Asks a node, and delivers all that follows; what it reports.
+    /// Sends a request to a node, delivers all resulting messages, and returns the node's indications.
     fn ask(&mut self, peer: u64, request: Request) -> Vec<Indication> {
         let effects = self.nodes[peer as usize - 1].request(request);
         self.deliver(peer, effects);
@@ -133,7 +133,7 @@ fn a_blind_write_waits_for_a_node_that_would_know_the_key() {
     assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));
 }
 
-/// One that has just joined a ring of one does not know yet who is before it.
+/// A node that has just joined a ring of one does not know its predecessor yet.
 #[test]
 fn what_a_newcomer_writes_is_at_both_or_waits() {
     let mut table = Table::with(2, &[("founders", 1)]);
@@ -149,7 +149,7 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
     }
     assert!((1..20).contains(&done), "of some keys it knows who holds them, of others it does not: {done}");
     assert_eq!([0, 1].map(|node| table.nodes[node].state.key_store().len()), [done; 2]);
-    // Each looks after its neighbors once.
+    // Each node stabilizes once.
     for peer in [2, 1] {
         let looks = table.nodes[peer as usize - 1].timer(Timer::Ring(ring::Timer::Stabilize));
         table.deliver(peer, looks);
@@ -224,7 +224,7 @@ fn where_an_author_signs_nobody_else_writes() {
     let refused = table.ask(2, Dht::request(&format!("put {name} mine")).unwrap());
     assert!(matches!(refused[..], [Indication::Done { result: Err(Failure::Authors), .. }]), "{refused:?}");
 
-    // Nor does whoever writes at the holders themselves.
+    // Writes sent directly to the replicas are rejected too.
     let write =
         Write { call: CallId(1), again: false, seen: VersionVector::default(), value: Some(("mine".into(), None)) };
     let mut versions = Versions::default();
@@ -297,7 +297,7 @@ fn blocks_are_under_their_hashes() {
     assert_eq!(get(&mut table, Id::of(b"nothing")), None);
 }
 
-/// What two nodes hold, and the hashes that they send each other until it is the same.
+/// Reconciles two nodes with these versions, and returns the number of hashes exchanged.
 fn reconcile(mine: &[(Id, Versions)], theirs: &[(Id, Versions)]) -> usize {
     let mut table = Table::new(2);
     for (node, copies) in table.nodes.iter_mut().zip([mine, theirs]) {
@@ -330,10 +330,10 @@ fn one_changed_key_among_many_costs_few_hashes() {
         theirs[3].1 = value(keys, "new", seen);
         let hashes = reconcile(&mine, &theirs);
         assert!(hashes <= 17 * levels as usize + 1, "{hashes} for one of {keys}");
-        // A disk that was lost is filled again, whoever lost it.
+        // An empty node is refilled, whichever side initiates.
         let lost = reconcile(&[], &mine).max(reconcile(&mine, &[]));
         assert!(lost as u64 <= keys * 5 / 4 + 40, "{lost} for all of {keys}");
-        // And two that have nothing in common exchange all.
+        // Nodes with disjoint keys exchange all of them.
         let (odd, even): (Vec<_>, Vec<_>) = mine.iter().cloned().partition(|(key, _)| key.to_bytes()[31] % 2 == 0);
         reconcile(&odd, &even);
     }

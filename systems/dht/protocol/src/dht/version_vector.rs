@@ -15,28 +15,28 @@ use crate::content::BLOCK_MAX;
 use crate::ring::Id;
 use rumormill_core::Bytes;
 
-/// Values beside each other, at most: further writes that know none of them are refused.
+/// Maximum number of siblings. A write whose causal context lacks this many values is refused.
 pub const SIBLINGS_MAX: usize = 8;
 
-/// Values beside each other when copies meet that were separated, at most, and a block. Beyond that, those of the least
-/// dots go.
+/// Maximum number of siblings after merging diverged replicas, including a block. The excess with the lowest dots is
+/// dropped, except for the first, which may be the block.
 const MERGED_MAX: usize = 33;
 
-/// Actors in a [`VersionVector`], at most: one for each time that another holder began to take writes of the key. Beyond that, the
-/// one with the fewest writes is forgotten.
+/// Maximum number of actors in a [`VersionVector`], which gains one whenever another replica begins to take writes of
+/// the key. At the limit, the actor with the fewest writes is pruned.
 const ACTORS_MAX: usize = 64;
 
-/// Who counts writes of one key: a holder, from when it began to hold the key until it lets go of it. One that comes back
-/// without what it knew counts under another name, so that no dot is given twice.
+/// The identity under which a replica numbers its writes of one key, for as long as it stores the key. A replica that
+/// has lost this state takes a new actor, so that no dot is assigned twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Actor(pub u64);
 
-/// The name of one write.
+/// The unique identifier of a write.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Dot {
-    /// Who counted it.
+    /// The actor that numbered the write.
     pub actor: Actor,
-    /// Its number, from 1.
+    /// The actor's counter, starting at 1.
     pub count: u64,
 }
 
@@ -57,7 +57,7 @@ impl std::fmt::Debug for VersionVector {
     }
 }
 
-/// A list from outside. Room is made for what is there, and not for what it says that there is.
+/// Deserializes an untrusted list without allocating for its claimed length.
 fn list<'de, D, T>(deserializer: D) -> Result<SmallVec<[T; 1]>, D::Error>
 where
     D: Deserializer<'de>,
@@ -67,41 +67,41 @@ where
 }
 
 impl VersionVector {
-    /// Was this write seen?
+    /// Returns whether the vector includes this write.
     #[must_use]
     pub fn has(&self, dot: Dot) -> bool {
         self.count(dot.actor) >= dot.count
     }
 
-    /// Was everything seen that the other saw?
+    /// Returns whether the vector includes every write in `other`.
     #[must_use]
     pub fn covers(&self, other: &Self) -> bool {
         other.0.iter().all(|&dot| self.has(dot))
     }
 
-    /// Was nothing seen?
+    /// Returns whether the vector includes no writes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Sees what the other saw, too.
+    /// Merges `other` into this vector, by the pointwise maximum.
     pub fn join(&mut self, other: &Self) {
         other.0.iter().for_each(|&dot| self.see(dot));
     }
 
-    /// The last write of each actor that was seen.
+    /// Returns the latest dot of each actor.
     pub(super) fn dots(&self) -> impl Iterator<Item = Dot> {
         self.0.iter().copied()
     }
 
-    /// As bytes, for whoever keeps it elsewhere.
+    /// Encodes the vector, for clients that keep it elsewhere.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// What [`VersionVector::to_bytes`] wrote; none when it is something else.
+    /// Decodes the output of [`VersionVector::to_bytes`]. Returns `None` if the bytes are invalid.
     #[must_use]
     pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (seen, rest) = postcard::take_from_bytes::<Self>(bytes).ok()?;
@@ -119,7 +119,7 @@ impl VersionVector {
         }
     }
 
-    /// Forgets the actors with the fewest writes while there are too many, but none of these.
+    /// Prunes the actors with the fewest writes down to the limit, except those for which `but` holds.
     fn trim(&mut self, but: impl Fn(Actor) -> bool) {
         while self.0.len() > ACTORS_MAX
             && let Some(least) = self.0.iter().filter(|dot| !but(dot.actor)).min_by_key(|dot| (dot.count, dot.actor))
@@ -129,7 +129,7 @@ impl VersionVector {
         }
     }
 
-    /// Could a correct peer have sent it?
+    /// Returns whether a correct peer could have sent it.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let counts = |dot: &Dot| (1..u64::MAX).contains(&dot.count);
@@ -138,46 +138,46 @@ impl VersionVector {
     }
 }
 
-/// Calls remembered for which several holders were asked to write, at most.
+/// Maximum number of retried calls remembered for a key.
 const AGAIN_MAX: usize = 8;
 
-/// Counts blocks: they are under their own hashes, so there is one of each, and no write replaces it.
+/// The reserved actor of a block. A key has at most one, since it is the block's hash, and no write replaces it.
 const BLOCKS: Actor = Actor(0);
 
-/// Counts what a key's author has signed, by the author's own numbers: no write replaces it, but the author's next one.
+/// The reserved actor of a signed value, whose count is the author's sequence number. Only a higher one replaces it.
 const AUTHOR: Actor = Actor(u64::MAX);
 
-/// Bytes of a value with its author and signature, at most.
+/// Maximum size of a value with its author and signature.
 const SIGNED_MAX: usize = super::VALUE_MAX + 256;
 
 impl Actor {
-    /// A holder that counts writes, by a random number.
+    /// Maps a random number to a replica's actor, avoiding the reserved ones.
     pub(super) fn holder(number: u64) -> Self {
         Self(number.clamp(BLOCKS.0 + 1, AUTHOR.0 - 1))
     }
 
-    /// Is it none of the holders, whose counts are compared with what was seen?
+    /// Whether this is a reserved actor, whose dots are not tracked in version vectors.
     const fn is_apart(self) -> bool {
         self.0 == BLOCKS.0 || self.0 == AUTHOR.0
     }
 }
 
-/// What was written.
+/// A stored value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Value {
-    /// These bytes, at most [`VALUE_MAX`](super::VALUE_MAX).
+    /// Inline bytes, at most [`VALUE_MAX`](super::VALUE_MAX).
     Bytes(Bytes),
-    /// More than that: blocks, each under its hash, that begin with this one (see [`content`](crate::content)).
+    /// A reference to larger content, whose blocks are stored under their hashes (see [`content`](crate::content)).
     Content {
-        /// The hash of the first block.
+        /// The hash of the root block.
         root: Id,
-        /// How many bytes there are.
+        /// The content's length in bytes.
         length: u64,
     },
 }
 
 impl Value {
-    /// Bytes that are kept under the key itself.
+    /// Returns the number of inline bytes.
     #[must_use]
     pub fn len(&self) -> usize {
         match self {
@@ -186,7 +186,7 @@ impl Value {
         }
     }
 
-    /// Are there none?
+    /// Returns whether the value has no inline bytes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -199,68 +199,67 @@ impl From<&str> for Value {
     }
 }
 
-/// Which call a write was for. When a holder is slow, another one is asked to write, and then both have: under different
-/// dots, and it is one write all the same.
+/// Identifies the call that issued a write. A write that is retried at another replica can be applied twice, with
+/// different dots; this id deduplicates it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CallId(pub u64);
 
-/// One of the values that a key has.
+/// One of a key's concurrent values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sibling {
-    /// Which write it is.
+    /// The write that created it.
     pub dot: Dot,
-    /// Which call it was for.
+    /// The call that issued the write.
     pub call: CallId,
-    /// What was written.
+    /// The value.
     pub value: Value,
-    /// When it ceases to be, on the clock of whoever holds it.
+    /// The expiry time, on the clock of the replica that stores it.
     pub until: Option<Instant>,
 }
 
-/// What a holder has of a key: its values, and which writes it has seen. A key of which writes were seen and that has no
-/// values is deleted.
+/// A replica's state for one key: its siblings and their causal context. A context without siblings is a tombstone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versions {
     seen: VersionVector,
     #[serde(deserialize_with = "list")]
     siblings: SmallVec<[Sibling; 1]>,
-    /// The last calls for which several holders were asked to write.
+    /// The latest calls that were retried at another replica.
     #[serde(deserialize_with = "list")]
     again: SmallVec<[CallId; 1]>,
-    /// When the last value went, on the clock of whoever holds this.
+    /// When the key became a tombstone, on this replica's clock.
     deleted: Option<Instant>,
 }
 
-/// What a holder is asked to write.
+/// A write, as sent to a replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Write {
-    /// For which call.
+    /// The call that issued it.
     pub call: CallId,
-    /// Was another holder asked before?
+    /// Whether this is a retry of a write that was sent to another replica.
     pub again: bool,
-    /// What the writer has seen.
+    /// Causal context: the writes that this one replaces.
     pub seen: VersionVector,
-    /// The value, and how long it stays; none deletes.
+    /// The value and its time to live; `None` deletes.
     pub value: Option<(Value, Option<Duration>)>,
 }
 
-/// There are [`SIBLINGS_MAX`] values that a write did not know.
+/// The key has [`SIBLINGS_MAX`] values outside the write's causal context.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Crowded;
 
 impl Versions {
-    /// The writes seen.
+    /// Returns the causal context.
     #[must_use]
     pub const fn seen(&self) -> &VersionVector {
         &self.seen
     }
 
-    /// The values, by dot.
+    /// Returns the siblings in dot order, excluding a block or signed value.
     pub fn siblings(&self) -> impl Iterator<Item = &Sibling> {
         self.siblings.iter().filter(|sibling| !sibling.dot.actor.is_apart())
     }
 
-    /// What a reader gets: the last value of the key's author, or else all values.
+    /// Returns the result of a read: the signed value if there is one, or else all unexpired values.
     #[must_use]
     pub fn values(&self, now: Instant) -> Vec<Value> {
         match self.signed() {
@@ -270,18 +269,18 @@ impl Versions {
         }
     }
 
-    /// The values whose time is not over.
+    /// Returns the unexpired siblings.
     pub fn living(&self, now: Instant) -> impl Iterator<Item = &Sibling> {
         self.siblings().filter(move |sibling| sibling.until.is_none_or(|until| now < until))
     }
 
-    /// A block, and until when it is kept.
+    /// Creates the versions of a block that expires at `until`.
     #[must_use]
     pub fn of_block(block: Bytes, until: Option<Instant>) -> Self {
         Self::apart(Dot { actor: BLOCKS, count: 1 }, block, until)
     }
 
-    /// What an author has signed as its `number`th value, and until when it is kept.
+    /// Creates the versions of a signed value with the sequence number `number`, which expires at `until`.
     pub(super) fn of_signed(number: u64, signed: &Signed, until: Option<Instant>) -> Self {
         let bytes = postcard::to_stdvec(signed).unwrap_or_default();
         Self::apart(Dot { actor: AUTHOR, count: number }, bytes.into(), until)
@@ -292,14 +291,14 @@ impl Versions {
         Self { siblings: std::iter::once(sibling).collect(), ..Self::default() }
     }
 
-    /// What the key's author has signed last, and its number.
+    /// Returns the latest signed value with its sequence number.
     pub(super) fn signed(&self) -> Option<(u64, Signed)> {
         let last = self.siblings.last().filter(|sibling| sibling.dot.actor == AUTHOR)?;
         let Value::Bytes(bytes) = &last.value else { return None };
         Some((last.dot.count, postcard::from_bytes(bytes).ok()?))
     }
 
-    /// The block that has the key as its hash, if it is there.
+    /// Returns the block whose hash is this key, if it is stored.
     #[must_use]
     pub fn block(&self) -> Option<&Bytes> {
         self.siblings.iter().filter(|sibling| sibling.dot.actor == BLOCKS).find_map(|sibling| match &sibling.value {
@@ -308,22 +307,22 @@ impl Versions {
         })
     }
 
-    /// Is nothing there, and nothing remembered?
+    /// Returns whether there is neither a value nor a tombstone.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.seen.is_empty() && self.siblings.is_empty()
     }
 
-    /// When the last value went; none while there is one, and of a key that was never written.
+    /// Returns when the key became a tombstone, or `None` if it has a value or was never written.
     #[must_use]
     pub const fn deleted(&self) -> Option<Instant> {
         self.deleted
     }
 
-    /// Writes a value that replaces those that the writer has seen; without one, they are deleted.
+    /// Applies a write, which replaces the values in its causal context. A write without a value deletes them.
     ///
     /// # Errors
-    /// When there are too many values that it has not seen.
+    /// If too many values lie outside its causal context.
     pub fn write(&mut self, actor: Actor, write: Write, now: Instant) -> Result<(), Crowded> {
         let Write { call, again, seen, value } = write;
         if again {
@@ -349,10 +348,10 @@ impl Versions {
         Ok(())
     }
 
-    /// Takes over what another copy has. True when that was news.
+    /// Merges another replica's versions. Returns whether the siblings or the causal context changed.
     pub fn merge(&mut self, other: &Self, now: Instant) -> bool {
         let (dots, seen) = (self.dots().collect::<SmallVec<[Dot; 8]>>(), self.seen.clone());
-        // Whoever saw a later write of a call that was written twice knows that the other one is old, too.
+        // If a replica knows a retried call but has no sibling of it, the call was overwritten, under any of its dots.
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };
@@ -363,7 +362,7 @@ impl Versions {
         });
         self.remember(&other.again);
         for theirs in news {
-            // Blocks, which nobody has seen, may be there already: for as long as anybody wanted.
+            // A block is in no causal context, so it may be here already. The later expiry wins.
             match self.siblings.iter_mut().find(|mine| mine.dot == theirs.dot) {
                 Some(mine) => mine.until = mine.until.zip(theirs.until).map(|(mine, theirs)| mine.max(theirs)),
                 None => self.siblings.push(theirs),
@@ -379,7 +378,7 @@ impl Versions {
         while self.siblings.len() > MERGED_MAX {
             self.siblings.remove(1);
         }
-        // Of an author's values, the last one holds.
+        // Of signed values, only the highest sequence number remains.
         while let [.., older, newer] = &self.siblings[..]
             && older.dot.actor == AUTHOR
             && newer.dot.actor == AUTHOR
@@ -392,7 +391,7 @@ impl Versions {
         seen != self.seen || !self.dots().eq(dots)
     }
 
-    /// Is the time of a value over?
+    /// Returns whether any value has expired.
     pub(super) fn is_due(&self, now: Instant) -> bool {
         self.siblings.iter().any(|sibling| sibling.until.is_some_and(|until| until <= now))
     }
@@ -409,7 +408,7 @@ impl Versions {
         had_one
     }
 
-    /// Lets go of values whose time is over. True when there were any.
+    /// Removes the expired values, and returns whether there were any.
     pub fn expire(&mut self, now: Instant) -> bool {
         let before = self.siblings.len();
         self.siblings.retain(|sibling| sibling.until.is_none_or(|until| now < until));
@@ -417,29 +416,29 @@ impl Versions {
         self.siblings.len() < before
     }
 
-    /// Bytes of all that is there.
+    /// Returns the total size of the values in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.siblings.iter().map(|sibling| sibling.value.len() as u64).sum()
     }
 
-    /// Bytes that it takes in a message, about.
+    /// Returns the approximate encoded size.
     pub(super) fn size(&self) -> usize {
         let values = self.siblings.iter().map(|sibling| sibling.value.len() + 32).sum::<usize>();
         values + (self.seen.0.len() + self.again.len()) * 16 + 48
     }
 
-    /// Is this the same as what another copy has? Times do not count.
+    /// Returns whether two replicas have the same versions, ignoring timestamps.
     #[must_use]
     pub fn agrees(&self, other: &Self) -> bool {
         self.seen == other.seen && self.dots().eq(other.dots())
     }
 
-    /// The writes whose values are there.
+    /// Returns the dots of the stored values.
     pub fn dots(&self) -> impl Iterator<Item = Dot> {
         self.siblings.iter().map(|sibling| sibling.dot)
     }
 
-    /// The same for a holder whose clock shows `there` when the sender's shows `here`.
+    /// Converts the timestamps to a clock that reads `there` when the sender's reads `here`.
     #[must_use]
     pub fn moved(mut self, here: Instant, there: Instant) -> Self {
         let shift = |time: Instant| match time.since(here) {
@@ -451,7 +450,7 @@ impl Versions {
         self
     }
 
-    /// Could a correct peer have sent it? Whether a block has the right hash is not looked at.
+    /// Returns whether a correct peer could have sent it. A block's hash is not verified.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let may_be = |sibling: &Sibling| match sibling.dot {
@@ -478,7 +477,7 @@ impl Versions {
         self.again.drain(..many);
     }
 
-    /// After each change.
+    /// Prunes the causal context and updates the tombstone time. Called after each change.
     fn date(&mut self, now: Instant) {
         let Self { seen, siblings, .. } = self;
         seen.trim(|actor| siblings.iter().any(|sibling| sibling.dot.actor == actor));

@@ -11,29 +11,28 @@ use super::kademlia::{self, BUCKET_MAX};
 use super::{BITS, Id, Node};
 use rumormill_core::parameters::{count, declared_name, flag, span};
 
-/// The most made-up lookups of a node.
+/// Maximum number of synthetic lookups per node.
 const LOOKUPS_MAX: u64 = 1 << 20;
 
 /// The maximum number of virtual nodes per peer.
 pub const VIRTUAL_NODES_MAX: u64 = 1024;
 
-/// What all nodes of a ring share.
+/// Configuration shared by all nodes of a ring.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// How nodes know each other.
+    /// The routing overlay.
     pub overlay: Overlay,
-    /// How lookups go from node to node; Kademlia's are always iterative.
+    /// The lookup style. Kademlia's lookups are always iterative.
     pub routing: Routing,
-    /// Entries of a successor list, 1 to [`SUCCESSORS_MAX`]. So many nodes next to each other may fail at once, less
-    /// one; and a ring of more than so many that stay never falls apart. A peer that fails takes all its places along.
+    /// The length of a successor list, 1 to [`SUCCESSORS_MAX`]. One fewer consecutive nodes may fail at once, and a ring
+    /// with more permanent members than this stays connected. A peer's virtual nodes all fail together.
     pub successors: usize,
-    /// Nodes that are measured, each time that a finger is looked after, for one that answers sooner; 0: the first in
-    /// its range stays.
+    /// Proximity neighbor selection: the candidates measured in each refresh of a finger. With 0, a finger is the first
+    /// node in its interval.
     pub proximity: usize,
-    /// Paths of a lookup that have no node in common, 1 to 16: a node that lies spoils only its own. Recursive lookups have
-    /// one.
+    /// The number of disjoint paths per lookup, 1 to 16. A liar corrupts only its own path. Recursive lookups use one.
     pub paths: usize,
-    /// How Kademlia's lookups go on, and how much a node knows.
+    /// Kademlia's parameters.
     pub kademlia: kademlia::Settings,
     /// Bootstrap nodes: this many peers start as an ideal ring, and the others join it.
     #[doc(alias = "bootstrap")]
@@ -41,15 +40,15 @@ pub struct Config {
     /// End of the bootstrap phase: a peer that first boots later joins the ring instead of creating it.
     #[doc(alias = "bootstrap")]
     pub founding: Instant,
-    /// A newcomer waits so long for each newcomer with a lower number.
+    /// The interval between the joins of successive nodes.
     pub join_every: Duration,
-    /// Time between two rounds in which a node looks after its successors and some fingers or buckets, about.
+    /// The mean interval between rounds of stabilization and routing table refresh.
     pub stabilize_every: Duration,
-    /// Fingers or buckets that it looks after in each round.
+    /// The number of fingers or k-buckets refreshed in each round.
     pub refresh: usize,
-    /// A question without an answer for so long is asked again.
+    /// The time after which an unanswered RPC is retried.
     pub timeout: Duration,
-    /// Who does not answer a question that was asked so often is taken for dead.
+    /// The number of unanswered attempts after which a node is presumed dead.
     pub tries: u32,
     /// Eclipse attack defense: ping a successor that a neighbor's list omits before dropping it. A node that lists only
     /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
@@ -58,44 +57,44 @@ pub struct Config {
     /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring founds one, and such
     /// rings merge.
     pub reforms: bool,
-    /// They begin so long after the node has become a member.
+    /// The delay between a node's join and its synthetic lookups.
     pub load_after: Duration,
-    /// Time between two of those, about.
+    /// Think time: the mean pause between two synthetic lookups.
     pub think: Duration,
-    /// Places on the circle of each peer, the first one's first.
+    /// The number of virtual nodes of each peer, starting with peer 1.
     places: Arc<[u64]>,
-    /// Made-up lookups of each peer, of random keys.
+    /// The number of synthetic lookups of each peer.
     lookups: Arc<[u64]>,
-    /// The founders in the order of the circle, by the ids that peers have in a simulation.
+    /// The bootstrap nodes in ring order, with the peer ids of a simulation.
     table: Arc<[Node]>,
-    /// Peers with these numbers and higher ones lie to those who look keys up.
+    /// The first seat of the peers that misroute lookups.
     liars: u32,
-    /// Peers with these numbers and higher ones lie to their neighbors.
+    /// The first seat of the peers that mount an eclipse attack.
     eclipsers: u32,
-    /// They know each other, in the order of the circle.
+    /// The colluding malicious nodes, in ring order.
     accomplices: Arc<[Node]>,
 }
 
-/// How nodes know each other.
+/// The routing overlay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Overlay {
-    /// Each knows those that follow it on the circle, and fingers.
+    /// A successor list and a finger table.
     Chord,
-    /// Each knows some at every distance.
+    /// K-buckets over the XOR metric.
     Kademlia,
 }
 
-/// How lookups go from node to node.
+/// The lookup style.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Routing {
-    /// Who wants to know asks each node itself.
+    /// The initiator queries each hop itself.
     Iterative,
-    /// Each node hands the lookup on to the next.
+    /// Each hop forwards the lookup to the next.
     Recursive,
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared from the parameters that are called as the fields are; and
+    /// The configuration from `peers`, and where declared from the parameters that are named after the fields, and
     /// `overlay` ("chord" or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`,
     /// `bootstrap_peers`, `bootstrap_window`, `verify_successors`, `virtual_nodes` (a count, or an expression for each
     /// peer), `liars` (the share of peers that misroute lookups) and `eclipsers` (the share of peers that mount an
@@ -157,16 +156,16 @@ impl Config {
         if self.overlay == Overlay::Kademlia { 1 } else { of_number(&self.places, peerid) as usize }
     }
 
-    /// How many random keys a peer with this number looks up.
+    /// Returns the number of random keys that the peer in this seat looks up.
     #[must_use]
     pub fn lookups(&self, peerid: u32) -> u32 {
         of_number(&self.lookups, peerid) as u32
     }
 
-    /// The founders in the order of the circle; `ids` are those of the peers in the order of their numbers.
+    /// Returns the bootstrap nodes in ring order. `ids` are the peers' ids in seat order.
     pub(super) fn table(&self, me: PeerId, peerid: u32, ids: impl Iterator<Item = PeerId>) -> Arc<[Node]> {
         if me == PeerId(peerid.into()) {
-            // In a simulation, peers are called by their numbers.
+            // In a simulation, a peer's id is its seat number.
             return Arc::clone(&self.table);
         }
         let founders = (1..=self.founders).zip(ids);
@@ -176,12 +175,12 @@ impl Config {
         table.into()
     }
 
-    /// Does the peer with this number lie to those who look keys up?
+    /// Returns whether the peer in this seat misroutes lookups.
     pub(super) const fn lies(&self, peerid: u32) -> bool {
         peerid >= self.liars
     }
 
-    /// Does it lie to its neighbors, to have them know nobody but its accomplices (an eclipse attack)?
+    /// Returns whether the peer in this seat mounts an eclipse attack, by listing only accomplices as its successors.
     pub(super) const fn eclipses(&self, peerid: u32) -> bool {
         peerid >= self.eclipsers
     }
@@ -198,12 +197,12 @@ fn of_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
     (0..places).map(move |place| Node::new(peer, place as u16))
 }
 
-/// What holds for the peer with this number. One number is everybody's.
+/// Returns the value for the peer in this seat. A single value applies to all peers.
 fn of_number(numbers: &[u64], peerid: u32) -> u64 {
     numbers.get(peerid as usize - 1).or(numbers.first()).copied().unwrap_or_default()
 }
 
-/// A number for each peer, or one for all.
+/// Parses a count that is given either per peer or once for all.
 fn each(
     parameters: &Parameters,
     name: &str,
@@ -225,7 +224,7 @@ fn each(
     }
 }
 
-/// One of several words; the first is the usual one.
+/// Parses a choice of two words. The first is the default.
 fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2]) -> Result<T, ParameterError> {
     let word = if parameters.0.contains_key(name) { parameters.text(name)? } else { choices[0].0 };
     choices.iter().find(|(known, _)| *known == word).map(|(_, meant)| *meant).ok_or_else(|| {
@@ -234,7 +233,8 @@ fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2])
     })
 }
 
-/// The number of the first peer of a share of all, 0 to 0.9, that are the last ones; above all numbers when there is none.
+/// Parses a share of the peers (0 to 0.9), which take the last seats. Returns their first seat, or one past the last
+/// seat if there are none.
 pub(crate) fn share_from(parameters: &Parameters, name: &str) -> Result<u32, ParameterError> {
     let peers = parameters.peers()?;
     Ok(peers - (f64::from(peers) * share(parameters, name)?) as u32 + 1)
@@ -279,7 +279,7 @@ mod tests {
         assert_eq!((1..=5).map(|peer| config.virtual_nodes(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
         assert_eq!(config.table.len(), 8);
         assert!(config.table.is_sorted());
-        // On a real node, peers have other ids, and the same places.
+        // On real nodes, peers have other ids but the same numbers of virtual nodes.
         let ids = [50, 40, 30, 20, 10].map(PeerId);
         let table = config.table(ids[0], 1, ids.into_iter());
         let of = |peer| table.iter().filter(|node| node.peer() == peer).count();

@@ -6,67 +6,67 @@ use std::str::FromStr;
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
-/// Bits of an identifier.
+/// The number of bits in an identifier.
 pub const BITS: u32 = 256;
 
-/// The last bits of places that belong to authors.
+/// The suffix that marks the keys of signed values.
 const AUTHORS: u64 = u64::from_be_bytes(*b"signed\0\x01");
 
-/// A place on the circle: of a node, or of a key. The order is that of the numbers, from the place 0.
+/// The position of a node or key on the identifier circle. It is ordered as an unsigned integer.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Id([u64; 4]);
 
-/// Why a text is no identifier.
+/// The error for text that is not a valid identifier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an identifier has 64 hexadecimal digits")]
 pub struct IdError;
 
 impl Id {
-    /// The place of what has this name: its BLAKE3 hash.
+    /// Returns the identifier of a name: its BLAKE3 hash.
     #[must_use]
     pub fn of(name: &[u8]) -> Self {
         Self::from_bytes(*blake3::hash(name).as_bytes())
     }
 
-    /// Any place, each equally likely.
+    /// Returns a uniformly random identifier.
     #[must_use]
     pub fn random(rng: &mut Rng) -> Self {
         Self(std::array::from_fn(|_| rng.next_u64()))
     }
 
-    /// The number in these bytes, big-endian.
+    /// Converts from big-endian bytes.
     #[must_use]
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
         let word = |place: usize| u64::from_be_bytes(std::array::from_fn(|byte| bytes[place * 8 + byte]));
         Self(std::array::from_fn(word))
     }
 
-    /// Its bytes, big-endian.
+    /// Converts to big-endian bytes.
     #[must_use]
     pub fn to_bytes(self) -> [u8; 32] {
         std::array::from_fn(|place| self.0[place / 8].to_be_bytes()[place % 8])
     }
 
-    /// The same place, but for its last bits, which say that it belongs to an author: only what that one has signed may
-    /// lie there. No hash ends like this by accident.
+    /// Replaces the last 64 bits with the suffix of a signed key, which holds only its author's values. No hash ends in
+    /// this suffix by accident.
     #[must_use]
     pub(crate) const fn of_an_author(self) -> Self {
         let Self([first, second, third, _]) = self;
         Self([first, second, third, AUTHORS])
     }
 
-    /// Does this place belong to an author?
+    /// Returns whether this is the key of a signed value.
     #[must_use]
     pub const fn is_an_authors(self) -> bool {
         self.0[3] == AUTHORS
     }
 
-    /// Its first bits, which are as random as all of them.
+    /// Returns the first 64 bits, which serve as a hash of the identifier.
     pub(crate) const fn digest(self) -> u64 {
         self.0[0]
     }
 
-    /// How far it is from here clockwise to another place.
+    /// Returns the clockwise distance to `to`.
     #[must_use]
     pub fn distance(self, to: Self) -> Self {
         let (mut result, mut borrowed) = ([0; 4], false);
@@ -78,7 +78,7 @@ impl Id {
         Self(result)
     }
 
-    /// The place 2^`power` further on, with `power` below [`BITS`].
+    /// Adds 2^`power`, with `power` below [`BITS`].
     #[must_use]
     pub fn plus_power(self, power: u32) -> Self {
         let (mut result, mut carried) = (self.0, false);
@@ -92,13 +92,13 @@ impl Id {
         Self(result)
     }
 
-    /// How far it is from another place as Kademlia measures: both numbers, exclusive or.
+    /// Returns Kademlia's XOR distance to `other`.
     #[must_use]
     pub fn xor(self, other: Self) -> Self {
         Self(std::array::from_fn(|place| self.0[place] ^ other.0[place]))
     }
 
-    /// Only its last `bits` bits, with `bits` up to [`BITS`]; the others are 0.
+    /// Keeps the lowest `bits` bits, up to [`BITS`], and clears the others.
     #[must_use]
     pub fn low_bits(self, bits: u32) -> Self {
         let keep = |place: usize| match bits.saturating_sub((3 - place as u32) * 64) {
@@ -109,14 +109,14 @@ impl Id {
         Self(std::array::from_fn(keep))
     }
 
-    /// Does it lie strictly between two places, clockwise? Between a place and itself lie all others.
+    /// Returns whether it lies in the open clockwise interval `(after, before)`. Equal bounds exclude only themselves.
     #[must_use]
     pub fn is_between(self, after: Self, before: Self) -> bool {
         let (here, end) = (after.distance(self), after.distance(before));
         here != Self::default() && (end == Self::default() || here < end)
     }
 
-    /// The greatest power of two that is no more than this number; none of 0.
+    /// Returns the base-2 logarithm, rounded down, or `None` for 0.
     #[must_use]
     pub fn power(self) -> Option<u32> {
         let place = self.0.iter().position(|&word| word != 0)?;
@@ -130,7 +130,7 @@ impl fmt::Display for Id {
     }
 }
 
-/// The first eight digits are enough for people.
+/// Prints only the first eight digits.
 impl fmt::Debug for Id {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:08x}…", self.0[0] >> 32)
@@ -158,13 +158,13 @@ mod tests {
 
     use super::*;
 
-    /// Places near each other and far apart.
+    /// Generates both nearby and distant identifiers.
     fn ids() -> impl Strategy<Value = Id> {
         let word = || prop_oneof![Just(0), Just(u64::MAX), 0..4_u64, any::<u64>()];
         (word(), word(), word(), word()).prop_map(|(a, b, c, d)| Id([a, b, c, d]))
     }
 
-    /// The sum of two numbers, modulo 2^256.
+    /// Adds modulo 2^256.
     fn sum(one: Id, other: Id) -> Id {
         let negative = other.distance(Id::default());
         negative.distance(one)

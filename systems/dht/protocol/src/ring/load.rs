@@ -10,19 +10,18 @@ use super::pending_lookups::{Cost, Purpose};
 use super::rpc::RpcPurpose;
 use super::{Id, Indication, Node, Phase, Ring, TARGET};
 
-/// The load that a node makes.
+/// The state of a node's synthetic load.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Load {
-    /// Lookups that were begun, and those that are over.
     begun: u32,
     over: u32,
     next: u64,
     checks: BTreeMap<u64, Check>,
-    /// What they found: as long as the load is.
+    /// The owner that each lookup found. Its size is bounded by the configured load.
     found: BTreeMap<Id, Node>,
 }
 
-/// A lookup found these owners, and is not over before one of them answers: a client would ask them, too.
+/// A lookup's result, which counts only once one of the owners responds, since a client would contact them too.
 #[derive(Clone, Debug, Serialize)]
 struct Check {
     key: Id,
@@ -35,14 +34,14 @@ impl Load {
         &self.found
     }
 
-    /// Forgets what is under way.
+    /// Abandons the checks in progress.
     pub(super) fn clear(&mut self) {
         self.checks.clear();
     }
 }
 
 impl Ring {
-    /// A member begins with its load.
+    /// Schedules the first lookup after the node has joined.
     pub(super) fn start_load(&self, cx: &mut Context<'_, Self>) {
         let lookups = cx.config.lookups(self.seat.peerid);
         if lookups > 0 {
@@ -56,7 +55,7 @@ impl Ring {
         }
     }
 
-    /// It is time for the next lookup of the load.
+    /// Starts the next lookup.
     pub(super) fn think(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member && self.load.begun < cx.config.lookups(self.seat.peerid) {
             self.load.begun += 1;
@@ -65,7 +64,7 @@ impl Ring {
         }
     }
 
-    /// The owners of a key were found: whether they live is another question.
+    /// Starts checking which of a lookup's owners is live.
     pub(super) fn check_load(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: Vec<Node>, cost: Cost) {
         self.load.next += 1;
         let number = self.load.next;
@@ -73,7 +72,7 @@ impl Ring {
         self.check_owner(cx, number);
     }
 
-    /// Asks the next owner of a key whether it lives.
+    /// Pings the next candidate owner.
     fn check_owner(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(check) = self.load.checks.get(&number) else { return };
         match check.owners.front() {
@@ -87,7 +86,7 @@ impl Ring {
         }
     }
 
-    /// The owner of a key lives.
+    /// Completes a lookup whose owner responded.
     pub(super) fn handle_owner(&mut self, cx: &mut Context<'_, Self>, number: u64, owner: Node) {
         let Some(Check { key, cost, owners }) = self.load.checks.remove(&number) else { return };
         let Cost { hops, timeouts, took } = cost;
@@ -100,7 +99,7 @@ impl Ring {
         self.finish_load(cx);
     }
 
-    /// The owner of a key does not answer: the next one has taken over, or will.
+    /// Moves on to the next candidate, which inherits the key from an unresponsive owner.
     pub(super) fn give_up_owner(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         if let Some(check) = self.load.checks.get_mut(&number) {
             check.owners.pop_front();
@@ -109,7 +108,7 @@ impl Ring {
         }
     }
 
-    /// A lookup of the load is over.
+    /// Counts a finished lookup, and schedules the next.
     pub(super) fn finish_load(&mut self, cx: &mut Context<'_, Self>) {
         self.load.over += 1;
         let lookups = cx.config.lookups(self.seat.peerid);

@@ -7,36 +7,36 @@ use super::chord::{DisjointPathLookup, IterativeLookup};
 use super::kademlia::NodeLookup;
 use super::{Id, Node, Step};
 
-/// A lookup that is under way.
+/// An in-flight lookup.
 #[derive(Clone, Debug, Serialize)]
 pub enum Lookup {
-    /// Clockwise, from node to node.
+    /// Iterative lookup on Chord.
     Chord(IterativeLookup),
     /// Disjoint-path lookup on Chord.
     #[doc(alias = "disjoint_paths")]
     Chords(DisjointPathLookup),
-    /// By exclusive or, several nodes at a time.
+    /// Kademlia's node lookup.
     Kademlia(NodeLookup),
 }
 
-/// What comes next in a lookup.
+/// The next step of a lookup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// These nodes are to be asked now. When there are none, others still have to answer.
+    /// Query these nodes. If there are none, wait for the outstanding responses.
     Ask(SmallVec<[Node; 3]>),
-    /// It is over.
+    /// The lookup succeeded.
     Done {
-        /// The node before the key, which said so; none with Kademlia.
+        /// The key's predecessor, which named the owners; `None` for Kademlia and for disjoint paths.
         before: Option<Node>,
-        /// The owner, and those that have the key when it is gone, the next first.
+        /// The owner, followed by the nodes that would inherit the key, in order.
         owners: Vec<Node>,
     },
-    /// Nobody is left to ask.
+    /// No candidates are left.
     Failed,
 }
 
 impl Lookup {
-    /// Of which key.
+    /// Returns the key being looked up.
     #[must_use]
     pub const fn key(&self) -> Id {
         match self {
@@ -46,7 +46,7 @@ impl Lookup {
         }
     }
 
-    /// How many nodes had to answer, one after the other, until the owner was known.
+    /// Returns the number of sequential responses needed to find the owner.
     #[must_use]
     pub fn hops(&self) -> u32 {
         match self {
@@ -56,7 +56,7 @@ impl Lookup {
         }
     }
 
-    /// How many nodes did not answer.
+    /// Returns the number of queries that timed out.
     #[must_use]
     pub fn timeouts(&self) -> u32 {
         match self {
@@ -66,7 +66,7 @@ impl Lookup {
         }
     }
 
-    /// Whom to ask first.
+    /// Returns the first nodes to query.
     pub fn begin(&mut self) -> Next {
         match self {
             Self::Chord(walk) => walk.ask_next(),
@@ -75,7 +75,7 @@ impl Lookup {
         }
     }
 
-    /// A node answered; when it has several places, this is the one that speaks.
+    /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         match self {
             Self::Chord(walk) if place == from.place() => walk.hear(from, step),
@@ -85,7 +85,7 @@ impl Lookup {
         }
     }
 
-    /// A node does not answer.
+    /// Handles the timeout of a query.
     pub fn give_up(&mut self, node: Node) -> Next {
         match self {
             Self::Chord(walk) => walk.give_up(),

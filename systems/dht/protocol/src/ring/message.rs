@@ -5,87 +5,87 @@ use serde::{Deserialize, Serialize};
 
 use super::{Id, Node};
 
-/// What nodes say to each other. An answer has the number of its question; a place is one of the receiver's or the
-/// sender's, from 0.
+/// A message between ring nodes. A response repeats its request's ticket. A `place` is the index of one of a peer's
+/// virtual nodes, from 0.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Stabilize request: asks for the receiver's predecessor and successor list.
     #[doc(alias = "stabilize")]
     Ask {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
-        /// At which of your places.
+        /// The receiver's virtual node.
         place: u16,
     },
     /// Stabilize response: the sender's predecessor and successor list.
     #[doc(alias = "successor_list")]
     Tell {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
-        /// Who is before the node, if it knows.
+        /// The predecessor, if known.
         predecessor: Option<Node>,
-        /// Those after it, the nearest first.
+        /// The successor list, nearest first.
         successors: Vec<Node>,
     },
     /// Notify: the sender may be the receiver's predecessor.
     #[doc(alias = "notify")]
     Before {
-        /// With which of its places.
+        /// The sender's virtual node.
         place: u16,
-        /// At which of your places.
+        /// The receiver's virtual node.
         to: u16,
     },
     /// Lookup query (`find_successor`, `FIND_NODE`): asks for the key's owner or for nodes closer to it.
     #[doc(alias = "find_successor")]
     #[doc(alias = "find_node")]
     Find {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
         /// The key.
         key: Id,
     },
-    /// This is who.
+    /// Lookup response.
     Found {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
-        /// Which of the sender's places knows.
+        /// The sender's virtual node that responds.
         place: u16,
         /// The next step of the lookup.
         step: Step,
     },
-    /// The sender leaves one of its places; it is between these.
+    /// Leave announcement for one of the sender's virtual nodes, with its neighbors.
     Leaving {
-        /// Which.
+        /// The virtual node that leaves.
         place: u16,
-        /// Who is before it, if it knows.
+        /// Its predecessor, if known.
         predecessor: Option<Node>,
-        /// Those after it.
+        /// Its successor list.
         successors: Vec<Node>,
     },
-    /// Are you there?
+    /// Liveness probe.
     Ping {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
     },
-    /// Yes, and what came with the question is taken.
+    /// The response to a ping, or the acknowledgement of a recursive lookup.
     Pong {
-        /// The question's number.
+        /// The RPC's ticket.
         ticket: u64,
     },
     /// Recursive lookup: the receiver continues the lookup and responds to its initiator.
     #[doc(alias = "recursive_lookup")]
     Relay {
-        /// The question's number: who takes it says so.
+        /// The RPC's ticket, which the receiver acknowledges.
         ticket: u64,
-        /// What is looked up.
+        /// The recursive lookup.
         errand: RecursiveLookup,
     },
     /// Recursive lookup result, sent to the initiator.
     #[doc(alias = "recursive_lookup")]
     Arrived {
-        /// What was looked up, and what it cost.
+        /// The recursive lookup, with its cost.
         errand: RecursiveLookup,
-        /// The owner, and those after it.
+        /// The owner and its successors.
         owners: Vec<Node>,
     },
 }
@@ -93,30 +93,30 @@ pub enum Message {
 /// A lookup that is forwarded from node to node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecursiveLookup {
-    /// Who wants to know.
+    /// The initiator.
     pub origin: PeerId,
-    /// Its number there.
+    /// The lookup's number at the initiator.
     pub number: u64,
     /// The key.
     pub key: Id,
-    /// Nodes that have taken it.
+    /// The number of nodes that have accepted it.
     pub hops: u32,
-    /// Nodes that did not answer on the way.
+    /// The number of hops that timed out.
     pub timeouts: u32,
 }
 
-/// What a node knows of a key.
+/// A node's response to a lookup query.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
-    /// The first of these has it, and the others come after that one. None when the node is alone.
+    /// The key's owner and its successors. Empty if the responder is alone.
     Owners(Vec<Node>),
-    /// These are nearer to it, the nearest first; and when the sender knows them, those after the key, whose turn it is
-    /// when none of the others lives.
+    /// Nodes nearer to the key, nearest first. They are followed by the responder's successors beyond the key, which
+    /// inherit it if all the nearer nodes are dead.
     Nearer(Vec<Node>),
 }
 
 impl Step {
-    /// The nodes in it.
+    /// Returns the nodes that it names.
     #[must_use]
     pub fn nodes(&self) -> &[Node] {
         match self {
@@ -124,7 +124,7 @@ impl Step {
         }
     }
 
-    /// The nodes in it.
+    /// Converts it into the nodes that it names.
     #[must_use]
     pub fn into_nodes(self) -> Vec<Node> {
         match self {

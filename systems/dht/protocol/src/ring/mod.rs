@@ -51,21 +51,21 @@ use kademlia::Buckets;
 use rpc::Response;
 use virtual_nodes::VirtualNodes;
 
-/// The name of the target: made-up lookups that are answered.
+/// The name of the progress target, which counts the finished synthetic lookups.
 pub const TARGET: &str = "lookups";
 
-/// A node of a ring.
+/// A node of a Chord or Kademlia overlay.
 #[derive(Clone, Debug, Serialize)]
 pub struct Ring {
     seat: Seat,
     phase: Phase,
     places: VirtualNodes,
-    /// A sum of those next to it, as last reported.
+    /// A hash of the neighbors last reported to the layer above.
     reported: u64,
     shown: visualization::Shown,
     fingers: Fingers,
     buckets: Buckets,
-    /// The power of the finger or bucket that was looked after last.
+    /// The index of the finger or k-bucket that was refreshed last.
     refreshed: u16,
     /// When a former member restarted, in a ring that re-forms.
     restarted: Option<rumormill_core::Instant>,
@@ -77,35 +77,35 @@ pub struct Ring {
     load: load::Load,
 }
 
-/// What a node is.
+/// A node's membership state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Phase {
-    /// It has not begun to join, or has left.
+    /// It has not started to join, or has left.
     #[default]
     Away,
-    /// It looks for its place.
+    /// It is looking up its position.
     Joining,
     /// It is a member.
     Member,
 }
 
-/// What a timer hands back.
+/// The ring's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Look after successors and fingers.
+    /// Starts a round of stabilization and refresh.
     Stabilize,
-    /// A question is not answered.
+    /// The timeout of the RPC with this ticket.
     Late(u64),
-    /// Join, or try again to.
+    /// Starts or retries the join.
     Join,
-    /// Make the next lookup.
+    /// Starts the next synthetic lookup.
     Think,
-    /// An errand that others run should be done.
+    /// The timeout of the recursive lookup with this number.
     Overdue(u64),
 }
 
 impl Ring {
-    /// What it is.
+    /// Returns the membership state.
     #[must_use]
     pub const fn phase(&self) -> Phase {
         self.phase
@@ -122,31 +122,31 @@ impl Ring {
         self.places.iter()
     }
 
-    /// Is a key this peer's to answer for, at any of its places, as far as it knows?
+    /// Returns whether this peer believes that one of its virtual nodes owns a key.
     #[must_use]
     pub fn owns(&self, key: Id) -> bool {
         self.places.iter().any(|place| place.owns(key))
     }
 
-    /// Those far away, in a ring of Chord's kind.
+    /// Returns Chord's finger table.
     #[must_use]
     pub const fn fingers(&self) -> &Fingers {
         &self.fingers
     }
 
-    /// All that it knows, in a ring of Kademlia's kind.
+    /// Returns Kademlia's k-buckets.
     #[must_use]
     pub const fn buckets(&self) -> &Buckets {
         &self.buckets
     }
 
-    /// What its made-up lookups found, by key.
+    /// Returns the owner that each synthetic lookup found, by key.
     #[must_use]
     pub const fn found(&self) -> &BTreeMap<Id, Node> {
         self.load.found()
     }
 
-    /// Itself, at its first place.
+    /// Returns this peer's first virtual node.
     #[must_use]
     pub const fn node(&self) -> Node {
         self.places.first().me()
@@ -159,7 +159,7 @@ impl Launch for Ring {
     }
 
     fn peer(config: &Config, seat: Seat) -> Self {
-        // Whose node it is, it learns when it boots.
+        // A placeholder: the node learns its real peer id when it boots.
         let surroundings = Neighbors::alone(Node::new(PeerId(seat.peerid.into()), 0), config.successors);
         Self {
             seat,
@@ -212,7 +212,7 @@ impl Protocol for Ring {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        // Whoever is no member knows nothing that others should believe: it is silent, as though it were dead.
+        // A non-member has no valid routing state, so it ignores requests as if it were down.
         let is_member = self.phase == Phase::Member;
         if cx.config.overlay == Overlay::Kademlia && !matches!(message, Message::Leaving { .. }) {
             self.buckets.hear(self.places.first().me(), Node::new(from, 0), cx.config.kademlia.bucket);

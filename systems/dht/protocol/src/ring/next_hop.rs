@@ -6,23 +6,23 @@ use super::chord::SUCCESSORS_MAX;
 use super::config::Overlay;
 use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
-/// So many nodes at least are named as nearer to a key: when the first one does not answer, there are others. When more
-/// successors are kept, because so many may fail at once, as many are named.
+/// A response names up to this many nearer nodes, as fallbacks for each other. With a longer successor list, which
+/// tolerates more failures, it names up to the list's length.
 const NEARER: usize = 4;
 
 impl Ring {
-    /// Somebody looks a key up.
+    /// Responds to a lookup query.
     pub(super) fn point(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
         let (before, step) = self.say(cx.config, key);
         cx.send(to, Message::Found { ticket, place: before.place(), step });
     }
 
-    /// What this node tells others of a key, and which of its places does.
+    /// Returns the response to another node's query, which a liar falsifies, and the virtual node that gives it.
     pub(super) fn say(&self, config: &Config, key: Id) -> (Node, Step) {
         if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
     }
 
-    /// What this node knows of a key, and which of its places does.
+    /// Returns the honest next step for a key, and the virtual node that gives it.
     pub(super) fn step(&self, config: &Config, key: Id) -> (Node, Step) {
         match config.overlay {
             Overlay::Chord => self.step_clockwise(config, key),
@@ -42,25 +42,24 @@ impl Ring {
         }
         let Some(first) = before.first() else { return (me, Step::Owners(Vec::new())) };
         if key == first.id() || key.is_between(me.id(), first.id()) {
-            // Where the list comes round to this node, it is the last of them.
+            // If the list spans the whole ring, this node is the last of the owner's successors.
             let comes_round = list.len() < config.successors && list.last().copied() == before.predecessor();
             return (me, Step::Owners(list.iter().copied().chain(comes_round.then_some(me)).collect()));
         }
-        // Whom its other places know is farther, or in this list.
+        // The successors of the peer's other virtual nodes are farther from the key, or in this list.
         let known = self.fingers.nodes().chain(list.iter().copied());
         let mut nearer: Vec<Node> =
             known.filter(|node| node.id().is_between(me.id(), key) && node.peer() != me.peer()).collect();
         nearer.sort_unstable_by_key(|node| node.id().distance(key));
         nearer.dedup();
         nearer.truncate(config.successors.max(NEARER));
-        // All of these may be dead without this node's knowing; then it is for those after the key.
+        // All of these may have failed unnoticed, in which case the successors beyond the key own it.
         nearer.extend(list.iter().copied().filter(|node| !node.id().is_between(me.id(), key)));
         nearer.truncate(SUCCESSORS_MAX);
         (me, Step::Nearer(nearer))
     }
 
-    /// Who owns a key, when this member can tell without asking: because it does itself, or because it knows the whole
-    /// circle.
+    /// Returns a key's owners if no query is needed: this member owns the key, or its list spans the whole ring.
     pub(super) fn known_owners(&self, key: Id) -> Option<Vec<Node>> {
         if self.phase != Phase::Member {
             return None;
@@ -69,7 +68,7 @@ impl Ring {
             return Some(std::iter::once(place.me()).chain(place.successors().iter().copied()).collect());
         }
         self.places.iter().find_map(|place| {
-            // The list reaches round to whoever is before the node.
+            // The list spans the ring if it includes the predecessor.
             let end = place.successors().iter().position(|node| Some(*node) == place.predecessor())?;
             let mut circle: Vec<Node> = place.successors()[..=end].to_vec();
             circle.push(place.me());
@@ -80,7 +79,7 @@ impl Ring {
         })
     }
 
-    /// What a liar says: its accomplices are those who know, or own.
+    /// Returns a liar's response, which names only its accomplices.
     fn lie(&self, config: &Config, key: Id) -> (Node, Step) {
         let accomplices = config.colluders(key, 2 * config.kademlia.bucket);
         let step = match config.overlay {

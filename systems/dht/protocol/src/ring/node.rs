@@ -5,17 +5,17 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Id;
 
-/// A node: a peer at one of its places on the circle. A peer with several (virtual nodes) has several nodes.
+/// A virtual node: one of a peer's positions on the identifier circle.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Node {
-    /// Its place. It follows from the rest, so nobody can choose where to be: a peer's id is a hash of its key.
+    /// Derived from the other fields. A peer's id is a hash of its key, so it cannot choose its position.
     id: Id,
     peer: PeerId,
     place: u16,
 }
 
 impl Node {
-    /// The node of a peer at its `place`th place, from 0.
+    /// Returns a peer's virtual node with the index `place`, from 0.
     #[must_use]
     pub fn new(peer: PeerId, place: u16) -> Self {
         let mut name = [0; 10];
@@ -24,13 +24,13 @@ impl Node {
         Self { id: Id::of(&name), peer, place }
     }
 
-    /// Where it is.
+    /// Returns its position on the circle.
     #[must_use]
     pub const fn id(self) -> Id {
         self.id
     }
 
-    /// Whose node it is.
+    /// Returns the peer that runs it.
     #[must_use]
     pub const fn peer(self) -> PeerId {
         self.peer
@@ -54,7 +54,7 @@ impl std::fmt::Debug for Node {
     }
 }
 
-/// On the wire, its place on the circle is left out.
+/// Omits the identifier, which the receiver derives.
 impl Serialize for Node {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         (self.peer, self.place).serialize(serializer)

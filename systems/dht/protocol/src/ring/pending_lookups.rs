@@ -13,18 +13,18 @@ use super::kademlia::NodeLookup;
 use super::rpc::RpcPurpose;
 use super::{Id, Indication, Lookup, Next, Node, Phase, Ring, Step};
 
-/// Lookups under way at a node, at most; further ones fail at once.
+/// Maximum number of in-flight lookups at a node. Further ones fail immediately.
 pub(super) const LOOKUPS_MAX: usize = 4096;
 
 /// A node's in-flight lookups.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingLookups {
-    /// Boxed, for most nodes of a large ring have one or none, and a map has place for more.
+    /// Boxed, because most nodes of a large ring have at most one entry, and a map allocates space for several.
     open: BTreeMap<u64, Box<Open>>,
     next: u64,
 }
 
-/// A lookup that is under way.
+/// An in-flight lookup.
 #[derive(Clone, Debug, Serialize)]
 struct Open {
     purpose: Purpose,
@@ -32,31 +32,30 @@ struct Open {
     since: Instant,
 }
 
-/// Why a key is looked up.
+/// The reason for a lookup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Purpose {
-    /// The layer above asked.
+    /// A request from the layer above.
     Asked,
-    /// To find a place where this node belongs.
+    /// Finding a virtual node's position to join at.
     Join,
-    /// For the finger of this power.
+    /// Refreshing the finger for this power.
     Finger(u32),
-    /// To hear from nodes in a bucket.
+    /// Refreshing a k-bucket.
     Bucket,
-    /// To find out whether others see this place as the node does.
+    /// Partition recovery for this virtual node.
     Around(u16),
-    /// As load.
+    /// Synthetic load.
     Load,
 }
 
 impl Purpose {
-    /// Does somebody want to know the owner, who is not the ring itself?
+    /// Whether the lookup serves a client, as opposed to ring maintenance.
     pub(super) const fn is_use(self) -> bool {
         matches!(self, Self::Asked | Self::Load)
     }
 }
 
-/// What a lookup cost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Cost {
     pub(super) hops: u32,
@@ -65,19 +64,17 @@ pub(super) struct Cost {
 }
 
 impl PendingLookups {
-    /// Forgets what is under way.
     pub(super) fn clear(&mut self) {
         self.open.clear();
     }
 
-    /// Is something looked up for this purpose?
+    /// Returns whether an in-flight lookup has a matching purpose.
     pub(super) fn has(&self, is_it: impl Fn(Purpose) -> bool) -> bool {
         self.open.values().any(|open| is_it(open.purpose))
     }
 }
 
 impl Ring {
-    /// Looks a key up.
     pub(super) fn start_lookup(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         self.show_lookup(cx, key, purpose);
         if self.phase != Phase::Member {
@@ -103,7 +100,7 @@ impl Ring {
         cx.config.overlay == Overlay::Chord && cx.config.routing == Routing::Recursive
     }
 
-    /// Looks a key up, from these nodes on: any, or those that this node names itself at one of its places.
+    /// Starts a lookup from the nodes `from`. `me` is the local virtual node that chose them, if any.
     pub(super) fn start_lookup_from(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -115,7 +112,7 @@ impl Ring {
             return self.missed(cx, key, purpose);
         }
         let mut lookup = match cx.config.overlay {
-            // What the ring itself looks up costs little, and is looked up again.
+            // Maintenance lookups use a single path, as they should be cheap and are repeated anyway.
             Overlay::Chord if purpose.is_use() && cx.config.paths > 1 => {
                 Lookup::Chords(DisjointPathLookup::of(key, cx.config.paths, from))
             }
@@ -132,7 +129,7 @@ impl Ring {
         self.go_on(cx, number, next);
     }
 
-    /// A node named the next step of a lookup; when it has several places, this is the one that knows.
+    /// Handles the response to a lookup query, given by the peer's virtual node `place`.
     pub(super) fn handle_step(&mut self, cx: &mut Context<'_, Self>, number: u64, from: Node, place: u16, step: Step) {
         if let Some(open) = self.seeking.open.get_mut(&number) {
             let next = open.lookup.hear(from, place, step);
@@ -140,7 +137,7 @@ impl Ring {
         }
     }
 
-    /// A node did not.
+    /// Handles the timeout of a lookup query.
     pub(super) fn give_up_step(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
         if let Some(open) = self.seeking.open.get_mut(&number) {
             let next = open.lookup.give_up(silent);
@@ -167,7 +164,7 @@ impl Ring {
         }
     }
 
-    /// Who owns a key was found.
+    /// Handles the result of a successful lookup.
     pub(super) fn reached(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -179,7 +176,7 @@ impl Ring {
         match purpose {
             Purpose::Join => self.settle(cx, before, &owners),
             Purpose::Finger(power) => self.fix_finger(cx, power, &owners),
-            // Who answered is known now.
+            // The responses have already refilled the buckets.
             Purpose::Bucket => {}
             Purpose::Around(place) => self.meet(cx, place, &owners),
             Purpose::Load => self.check_load(cx, key, owners, cost),
@@ -191,7 +188,7 @@ impl Ring {
         }
     }
 
-    /// Nobody could tell who owns a key.
+    /// Handles a failed lookup.
     pub(super) fn missed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         self.show_owner(cx, key, purpose, None);
         match purpose {

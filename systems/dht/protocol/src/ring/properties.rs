@@ -7,7 +7,6 @@ use rumormill_core::property::{Property, World};
 use super::chord::Neighbors;
 use super::{Id, Node, Overlay, Phase, Ring};
 
-/// What must hold of a ring.
 pub(super) fn properties() -> Vec<Property<Ring>> {
     vec![
         Property::eventually("ring_is_ideal", "at the end, every member has the correct successor list", ideal),
@@ -19,12 +18,12 @@ pub(super) fn properties() -> Vec<Property<Ring>> {
     ]
 }
 
-/// The members that are up.
+/// Returns the live members.
 fn members<'a>(world: &'a World<'_, Ring>) -> impl Iterator<Item = &'a Ring> {
     world.peers().map(|peer| peer.state).filter(|ring| ring.phase() == Phase::Member)
 }
 
-/// Their places, in the order of the circle.
+/// Returns the virtual nodes of all live members, in ring order.
 fn circle<'a>(world: &'a World<'_, Ring>) -> BTreeMap<Node, &'a Neighbors> {
     members(world).flat_map(|ring| ring.places.iter().map(|place| (place.me(), place))).collect()
 }
@@ -49,7 +48,7 @@ fn ideal(world: &World<'_, Ring>) -> Result<(), String> {
     Ok(())
 }
 
-/// Kademlia has no order that could be right or wrong, but who does not know the nearest one has lost touch.
+/// Kademlia has no successor order to check, so this checks that every node knows its nearest node.
 fn near_ones_are_known(world: &World<'_, Ring>) -> Result<(), String> {
     let mut all: Vec<Node> = members(world).map(Ring::node).collect();
     all.sort_unstable();
@@ -65,11 +64,11 @@ fn near_ones_are_known(world: &World<'_, Ring>) -> Result<(), String> {
     Ok(())
 }
 
-/// Of nodes in the order of the circle, the one that is nearest to a key by exclusive or.
+/// Returns the node with the least XOR distance to a key. `nodes` must be sorted by identifier.
 fn nearest(nodes: &[Node], key: Id) -> Option<Node> {
     let first = nodes.first()?;
     let Some(power) = first.id().xor(nodes.last()?.id()).power() else { return Some(*first) };
-    // All have the same bits above this one.
+    // All nodes agree in the bits above `power`.
     let differs = |id: Id| first.id().xor(id).low_bits(power + 1).power() == Some(power);
     let (with_first, others) = nodes.split_at(nodes.partition_point(|node| !differs(node.id())));
     nearest(if differs(key) { others } else { with_first }, key)

@@ -14,7 +14,7 @@ use super::pending_lookups::{Cost, LOOKUPS_MAX, Purpose};
 use super::rpc::{RPCS_MAX, RpcPurpose};
 use super::{Id, Indication, Message, Node, RecursiveLookup, Ring, Step, Timer};
 
-/// An errand that was handed on so often is dropped.
+/// A recursive lookup is dropped after this many hops.
 const HOPS_MAX: u32 = 256;
 
 /// A recursive lookup is retransmitted after the time it takes to detect this many unresponsive nodes in sequence.
@@ -72,7 +72,7 @@ impl Ring {
         self.forward(cx, errand);
     }
 
-    /// Hands an errand on, or brings it to its end.
+    /// Forwards a recursive lookup to the next hop, or sends its result to the initiator.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, errand: RecursiveLookup) {
         let is_own = errand.origin == cx.me;
         let (before, step) = if is_own { self.step(cx.config, errand.key) } else { self.say(cx.config, errand.key) };
@@ -95,7 +95,7 @@ impl Ring {
         }
     }
 
-    /// An errand is done.
+    /// Handles the result of a recursive lookup.
     pub(super) fn handle_arrived(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -107,7 +107,7 @@ impl Ring {
             return cx
                 .indicate(Indication::Misbehaved { peer: from, why: "a lookup result with no owners, or too many" });
         }
-        // One that was sent twice may be done twice.
+        // A retransmitted lookup may return two results.
         let Some(sent) = self.errands.remove(&errand.number) else { return };
         let cost = Cost { hops: errand.hops, timeouts: errand.timeouts, took: cx.now.since(sent.since) };
         self.reached(cx, (sent.key, sent.purpose), None, owners, cost);

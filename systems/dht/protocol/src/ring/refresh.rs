@@ -12,7 +12,7 @@ use super::{BITS, Id, Message, Node, Ring};
 /// A node attempts partition recovery once in this many rounds.
 const PARTITION_RECOVERY_ROUNDS: u64 = 16;
 
-/// For so many rounds after a restart, it attempts it in each.
+/// For this many rounds after a restart, a node attempts partition recovery in every round.
 const RESTART_ROUNDS: u32 = 64;
 
 impl Ring {
@@ -20,7 +20,7 @@ impl Ring {
     /// merges the separate rings that form during a long partition (Shafaat, Ghodsi and Haridi, "Dealing with network
     /// partitions in structured overlay networks", Peer-to-Peer Networking 2(4), 2009).
     pub(super) fn recover_partition(&mut self, cx: &mut Context<'_, Self>) {
-        // Who is alone though it knows others has lost them, and looks each time.
+        // A lone node that knows other peers has lost its ring, so it tries in every round.
         let is_alone = cx.config.overlay == Overlay::Chord && self.neighbors().first().is_none();
         let is_reforming =
             self.restarted.is_some_and(|at| cx.now.since(at) < cx.config.stabilize_every * RESTART_ROUNDS);
@@ -46,7 +46,7 @@ impl Ring {
         }
     }
 
-    /// Looks after the next fingers or buckets.
+    /// Refreshes the next fingers or k-buckets in turn.
     pub(super) fn refresh(&mut self, cx: &mut Context<'_, Self>) {
         let me = self.node().id();
         let (least, purpose): (_, fn(u32) -> Purpose) = match cx.config.overlay {
@@ -68,7 +68,7 @@ impl Ring {
             }
             let key = match cx.config.overlay {
                 Overlay::Chord => me.plus_power(power),
-                // Anything that differs from its id first in this bit.
+                // A random identifier in this bucket's range.
                 Overlay::Kademlia => {
                     let further = Id::random(&mut cx.rng).low_bits(power);
                     me.xor(Id::default().plus_power(power)).xor(further)
@@ -89,7 +89,7 @@ impl Ring {
             self.fingers.set(power, owner);
         }
         if !is_in_range(owner) {
-            // It owns further powers, too.
+            // The owner lies beyond this interval, so it is the finger for the following ones too.
             let reach = me.id().distance(owner.id()).power().unwrap_or(power);
             for power in power + 1..=reach {
                 self.fingers.set(power, owner);

@@ -4,52 +4,52 @@ use std::time::Duration;
 
 use super::{Id, Node};
 
-/// What the layer above asks of a node.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Who owns a key?
+    /// Finds the owner of a key.
     Lookup(Id),
-    /// Look after the successors now.
+    /// Runs stabilization immediately.
     Stabilize,
-    /// Leave the ring.
+    /// Leaves the ring.
     Leave,
-    /// Join it again.
+    /// Rejoins the ring.
     Join,
 }
 
-/// What a node reports.
+/// An indication to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// It is a member of the ring.
+    /// The node has joined the ring.
     Joined,
-    /// It is no member any more.
+    /// The node has left the ring.
     Left,
-    /// Who is next to this node has changed: what it answers for may have, too.
+    /// The node's neighbors have changed, and so its owned ranges may have.
     Moved,
-    /// A lookup found who owns a key.
+    /// A lookup found a key's owner.
     Found {
         /// The key.
         key: Id,
-        /// Its owner, and those after it as far as the one that was asked last knows: never empty. When peers have
-        /// several places, one may be named more than once.
+        /// The owner and its successors, as the last hop knows them; never empty. With virtual nodes, a peer may occur
+        /// more than once.
         owners: Vec<Node>,
-        /// Nodes that had to answer, one after the other, until the owner was known.
+        /// The number of sequential responses needed to find the owner.
         hops: u32,
-        /// Nodes that did not answer.
+        /// The number of queries that timed out.
         timeouts: u32,
-        /// How long it took.
+        /// The lookup's duration.
         took: Duration,
     },
-    /// A lookup found nobody who could tell.
+    /// A lookup failed.
     NotFound {
         /// The key.
         key: Id,
     },
     /// A peer sent something that no correct peer sends.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: rumormill_core::PeerId,
-        /// What was wrong.
+        /// The violation.
         why: &'static str,
     },
 }

@@ -15,7 +15,7 @@ pub(super) const RPCS_MAX: usize = 8192;
 /// The RPCs that await a response.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PendingRpcs {
-    /// Boxed, for most nodes of a large ring have few.
+    /// Boxed, because most nodes of a large ring have few entries.
     open: BTreeMap<u64, Box<Rpc>>,
     next: u64,
 }
@@ -23,71 +23,66 @@ pub(super) struct PendingRpcs {
 /// One pending RPC.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Rpc {
-    /// Who is asked.
+    /// The node that is called.
     of: Node,
     why: RpcPurpose,
-    /// How often.
     tries: u32,
-    /// When last.
+    /// The time of the last attempt.
     at: Instant,
 }
 
 /// The reason for an RPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum RpcPurpose {
-    /// The first successor of this place: does it live, and whom does it know?
+    /// Stabilize: fetches the neighbors of this virtual node's first successor.
     Successor(u16),
-    /// One that the first successor of this place has before itself: does it live?
+    /// Checks that a better successor for this virtual node is live.
     Candidate(u16),
-    /// The predecessor of this place, because this node says that it is: does it live?
+    /// Rectify: checks this virtual node's predecessor, which the given node would replace.
     Predecessor(u16, Node),
-    /// This successor, whom its neighbor does not name any more: does it live?
+    /// Checks a successor that its neighbor's list omits.
     Missing(Node),
-    /// The owner of a key that was looked up as load: does it live?
+    /// Checks that the owner found by this synthetic lookup is live.
     Owner(u64),
-    /// How soon does it answer? It may be the finger of this power.
+    /// Measures the round-trip time of a candidate for the finger of this power.
     Near(u32),
-    /// A lookup goes on there.
+    /// A query of an iterative lookup.
     Lookup {
-        /// Which lookup.
         number: u64,
-        /// Its key.
         key: Id,
     },
-    /// An errand is handed on to it.
+    /// Forwards a recursive lookup.
     Relay(RecursiveLookup),
 }
 
 /// The response to an RPC.
 #[derive(Clone, Debug)]
 pub(super) enum Response {
-    /// Who is before a node, and who after it.
+    /// A node's predecessor and successor list.
     Neighbors(Option<Node>, Vec<Node>),
-    /// The next step of a lookup, and which place knows it.
+    /// The virtual node that responds, and the next step of a lookup.
     Step(u16, Step),
-    /// It is there.
+    /// An acknowledgement without data.
     Present,
 }
 
 impl PendingRpcs {
-    /// How many there are.
     pub(super) fn count(&self) -> usize {
         self.open.len()
     }
 
-    /// Is this being asked?
+    /// Returns whether a pending RPC has a matching purpose.
     pub(super) fn has(&self, is_it: impl Fn(RpcPurpose) -> bool) -> bool {
         self.open.values().any(|question| is_it(question.why))
     }
 
-    /// Forgets all of them.
     pub(super) fn clear(&mut self) {
         self.open.clear();
     }
 }
 
 impl Ring {
-    /// Asks a node.
+    /// Starts an RPC.
     pub(super) fn ask(&mut self, cx: &mut Context<'_, Self>, of: Node, why: RpcPurpose) {
         self.questions.next += 1;
         let ticket = self.questions.next;
@@ -112,7 +107,7 @@ impl Ring {
         cx.set_timer(cx.config.timeout, Timer::Late(ticket));
     }
 
-    /// A question was answered. Old answers, and such that nobody asked for, are no news.
+    /// Handles the response to an RPC. Stale and unsolicited responses are ignored.
     pub(super) fn handle_response(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, answer: Response) {
         let nodes = match &answer {
             Response::Neighbors(_, nodes) => nodes.len(),
@@ -129,7 +124,7 @@ impl Ring {
                 why: "a response to a request that was sent to another node",
             });
         }
-        // When it was asked more than once, nobody knows which time was answered.
+        // After a retry, it is unknown which attempt was answered (Karn's algorithm).
         let round_trip = if tries == 1 { cx.now.since(at) } else { Duration::MAX };
         self.questions.open.remove(&ticket);
         match (why, answer) {
@@ -142,7 +137,7 @@ impl Ring {
             (RpcPurpose::Candidate(place), Response::Neighbors(_, list)) => self.handle_candidate(cx, place, of, &list),
             (RpcPurpose::Near(power), Response::Present) => self.fingers.offer(power, of, round_trip),
             (RpcPurpose::Owner(number), Response::Present) => self.handle_owner(cx, number, of),
-            // The predecessor lives, or who was missing: it stays. The errand is taken.
+            // The predecessor or omitted successor is live and stays, or the recursive lookup was accepted.
             (RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_), Response::Neighbors(..))
             | (RpcPurpose::Relay(_), Response::Present) => {}
             (why, _) => {
@@ -152,7 +147,7 @@ impl Ring {
         }
     }
 
-    /// A question is not answered in time: it is asked again, or whoever was asked is taken for dead.
+    /// Retries an RPC that timed out, or fails it after the last attempt.
     pub(super) fn late(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(question) = self.questions.open.get(&ticket) else { return };
         if question.tries < cx.config.tries {
@@ -162,7 +157,7 @@ impl Ring {
         }
     }
 
-    /// The link to a peer went down: questions to it are not answered any more.
+    /// Fails all pending RPCs to a peer whose link went down.
     pub(super) fn lost(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
         let of_peer = self.questions.open.iter().filter(|(_, question)| question.of.peer() == peer);
         let tickets: Vec<u64> = of_peer.map(|(&ticket, _)| ticket).collect();
@@ -173,7 +168,7 @@ impl Ring {
         }
     }
 
-    /// A node does not answer. Whoever was asked for one of its places may have others, and answer there.
+    /// Handles a failed RPC. If it addressed one virtual node, only that one is removed, as its peer may still be up.
     fn silent(&mut self, cx: &mut Context<'_, Self>, dead: Node, why: RpcPurpose) {
         if matches!(
             why,

@@ -9,7 +9,7 @@ use super::rpc::RpcPurpose;
 use super::virtual_nodes::VirtualNodes;
 use super::{Indication, Message, Node, Phase, Ring, Timer};
 
-/// What is on the disk of a node that was a member once: it does not bootstrap again.
+/// The disk key that marks a former member, which must not bootstrap again.
 const MEMBER: &[u8] = b"member";
 
 /// For how many RPC timeouts a restarted member looks for its ring before it founds one.
@@ -21,7 +21,7 @@ impl Ring {
         cx.stored(MEMBER).is_some()
     }
 
-    /// Boots: founds the ring together with the other founders, or joins it when it is this node's turn.
+    /// Bootstraps the ring with the other bootstrap nodes, or schedules this node's join.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>) {
         self.places = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
         self.stand(cx);
@@ -60,7 +60,7 @@ impl Ring {
         self.enter(cx);
     }
 
-    /// It is a member from now on.
+    /// Becomes a member, and starts stabilization and the synthetic load.
     fn enter(&mut self, cx: &mut Context<'_, Self>) {
         self.phase = Phase::Member;
         cx.persist(MEMBER, &[]);
@@ -70,14 +70,14 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Sets the timer of the next round, at a time of its own.
+    /// Schedules the next round, with jitter.
     fn tick_later(&self, cx: &mut Context<'_, Self>) {
         let every = cx.config.stabilize_every;
         let pause = cx.rng.between(every / 2, every + every / 2);
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Looks for the next place that it wants: the first one with the help of anybody, the others by itself.
+    /// Looks up the position of the next virtual node: the first through a random peer, the others as a member.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.seeking.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -92,7 +92,7 @@ impl Ring {
         self.phase = Phase::Joining;
         let has_waited = self.restarted.is_some_and(|at| cx.now.since(at) >= cx.config.timeout * REJOIN_TIMEOUTS);
         if cx.neighbors.is_empty() || has_waited {
-            // There is nobody whose ring it could join.
+            // There is no ring to join, so this node starts one.
             return self.enter(cx);
         }
         let contact = cx.rng.choose(cx.neighbors).map(|&peer| Node::new(peer, 0));
@@ -100,16 +100,16 @@ impl Ring {
         self.start_lookup_from(cx, key, Purpose::Join, (None, contact));
     }
 
-    /// A place is found: between one node and the first of its successors.
+    /// Completes a virtual node's join, between `before` and the first of `owners`.
     pub(super) fn settle(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
         let is_first = self.phase == Phase::Joining;
         if is_first && cx.config.overlay == Overlay::Kademlia {
-            // Whoever answered is in its buckets, and it in theirs.
+            // The lookup has filled this node's buckets, and added it to those of the responders.
             return self.enter(cx);
         }
         let number = if is_first { 0 } else { self.places.count() as u16 };
         let mut place = Neighbors::alone(Node::new(cx.me, number), cx.config.successors);
-        // Who is alone names itself as the owner.
+        // A lone node names itself as the owner.
         let list = if before.is_some_and(|before| owners == [before]) { &[] } else { owners };
         if !before.is_some_and(|before| place.join(before, list)) {
             return self.join_later(cx);
@@ -124,13 +124,13 @@ impl Ring {
         self.join(cx);
     }
 
-    /// It did not work: it is tried again after a while.
+    /// Schedules a retry of the join.
     pub(super) fn join_later(&self, cx: &mut Context<'_, Self>) {
         let pause = cx.rng.between(cx.config.timeout / 2, cx.config.timeout * 2);
         cx.set_timer(pause, Timer::Join);
     }
 
-    /// A round: the first successors, one finger or bucket, and whether the predecessors live.
+    /// Runs one round: stabilization, routing table refresh and partition recovery.
     pub(super) fn tick(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member {
             self.tick_later(cx);
@@ -140,12 +140,11 @@ impl Ring {
         }
     }
 
-    /// Looks after the first successors of all its places.
     pub(super) fn stabilize_all(&mut self, cx: &mut Context<'_, Self>) {
         (0..self.places.count() as u16).for_each(|place| self.stabilize(cx, place));
     }
 
-    /// Asks the first successor of a place for its neighbors, unless it is being asked.
+    /// Requests the neighbors of a virtual node's first successor, unless such a request is pending.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Self>, place: u16) {
         let is_asking =
             self.questions.has(|why| why == RpcPurpose::Successor(place) || why == RpcPurpose::Candidate(place));
@@ -159,7 +158,7 @@ impl Ring {
         self.places.get(place)?.first()
     }
 
-    /// The first successor of a place lives.
+    /// Handles the first successor's response: queries its predecessor if that is nearer, or else notifies it.
     pub(super) fn handle_successor(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -177,14 +176,14 @@ impl Ring {
         self.report(cx);
     }
 
-    /// A better successor lives.
+    /// Adopts a better successor that has responded.
     pub(super) fn handle_candidate(&mut self, cx: &mut Context<'_, Self>, place: u16, candidate: Node, list: &[Node]) {
         self.handle_list(cx, place, candidate, list);
         self.notify(cx, place);
         self.report(cx);
     }
 
-    /// Takes over the list of a successor that lives; who is missing from it may be dead, or kept from this node.
+    /// Adopts a live successor's list. If configured, checks the nodes that it omits, which may be dead or eclipsed.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
         let Some(surroundings) = self.places.get_mut(place) else { return };
         if !cx.config.doubt {
@@ -217,7 +216,7 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Somebody wants to know the neighbors of one of its places.
+    /// Responds to a stabilize request. An eclipse attacker lists only its accomplices.
     pub(super) fn tell(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
         if let Some(place) = self.places.get(place) {
             let predecessor = place.predecessor();
@@ -231,7 +230,7 @@ impl Ring {
         }
     }
 
-    /// Leaves: those next to it are told who is.
+    /// Announces the leave to the neighbors, and resets the routing state.
     pub(super) fn leave(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member {
             self.announce_leave(cx);
@@ -258,7 +257,7 @@ impl Ring {
         let me = cx.me;
         let is_other = |node: &Node| node.peer() != me;
         for place in self.places.iter() {
-            // All its places are given up: those that stay next to each other are to know each other.
+            // All of this peer's virtual nodes leave, so name only neighbors of other peers.
             let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
             let mut predecessor = place.predecessor();
             for _ in 0..self.places.count() {
@@ -273,7 +272,7 @@ impl Ring {
         }
     }
 
-    /// A neighbor leaves, and says who is next to it.
+    /// Handles a neighbor's leave announcement.
     pub(super) fn handle_leaving(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -297,8 +296,7 @@ impl Ring {
         self.stabilize_all(cx);
     }
 
-    /// Reports when others are next to it than before, and what it can tell of them: fewer successors than it wants are a
-    /// sign of trouble.
+    /// Reports a change of neighbors, with the metrics that depend on them. A short successor list indicates trouble.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         self.show(cx);
         if cx.config.overlay == Overlay::Kademlia {

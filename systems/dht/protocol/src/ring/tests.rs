@@ -166,7 +166,7 @@ fn the_trace_says_whom_it_knows_once() {
     for start in ["placed ", "covers [(", "related successor [#", "related predecessor [#"] {
         assert_eq!(begins(start), 1, "{start} in {first:?}");
     }
-    // In so small a ring, the first successor may be all that a node needs.
+    // In a ring this small, a node may need no finger beyond its first successor.
     let fingers = usize::from(founder.state.fingers().nodes().next().is_some());
     assert_eq!(begins("related finger [#"), fingers);
     assert_eq!(told(founder.request(Request::Stabilize)), [""; 0], "nothing is new");

@@ -17,64 +17,58 @@ pub(super) struct VirtualNodes {
 }
 
 impl VirtualNodes {
-    /// A single place.
     pub(super) const fn new(first: Neighbors) -> Self {
         Self { first, others: Vec::new() }
     }
 
-    /// The first one.
     pub(super) const fn first(&self) -> &Neighbors {
         &self.first
     }
 
-    /// How many there are.
     pub(super) const fn count(&self) -> usize {
         1 + self.others.len()
     }
 
-    /// One more.
     pub(super) fn add(&mut self, place: Neighbors) {
         self.others.push(place);
     }
 
-    /// All of them, the first one first.
+    /// Returns the virtual nodes in index order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Neighbors> {
         std::iter::once(&self.first).chain(&self.others)
     }
 
-    /// The place of this number, from 0, if the peer has so many.
     pub(super) fn get(&self, number: u16) -> Option<&Neighbors> {
         if number == 0 { Some(&self.first) } else { self.others.get(usize::from(number) - 1) }
     }
 
-    /// The place of this number, to be changed.
     pub(super) fn get_mut(&mut self, number: u16) -> Option<&mut Neighbors> {
         if number == 0 { Some(&mut self.first) } else { self.others.get_mut(usize::from(number) - 1) }
     }
 
-    /// The last place before a key, or at it.
+    /// Returns the last virtual node at or before a key.
     pub(super) fn before(&self, key: Id) -> &Neighbors {
         let distance = |place: &Neighbors| place.me().id().distance(key);
         self.others.iter().fold(&self.first, |best, place| if distance(place) < distance(best) { place } else { best })
     }
 
-    /// A node does not answer.
+    /// Removes a failed node from the neighbors of all virtual nodes.
     pub(super) fn forget(&mut self, dead: Node) {
         std::iter::once(&mut self.first).chain(&mut self.others).for_each(|place| place.forget(dead));
     }
 
-    /// A peer does not answer, at none of its places.
+    /// Removes a failed peer from the neighbors of all virtual nodes.
     pub(super) fn forget_peer(&mut self, dead: PeerId) {
         std::iter::once(&mut self.first).chain(&mut self.others).for_each(|place| place.forget_peer(dead));
     }
 
-    /// A sum of all neighbors, which is another one when they are.
+    /// Returns a hash of all neighbors, to detect changes.
     pub(super) fn digest(&self) -> u64 {
         let neighbors = self.iter().flat_map(|place| place.successors().iter().copied().chain(place.predecessor()));
         neighbors.fold(0, |sum: u64, node| sum.rotate_left(7) ^ node.id().digest())
     }
 
-    /// Which part of the circle they answer for, in billionths.
+    /// Returns the owned share of the circle, in billionths.
     pub(super) fn share(&self) -> u64 {
         let shares = self.iter().map(|place| match place.predecessor() {
             Some(before) => before.id().distance(place.me().id()).digest(),

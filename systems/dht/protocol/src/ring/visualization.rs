@@ -8,7 +8,7 @@ use super::config::Overlay;
 use super::pending_lookups::Purpose;
 use super::{Id, Node, Phase, Ring};
 
-/// Sums of whom a node knows, near and far, as last said.
+/// Hashes of the neighbors (`near`) and of the routing table (`far`), as last recorded.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Shown {
     near: u64,
@@ -16,12 +16,12 @@ pub(super) struct Shown {
 }
 
 impl Ring {
-    /// Says where on the circle its first place is: the id 0 is at the top.
+    /// Records the position of the first virtual node. Identifier 0 is at the top.
     pub(super) fn stand(&self, cx: &mut Context<'_, Self>) {
         cx.place_on_ring(share(self.node().id()));
     }
 
-    /// Says whom it knows and what it answers for, where that has changed: neighbors of its first place, keys of all.
+    /// Records changes to the first virtual node's neighbors, the routing table and all owned ranges.
     pub(super) fn show(&mut self, cx: &mut Context<'_, Self>) {
         let owns = self.phase == Phase::Member && cx.config.overlay == Overlay::Chord;
         let known = self.fingers.nodes().chain(self.buckets.nodes());
@@ -70,7 +70,7 @@ impl Ring {
     }
 }
 
-/// The part of the circle that a place answers for, as far as that is known.
+/// Returns the arc that a virtual node owns, if it is known.
 fn owned(place: &Neighbors) -> Option<(f64, f64)> {
     match place.predecessor() {
         Some(before) => Some((share(before.id()), share(place.me().id()))),
@@ -78,7 +78,7 @@ fn owned(place: &Neighbors) -> Option<(f64, f64)> {
     }
 }
 
-/// How far around the circle an identifier is, 0 to 1.
+/// Returns an identifier's position as a fraction of the circle, 0 to 1.
 pub(crate) fn share(id: Id) -> f64 {
     id.digest() as f64 / u64::MAX as f64
 }

@@ -21,30 +21,30 @@ use crate::content::{Swarm, swarm};
 use crate::dht::{self, Dht, Failure};
 use crate::ring::{Id, Node};
 
-/// Contents that a node shares, at most. A directory counts once, whatever is in it.
+/// Maximum number of contents that a node shares. A directory counts as one.
 pub const SHARED_MAX: usize = 10_000;
 
-/// How often a node greets those who own the hash of a content, about: a good deal sooner than they forget.
+/// The mean interval between announcements of a content, well below the time after which they expire.
 const GREET_EVERY: Duration = Duration::from_secs(30);
 
 /// The first intervals. A node that has just started, or a ring that is repairing itself, may name the wrong owners.
 const FIRST_GREETINGS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
-/// How soon it looks for them again, when they could not be found.
+/// The delay before a failed lookup of a content's trackers is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
-/// Calls of the node's own have numbers from here on; those of the layer above must be lower.
+/// The first call number that the node uses itself. The layer above must use lower ones.
 pub const OWN_CALLS: u64 = 1 << 63;
 
-/// Under which names the disk has what is shared.
+/// The prefix of the disk keys that record the shared contents.
 const SHARED: &[u8] = b"shared/";
 
-/// What all nodes have in common.
+/// Configuration shared by all storage nodes.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The hash table's.
+    /// The hash table's configuration.
     pub table: dht::Config,
-    /// The swarm's.
+    /// The swarm's configuration.
     pub swarm: swarm::Config,
 }
 
@@ -53,37 +53,36 @@ pub struct Config {
 pub struct StorageNode {
     table: Dht,
     swarm: Swarm,
-    /// The contents that it shares, and how many it had shared before each: so it knows the timers of today from those of one
-    /// that it took back since.
+    /// Each shared content with its generation, which invalidates the timers of an earlier share of the same content.
     shared: BTreeMap<Id, u64>,
     shares: u64,
     /// How often it has announced each content.
     greetings: BTreeMap<Id, usize>,
-    /// Whose owners are being looked for, by the number of the call.
+    /// The content and generation of each pending tracker lookup, by call number.
     looking: BTreeMap<u64, (Id, u64)>,
     calls: u64,
 }
 
 impl StorageNode {
-    /// The hash table's part.
+    /// Returns the hash table.
     #[must_use]
     pub const fn table(&self) -> &Dht {
         &self.table
     }
 
-    /// The swarm's part.
+    /// Returns the swarm.
     #[must_use]
     pub const fn swarm(&self) -> &Swarm {
         &self.swarm
     }
 
-    /// The contents that it shares.
+    /// Returns the roots of the shared contents.
     #[must_use]
     pub fn shared(&self) -> BTreeSet<Id> {
         self.shared.keys().copied().collect()
     }
 
-    /// Goes on with what it shared before.
+    /// Resumes sharing the contents recorded on disk.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
         let mut shared = BTreeSet::new();
         cx.scan(SHARED, |key, _| {
@@ -96,7 +95,7 @@ impl StorageNode {
         }
     }
 
-    /// Gets what is missing of a content, and offers it.
+    /// Downloads the missing blocks of a content, and seeds it.
     fn share(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.len() >= SHARED_MAX && !self.shared.contains_key(&root) {
             let why = "the node has reached its limit of shared content";
@@ -111,7 +110,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Fetch { root, holders: Vec::new() });
     }
 
-    /// Neither offers a content nor gets it any more, and keeps nothing of it.
+    /// Stops downloading and seeding a content, and removes it.
     fn unshare(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.remove(&root).is_some() {
             self.greetings.remove(&root);
@@ -121,7 +120,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Drop { root, keep });
     }
 
-    /// Looks for those who own the hash of a content, if it is still shared.
+    /// Looks up the owners of a content's hash, if it is still shared.
     fn look(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
@@ -131,7 +130,7 @@ impl StorageNode {
         }
     }
 
-    /// Greets those who own the hash of a content, when they were found.
+    /// Announces a content to the owners that the lookup found, and schedules the next announcement.
     fn greet(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
         let Some((root, share)) = self.looking.remove(&call) else { return };
         let found = owners.is_ok();
@@ -175,7 +174,7 @@ fn name(root: Id) -> Vec<u8> {
 }
 
 impl Stacks<Dht> for StorageNode {
-    /// Nodes had only the hash table once, and find what they kept.
+    /// Empty, for compatibility with the disks of nodes that had only a hash table.
     const DISK_PREFIX: &'static str = "";
 
     fn config(config: &Config) -> &dht::Config {
@@ -208,7 +207,7 @@ impl Stacks<Swarm> for StorageNode {
 }
 
 impl Launch for StorageNode {
-    /// The hash table's parameters; the swarm is as usual.
+    /// Reads the hash table's parameters. The swarm uses its defaults.
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         Ok(Config { table: <Dht as Launch>::config(parameters)?, swarm: swarm::Config::default() })
     }

@@ -8,47 +8,47 @@ use crate::content::swarm;
 use crate::dht;
 use crate::ring::Id;
 
-/// What nodes say to each other.
+/// A message between storage nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Message {
-    /// The hash table's.
+    /// A message of the hash table.
     Table(dht::Message),
-    /// The swarm's.
+    /// A message of the swarm.
     Swarm(swarm::Message),
 }
 
-/// What a timer hands back.
+/// The storage node's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// The hash table's.
+    /// A timer of the hash table.
     Table(dht::Timer),
-    /// The swarm's.
+    /// A timer of the swarm.
     Swarm(swarm::Timer),
-    /// Greet those who own the hash of this content. The number tells this sharing of it from an earlier one.
+    /// Announces this content to the owners of its hash. The number distinguishes this share from an earlier one.
     Greet(Id, u64),
 }
 
-/// What the layer above asks for.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Something of the hash table; its call's number is below [`OWN_CALLS`](super::OWN_CALLS).
+    /// A request to the hash table, with a call number below [`OWN_CALLS`](super::OWN_CALLS).
     Table(dht::Request),
-    /// Something of the swarm: to store and to read blocks.
+    /// A request to the swarm, to store or read blocks.
     Swarm(swarm::Request),
-    /// Gets a content with all that is in it from whoever shares it, and shares it; also after a restart. What is on the disk
-    /// is not got again: to share something of one's own, store its blocks first. The swarm reports how far it is.
+    /// Downloads a content recursively from the nodes that share it, and shares it, including after a restart. Stored
+    /// blocks are not downloaded again, so to share local data, store its blocks first. The swarm reports the progress.
     Share {
-        /// Its root.
+        /// The content's root.
         root: Id,
     },
-    /// Shares a content no longer, and removes it.
+    /// Stops sharing a content, and removes it.
     Unshare {
-        /// Its root.
+        /// The content's root.
         root: Id,
     },
 }
 
-/// What the layer above hears.
+/// An indication to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
     /// From the hash table.

@@ -25,7 +25,7 @@ fn in_a_quiet_ring_every_call_succeeds() {
     }
 }
 
-/// One node after the other crashes and comes back, with its disk or without: never so many at once that a key is at none.
+/// Nodes restart with or without their disks, but never so many at once that a key loses all its replicas.
 #[test]
 fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
     for seed in seeds(1..=24) {
@@ -60,7 +60,7 @@ fn keys_move_to_newcomers_and_away_from_who_leaves() {
     }
 }
 
-/// Who has just joined a node that was alone writes nothing to one of the two only.
+/// A node that has just joined a ring of one must not acknowledge a write that only one of the two has.
 #[test]
 fn what_a_newcomer_writes_at_once_is_at_both() {
     for seed in seeds(1..=20) {
@@ -84,7 +84,7 @@ fn what_a_newcomer_writes_at_once_is_at_both() {
     }
 }
 
-/// A planted mistake: writes are acknowledged when one node has them. A lost disk brings it to light.
+/// The injected bug acknowledges a write that only one node has, which a lost disk exposes.
 #[test]
 fn a_write_that_only_one_node_had_is_missed() {
     let judged = |seed: u64, flaw: &str| {
@@ -94,11 +94,11 @@ fn a_write_that_only_one_node_had_is_missed() {
         world.at(10_000, Fault::Restart { peers, disk: DiskFate::Lost }).judge::<Dht>(60)
     };
     (1..=8).for_each(|seed| assert_eq!(judged(seed, "none"), Vec::<String>::new()));
-    // The node need not have written anything just then.
+    // In some seeds, the node has no unreplicated write at the time of the crash.
     assert!((1..=8).any(|seed| judged(seed, "answers-alone").iter().any(|why| why.contains("nothing_is_lost"))));
 }
 
-/// What is signed is right or missing, whoever keeps it; what is not is replaced by whoever likes to.
+/// A signed value is correct or missing, whichever nodes store it. Any attacker can replace an unsigned one.
 #[test]
 fn forgers_change_only_what_nobody_has_signed() {
     let wrong = |signed: bool| {

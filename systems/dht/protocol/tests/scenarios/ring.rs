@@ -10,12 +10,11 @@ use rumormill_test_kit::seeds;
 
 use rumormill_test_kit::world::{World, one};
 
-/// With Kademlia's buckets in place of successors and fingers.
 fn kademlia(world: World) -> World {
     world.text("overlay", "kademlia")
 }
 
-/// Runs until all lookups are answered, and a property says that they found the right ones.
+/// Runs until all lookups have finished. A property checks their results.
 fn lookups(world: World, count: usize) {
     let (seed, peers) = (world.seed, world.peers);
     let mut simulation = world.with("lookups", count as u64).simulation::<Ring>(120, StopRule::TargetsMet);
@@ -113,7 +112,7 @@ fn who_leaves_is_missed_by_nobody() {
     assert!(is_member(9) && !is_member(3) && !is_member(4));
 }
 
-/// Nobody has repaired anything yet.
+/// The lookups run before stabilization has repaired anything.
 #[test]
 fn lookups_find_their_owners_right_after_half_of_all_nodes_failed() {
     const PEERS: u32 = 400;
@@ -121,7 +120,7 @@ fn lookups_find_their_owners_right_after_half_of_all_nodes_failed() {
         let world = World::new(seed, PEERS).with("successors", 20).with("lookups", 5).with("tries", 1);
         let world = world.set("load_after", Value::Span(Duration::from_secs(2)));
         let world = world.set("stabilize_every", Value::Span(Duration::from_secs(36_000)));
-        // Where nodes are on the circle has nothing to do with their numbers.
+        // Positions on the circle are independent of the peers' numbers, so this is a random half.
         let dead = Peers::Numbers((1..=PEERS).step_by(2).collect());
         let mut simulation = world.at(1_000, Fault::Crash { peers: dead }).simulation::<Ring>(120, StopRule::TimeLimit);
         simulation.run();

@@ -16,7 +16,7 @@ use rumormill_test_kit::world::{World, one};
 
 const NODES: u32 = 16;
 
-/// Has a node store a content, which it does not share yet.
+/// Stores a content's blocks at a node, without sharing it.
 fn store(simulation: &mut Simulation<StorageNode>, node: u32, kind: Kind, bytes: &[u8]) -> Id {
     let mut builder = Builder::new(kind);
     let mut blocks = builder.push(bytes);
@@ -34,7 +34,7 @@ fn random(seed: u64, length: usize) -> Vec<u8> {
     (0..length).map(|_| rng.next_u64() as u8).collect()
 }
 
-/// Runs until these nodes have it all; how many seconds that took.
+/// Runs until these nodes have the whole content, and returns the seconds elapsed.
 fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u64 {
     for second in 0..120 {
         if nodes.iter().all(|&node| simulation.state(node).unwrap().swarm().has(root)) {
@@ -60,7 +60,7 @@ fn a_hash_is_enough_to_get_it_also_when_the_first_one_is_gone() {
         simulation.inject(Fault::Crash { peers: one(1) }).unwrap();
         share(&mut simulation, 12);
         assert!(wait(&mut simulation, &[12], root) < 90, "seed {seed}");
-        // What was begun goes on after a restart, and who shared something shares it still.
+        // A download resumes after a restart, and the content is still shared.
         share(&mut simulation, 13);
         simulation.run_for(Duration::from_millis(50));
         simulation.inject(Fault::Crash { peers: one(13) }).unwrap();
@@ -108,7 +108,7 @@ fn a_folder_comes_with_all_that_is_in_it() {
     let root = store(&mut simulation, 2, Kind::Directory, &listing);
     [2, 9, 10].iter().for_each(|&node| simulation.request(node, Request::Share { root }));
     files.iter().for_each(|&(file, _)| _ = wait(&mut simulation, &[9, 10], file));
-    // Who shares it no longer keeps nothing of it.
+    // Unsharing removes the directory and all its files.
     simulation.request(9, Request::Unshare { root });
     simulation.run_for(Duration::from_secs(1));
     let state = simulation.state(9).unwrap();

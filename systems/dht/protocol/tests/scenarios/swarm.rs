@@ -12,7 +12,7 @@ use rumormill_test_kit::world::World;
 
 const MBIT: u64 = 1_000_000;
 
-/// One peer has a file of so many KiB; each uploads so many bits a second.
+/// Creates a swarm with one seed of a file of `kib` KiB, where each peer uploads `upload` bits per second.
 fn swarm(seed: u64, peers: u32, kib: u64, upload: u64) -> World {
     let mut world = World::new(seed, peers).with("kib", kib);
     world.plan.network.latency = Latency::Uniform { min: Duration::from_millis(10), max: Duration::from_millis(30) };
@@ -20,14 +20,14 @@ fn swarm(seed: u64, peers: u32, kib: u64, upload: u64) -> World {
     world
 }
 
-/// Runs it until all have everything, or for so long.
+/// Runs until all peers have the file, for at most `seconds`.
 fn run(world: World, seconds: u64) -> (Simulation<Swarm>, Report) {
     let mut simulation = world.simulation(seconds, StopRule::TargetsMet);
     let report = simulation.run();
     (simulation, report)
 }
 
-/// When the last peer had everything, in seconds.
+/// Returns the time in seconds at which the last peer completed.
 fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
     let times = (1..=peers).map(|peer| simulation.state(peer).unwrap().complete_at().unwrap().as_secs_f64());
     times.fold(0.0, f64::max)
@@ -35,7 +35,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 
 #[test]
 fn eight_get_a_file_almost_as_fast_as_lines_allow() {
-    // The same lines for all, and a slow source: then it sends everything once, and the others do the rest.
+    // With a slow source, it should send each block once and leave the rest to the other peers.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
         let mib = 64;
@@ -66,7 +66,7 @@ fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
             let (at, length) = (500 + rng.below(4_000), 200 + rng.below(4_000));
             let crashed = Peers::Numbers(vec![1 + rng.below(u64::from(peers) - 1) as u32]);
             let disk = if rng.chance(0.3) { DiskFate::Lost } else { DiskFate::Kept };
-            // One who has it keeps it.
+            // One seed always keeps its disk.
             let disk = if crashed == Peers::Numbers(vec![1]) { DiskFate::Kept } else { disk };
             world = world.at(at, Fault::Crash { peers: crashed.clone() });
             world = world.at(at + length, Fault::Restart { peers: crashed, disk });
@@ -77,7 +77,7 @@ fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
     }
 }
 
-/// A planted mistake: nobody looks whether blocks are right. One liar brings it to light.
+/// The injected bug skips the verification of blocks, which one liar exposes.
 #[test]
 fn a_wrong_block_that_is_believed_is_noticed() {
     let judged = |flaw: &str| {

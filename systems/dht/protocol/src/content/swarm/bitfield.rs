@@ -9,23 +9,23 @@ use serde::{Deserialize, Serialize};
 pub struct Bitfield(#[serde(with = "serde_bytes")] Vec<u8>);
 
 impl Bitfield {
-    /// None of so many.
+    /// Returns an empty set with the bound `count`.
     pub(super) fn none(count: usize) -> Self {
         Self(vec![0; count.div_ceil(8)])
     }
 
-    /// Is it a set of numbers below this bound?
+    /// Returns whether this is a valid set for the bound `count`.
     pub(super) fn fits(&self, count: usize) -> bool {
         let spare = count.wrapping_neg() % 8;
         self.0.len() == count.div_ceil(8) && self.0.last().is_none_or(|last| last.leading_zeros() as usize >= spare)
     }
 
-    /// Is this number in it? A number beyond the bound is not.
+    /// Returns whether the set contains `number`, which may exceed the bound.
     pub(super) fn has(&self, number: u32) -> bool {
         self.0.get(number as usize / 8).is_some_and(|byte| byte >> (number % 8) & 1 == 1)
     }
 
-    /// Puts a number below the bound in; was it missing?
+    /// Inserts `number`, which must be below the bound. Returns whether it was absent.
     pub(super) fn add(&mut self, number: u32) -> bool {
         let (byte, bit) = (&mut self.0[number as usize / 8], 1 << (number % 8));
         let was_missing = *byte & bit == 0;
@@ -33,12 +33,11 @@ impl Bitfield {
         was_missing
     }
 
-    /// How many are in it.
     pub(super) fn count(&self) -> usize {
         self.0.iter().map(|byte| byte.count_ones() as usize).sum()
     }
 
-    /// Those in it, in order.
+    /// Returns the numbers in ascending order.
     pub(super) fn iter(&self) -> impl Iterator<Item = u32> + '_ {
         let bits = |(place, &byte): (usize, &u8)| {
             (0..8).filter(move |bit| byte >> bit & 1 == 1).map(move |bit| place as u32 * 8 + bit)
@@ -47,7 +46,7 @@ impl Bitfield {
     }
 }
 
-/// As many blocks as there are in it.
+/// Prints only the number of blocks.
 impl fmt::Debug for Bitfield {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} blocks", self.count())

@@ -8,12 +8,12 @@ use super::Swarm;
 use crate::content::{Block, DATA_MAX, Expected, Kind};
 use crate::ring::Id;
 
-/// What the disk knows of a content.
+/// The stored state of a content.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Record {
-    /// What it is and how long, once all of it is here.
+    /// The content's kind and length, once it is complete.
     pub(super) complete: Option<(Kind, u64)>,
-    /// Who has it, as the layer above said that waits for it.
+    /// The holders named by the layer above, while it waits for the download.
     pub(super) wanted: Option<Vec<PeerId>>,
 }
 
@@ -21,7 +21,6 @@ fn key(kind: u8, id: Id) -> Vec<u8> {
     [&[kind][..], &id.to_bytes()].concat()
 }
 
-/// The block with this hash.
 pub(super) fn block(cx: &Context<'_, Swarm>, hash: Id) -> Option<Vec<u8>> {
     cx.stored(&key(b'b', hash))
 }
@@ -30,23 +29,23 @@ pub(super) fn keep_block(cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) 
     cx.write(key(b'b', hash), Some(bytes));
 }
 
-/// Is all of a content durable?
+/// Returns whether the whole content is durable.
 pub(super) fn is_complete(cx: &Context<'_, Swarm>, root: Id) -> bool {
     cx.stored(&key(b'c', root)).is_some()
 }
 
-/// Writes down that all of a content is here. Its blocks must have been written before.
+/// Marks a content as complete. Its blocks must already have been written.
 pub(super) fn keep_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
     // Postcard fails only for types of unknown length.
     cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
 }
 
-/// Writes down that somebody waits for a content, and who has it; or that nobody waits any more.
+/// Records a pending download with its holders; `None` removes the record.
 pub(super) fn keep_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<&[PeerId]>) {
     cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_stdvec(holders).ok()));
 }
 
-/// The contents that the disk knows.
+/// Returns the records of all stored contents.
 pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     let mut records: BTreeMap<Id, Record> = BTreeMap::new();
     let root = |key: &[u8]| key[1..].try_into().ok().map(Id::from_bytes);
@@ -63,7 +62,7 @@ pub(super) fn records(cx: &Context<'_, Swarm>) -> BTreeMap<Id, Record> {
     records
 }
 
-/// The blocks of a content, as far as they are known.
+/// Returns the hashes of a content's blocks that are reachable through the stored branches.
 fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     let (mut known, mut ahead) = (BTreeSet::new(), vec![Expected::from(root)]);
     while let Some(next) = ahead.pop() {
@@ -79,7 +78,7 @@ fn blocks(cx: &Context<'_, Swarm>, root: Id) -> BTreeSet<Id> {
     known
 }
 
-/// Removes contents, but not the blocks that one of the others has too.
+/// Removes the contents `roots`, except for blocks that they share with `others`.
 pub(super) fn forget(cx: &mut Context<'_, Swarm>, roots: &[Id], others: impl Iterator<Item = Id>) {
     let mut own: BTreeSet<Id> = roots.iter().flat_map(|&root| blocks(cx, root)).collect();
     for other in others {

@@ -21,7 +21,7 @@ pub(super) struct Choker {
 }
 
 impl Exchange {
-    /// Chooses anew whom to serve, every ten seconds, and every thirty who has the chance.
+    /// Rechokes when the interval has elapsed (10 s by default), and rotates the optimistic unchoke (every 30 s).
     pub(super) fn rotate(&mut self, cx: &mut Context<'_, Swarm>) {
         if cx.now < self.slots.next_round {
             return;
@@ -61,13 +61,12 @@ impl Exchange {
         }
     }
 
-    /// How many peers it serves at a time.
     fn slot_count(&self, cx: &Context<'_, Swarm>) -> usize {
         if self.conduct == Behavior::Selfish { 0 } else { cx.config.slots as usize }
     }
 
-    /// Those who want something: first those who lately gave the most; when nothing is missing here, those who took the
-    /// most, for they pass it on fastest. Equals come in any order.
+    /// Ranks the interested neighbors by their recent upload to this peer, with random ties. A seed ranks them by their
+    /// recent download instead, because those spread the content fastest.
     fn best(&self, cx: &mut Context<'_, Swarm>) -> Vec<PeerId> {
         let is_complete = self.is_complete();
         let wanting = self.neighbors.iter().filter(|(_, neighbor)| neighbor.wants);
@@ -82,7 +81,7 @@ impl Exchange {
         ranked.into_iter().map(|(_, peer)| peer).collect()
     }
 
-    /// Begins or ends to serve a neighbor, and tells it.
+    /// Chokes or unchokes a neighbor, and notifies it of a change.
     fn serve(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId, serves: bool) {
         if let Some(neighbor) = self.neighbors.get_mut(&peer)
             && neighbor.served != serves

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::example::Example;
 use rumormill_core::parameters::{count, declared_name, span};
 
-/// What all peers of a swarm share. The defaults are those of Cohen 2003.
+/// Configuration shared by all peers of a swarm. The defaults are those of Cohen 2003.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Unchoke slots: the number of neighbors that a peer uploads to at a time, per content; at least 1.
@@ -21,12 +21,12 @@ pub struct Config {
     /// Optimistic unchoke interval.
     #[doc(alias = "optimistic_unchoke")]
     pub chance: Duration,
-    /// The most bytes that a peer sends in a second, over all contents.
+    /// A peer's upload limit in bytes per second, over all contents.
     pub upload_limit: Option<NonZeroU64>,
     /// Injected bug, to show that the checks find it.
     #[doc(alias = "injected_bug")]
     pub flaw: Option<InjectedBug>,
-    /// Only in experiments: a made-up file that some peers have and the others want.
+    /// In experiments, the synthetic file that the seeds have and the other peers download.
     pub(super) example: Option<Example>,
 }
 
@@ -34,7 +34,7 @@ pub struct Config {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {
-    /// Blocks are taken as they come: nobody looks whether they have the hash that they should. One liar is enough.
+    /// Peers accept blocks without verifying their hashes. One lying peer exposes it.
     TrustsBlocks,
 }
 
@@ -48,12 +48,12 @@ impl Default for Config {
 /// A peer's behavior in an experiment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) enum Behavior {
-    /// As it should.
+    /// Follows the protocol.
     #[default]
     Fair,
-    /// It takes and does not give.
+    /// A free rider: downloads, but never uploads.
     Selfish,
-    /// What it sends is wrong.
+    /// Sends corrupt blocks.
     Lying,
 }
 
@@ -76,7 +76,7 @@ impl Config {
         })
     }
 
-    /// How the peer with this seat behaves: the last ones lie, and those before them are selfish.
+    /// Returns the behavior of the peer in this seat: the last seats are liars, and those before them free riders.
     pub(super) fn behavior(&self, seat: Option<Seat>) -> Behavior {
         match (&self.example, seat) {
             (Some(example), Some(seat)) => example.behavior(seat),
@@ -85,7 +85,7 @@ impl Config {
     }
 }
 
-/// A mistake by its name, or `none`.
+/// Parses the parameter `bug`.
 fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let name = declared_name(parameters, "bug");
     match if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" } {

@@ -6,18 +6,17 @@ use std::time::Duration;
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-/// The first pause between two attempts to reach somebody, and the longest.
+/// The initial and the maximum backoff between attempts to reach a peer.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(30);
 
-/// The most peers to be reached. Further ones are left out.
+/// Maximum number of contacts. Further ones are ignored.
 const CONTACTS_MAX: usize = 256;
 
-/// Peers to be reached.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Contacts(BTreeMap<PeerId, Contact>);
 
-/// When the next attempt is due, and the pause after it.
+/// The time of the next attempt, and the backoff after it.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Contact {
     next: Instant,
@@ -25,14 +24,14 @@ struct Contact {
 }
 
 impl Contacts {
-    /// Somebody may have it. Who is known already is not tried earlier for that.
+    /// Adds a possible holder. A known contact keeps its backoff.
     pub(super) fn add(&mut self, peer: PeerId, now: Instant) {
         if self.0.len() < CONTACTS_MAX {
             self.0.entry(peer).or_insert(Contact { next: now, pause: RETRY_MIN });
         }
     }
 
-    /// Somebody who had it does not answer any more, or says that it has nothing.
+    /// Schedules a delayed retry for a former neighbor that stopped responding or no longer has the content.
     pub(super) fn put_off(&mut self, peer: PeerId, now: Instant) {
         self.add(peer, now);
         if let Some(contact) = self.0.get_mut(&peer) {
@@ -41,17 +40,15 @@ impl Contacts {
         }
     }
 
-    /// It answered.
     pub(super) fn remove(&mut self, peer: PeerId) {
         self.0.remove(&peer);
     }
 
-    /// Nobody has to be reached any more.
     pub(super) fn clear(&mut self) {
         self.0.clear();
     }
 
-    /// Those to be tried now; each the next time after a longer pause.
+    /// Returns the contacts that are due, and doubles their backoff.
     pub(super) fn due(&mut self, now: Instant) -> Vec<PeerId> {
         let due = self.0.iter_mut().filter(|(_, contact)| contact.next <= now);
         let due = due.map(|(&peer, contact)| {

@@ -11,16 +11,16 @@ use super::{Indication, Swarm, Timer, block_store};
 use crate::content::{Expected, Kind, Listing, Reader};
 use crate::ring::Id;
 
-/// Contents of one directory that are got at a time.
+/// Maximum number of a directory's contents that are downloaded concurrently.
 const AT_ONCE: usize = 16;
 
-/// The most contents in one directory, with all directories in it.
+/// Maximum number of contents in a directory, counted recursively.
 const CONTENTS_MAX: usize = 1 << 20;
 
-/// How soon to look again whether something is durable.
+/// Polling interval while waiting for a write to become durable.
 pub(super) const SOON: Duration = Duration::from_millis(5);
 
-/// How often progress is reported.
+/// Interval between progress reports.
 const REPORT: Duration = Duration::from_secs(1);
 
 /// The downloads that the layer above waits for, by root.
@@ -30,23 +30,23 @@ pub(super) struct Downloads {
     is_reporting: bool,
 }
 
-/// A content and all that is in it.
+/// The download of a root and everything below it.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Bundle {
     holders: Vec<PeerId>,
     #[serde(skip)]
     known: BTreeSet<Id>,
-    /// Those being got now, and those to come.
+    /// The contents in progress; `ahead` holds the queued ones.
     now: BTreeSet<Id>,
     #[serde(skip)]
     ahead: Vec<Id>,
-    /// Bytes of those that are here, and of all that are known.
+    /// Bytes in the completed contents; `length` counts all known ones.
     here: u64,
     length: u64,
 }
 
 impl Downloads {
-    /// A peer has something of a content: it may have what else is in the same directory.
+    /// Adds a peer that has part of `content` to the holders of the enclosing downloads, as it may have their rest too.
     pub(super) fn met(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {
@@ -57,7 +57,7 @@ impl Downloads {
 }
 
 impl Swarm {
-    /// Gets a content and all that is in it, or hears of more who have it.
+    /// Starts a recursive download, or adds holders to one in progress.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, root: Id, mut holders: Vec<PeerId>) {
         holders.truncate(super::HOLDERS_MAX);
         let bundle = self.wanted.roots.entry(root).or_default();
@@ -79,7 +79,7 @@ impl Swarm {
         }
     }
 
-    /// Takes part in the exchange of one content.
+    /// Starts or joins the exchange of one content.
     fn begin(&mut self, cx: &mut Context<'_, Self>, root: Id, holders: &[PeerId]) {
         if let Some(exchange) = self.exchanges.get_mut(&root) {
             if exchange.is_complete() {
@@ -98,20 +98,20 @@ impl Swarm {
         self.judge(cx, root, None, resumed);
     }
 
-    /// A new exchange, of which nothing is known.
+    /// Creates an empty exchange with a fresh epoch.
     pub(super) fn exchange(&mut self, cx: &Context<'_, Self>, root: Id) -> Exchange {
         self.epochs += 1;
         Exchange::new(root, self.epochs, cx.config.behavior(self.seat))
     }
 
-    /// A content is complete, and can be read.
+    /// Advances the downloads that wait for a completed content, once it is durable.
     pub(super) fn settled(&mut self, cx: &mut Context<'_, Self>, content: Id) {
         let Some(&Stage::Complete { kind, length }) = self.exchanges.get(&content).map(|exchange| &exchange.stage)
         else {
             return;
         };
         if !block_store::is_complete(cx, content) {
-            // What was written last can be read once it is durable.
+            // The last writes are not readable until they are durable.
             return cx.set_timer(SOON, Timer::Settled { root: content });
         }
         self.end_example(cx, content);
@@ -124,7 +124,7 @@ impl Swarm {
         }
     }
 
-    /// Goes on with what is in a content that is here, or with what else is wanted.
+    /// Accounts for a completed content, queues its entries if it is a directory, and starts the next contents.
     fn unfold(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -158,7 +158,7 @@ impl Swarm {
         Ok(())
     }
 
-    /// Tells the layer above how far everything is.
+    /// Reports the progress of all downloads to the layer above.
     pub(super) fn report(&mut self, cx: &mut Context<'_, Self>) {
         self.wanted.is_reporting = !self.wanted.roots.is_empty();
         if self.wanted.is_reporting {
@@ -181,18 +181,18 @@ impl Swarm {
         self.report_example(cx);
     }
 
-    /// A content cannot be had: what was asked for, and waits for it.
+    /// Returns the roots of the downloads that include `content`.
     pub(super) fn give_up(&mut self, content: Id) -> Vec<Id> {
         let waiting = self.wanted.roots.iter().filter(|(_, bundle)| bundle.known.contains(&content));
         waiting.map(|(&root, _)| root).collect()
     }
 
-    /// Takes no part in a content any longer, and removes it; also what is being got because it is in it.
+    /// Stops exchanging a content and removes it, along with its entries that are being downloaded.
     pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         self.forget_all(cx, root, BTreeSet::from([root]));
     }
 
-    /// The same, with all that is in it, but for what is in these others.
+    /// Removes a content recursively, except for the contents below `others`.
     pub(super) fn forget_but(&mut self, cx: &mut Context<'_, Self>, root: Id, others: &[Id]) {
         let kept = self.within(cx, others);
         let mut gone = self.within(cx, &[root]);
@@ -210,14 +210,14 @@ impl Swarm {
         block_store::forget(cx, &gone, self.exchanges.keys().copied());
     }
 
-    /// These contents and, as far as it is here, all that is in them.
+    /// Returns `roots` and everything below them, as far as their directories are complete.
     fn within(&self, cx: &Context<'_, Self>, roots: &[Id]) -> BTreeSet<Id> {
         let mut all = Bundle { known: roots.iter().copied().collect(), ahead: roots.to_vec(), ..Bundle::default() };
         while let Some(content) = all.ahead.pop() {
             if let Some(&Stage::Complete { kind: Kind::Directory, length }) =
                 self.exchanges.get(&content).map(|exchange| &exchange.stage)
             {
-                // One that cannot be read has nothing in it.
+                // An unreadable directory counts as empty.
                 let _ = all.list(cx, content, length);
             }
         }
@@ -226,7 +226,7 @@ impl Swarm {
 }
 
 impl Bundle {
-    /// Reads a directory, and notes what is in it.
+    /// Reads a stored directory and queues its unknown entries.
     fn list(&mut self, cx: &Context<'_, Swarm>, root: Id, length: u64) -> Result<(), ExchangeError> {
         let expected = Expected { hash: root, kind: Some(Kind::Directory), length: Some(length) };
         let (mut reader, mut listing) = (Reader::new(expected), Listing::default());

@@ -12,31 +12,30 @@ use crate::ring::Id;
 /// A peer that first boots after this time starts without the file, even if it is configured as a seed.
 const BOOTSTRAP_END: Instant = Instant::from_nanos(1_000_000_000);
 
-/// A made-up file, and who has it.
+/// The synthetic file and the peers' roles.
 #[derive(Clone, Debug)]
 pub(super) struct Example {
     length: u64,
     root: Id,
-    /// The BLAKE3 hash of its bytes, which no tree was needed for.
+    /// The flat BLAKE3 hash of the file, which is independent of the Merkle tree.
     digest: [u8; 32],
-    /// The first so many peers have it.
+    /// Number of seeds, which take the first seats.
     holders: u32,
-    /// The last so many lie, and those before them are selfish.
+    /// Number of free riders. They take the seats before the liars, which take the last ones.
     selfish: u32,
     liars: u32,
 }
 
-/// What became of it at one peer.
+/// The result of the download at one peer.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Outcome {
-    /// When the peer had all of it.
     pub(super) complete_at: Option<Instant>,
-    /// Did the disk have the right bytes then?
+    /// Whether the stored bytes were correct at completion.
     pub(super) is_right: Option<bool>,
 }
 
 impl Example {
-    /// A file of so many bytes, and how many peers have it, are selfish, and lie.
+    /// Creates a file of `length` bytes, with the given numbers of seeds, free riders and liars.
     pub(super) fn new(length: u64, [holders, selfish, liars]: [u32; 3]) -> Self {
         let mut hasher = blake3::Hasher::new();
         for part in bytes(length) {
@@ -54,7 +53,7 @@ impl Example {
     }
 }
 
-/// The bytes of the file, a block at a time: as random as can be, so that no two blocks are equal.
+/// Generates the file block by block. The bytes are pseudorandom, so that no two blocks are equal.
 fn bytes(length: u64) -> impl Iterator<Item = Vec<u8>> {
     let mut source = blake3::Hasher::new().update(b"an example").finalize_xof();
     (0..length).step_by(DATA_MAX).map(move |from| {
@@ -64,7 +63,7 @@ fn bytes(length: u64) -> impl Iterator<Item = Vec<u8>> {
     })
 }
 
-/// Makes the blocks of the file; its root.
+/// Passes the file's blocks to `store`, and returns its root.
 fn build(length: u64, mut store: impl FnMut(Built)) -> Id {
     let mut builder = Builder::new(Kind::File);
     bytes(length).for_each(|part| builder.push(&part).into_iter().for_each(&mut store));
@@ -74,7 +73,7 @@ fn build(length: u64, mut store: impl FnMut(Built)) -> Id {
 }
 
 impl Swarm {
-    /// Has the file or wants it, if this is an experiment.
+    /// In an experiment, writes the file at a seed and starts its download at any other peer.
     pub(super) fn begin_example(&mut self, cx: &mut Context<'_, Self>) {
         let (Some(example), Some(seat)) = (&cx.config.example, self.seat) else { return };
         let (root, length) = (example.root, example.length);
@@ -88,7 +87,7 @@ impl Swarm {
         self.fetch(cx, root, cx.neighbors.to_vec());
     }
 
-    /// The file was written: shares it once it is durable.
+    /// Starts seeding the file once it is durable.
     pub(super) fn share_example(&mut self, cx: &mut Context<'_, Self>) {
         match &cx.config.example {
             Some(example) if !block_store::is_complete(cx, example.root) => cx.set_timer(SOON, Timer::Made),
@@ -96,7 +95,7 @@ impl Swarm {
         }
     }
 
-    /// Says how far the file is.
+    /// Reports the progress of the file's download.
     pub(super) fn report_example(&self, cx: &mut Context<'_, Self>) {
         let Some(example) = &cx.config.example else { return };
         if let Some(exchange) = self.exchanges.get(&example.root).filter(|exchange| !exchange.is_complete()) {
@@ -106,7 +105,7 @@ impl Swarm {
         }
     }
 
-    /// A content is complete: if it is the file, reads it from the disk, and looks whether it is right.
+    /// If the completed content is the synthetic file, reads it back from the disk and verifies it.
     pub(super) fn end_example(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         let Some(example) = cx.config.example.as_ref().filter(|example| example.root == root) else { return };
         self.example.complete_at.get_or_insert(cx.now);

@@ -16,51 +16,50 @@ use super::{Behavior, OTHERS_MAX, Swarm, Timer, block_store};
 use crate::content::{Kind, Refused};
 use crate::ring::Id;
 
-/// How often a peer looks after an exchange: says what it got, and asks again for what is late.
+/// Interval at which a peer announces new blocks and retries late requests.
 const TICK: Duration = Duration::from_millis(200);
 
-/// A neighbor hears something after so long at the latest.
+/// Maximum time between two status messages to a neighbor.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
 /// A neighbor that sends nothing for this long is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Blocks that are read at a time to see what the disk has, and how many it is asked for.
+/// Limits on one step of the disk scan: blocks read, and hashes looked up.
 const READ_AT_ONCE: usize = 128;
 const LOOKED_AT_ONCE: usize = 4_096;
 
-/// The most neighbors in one exchange. Others are told that there is nothing here.
+/// Maximum number of neighbors in one exchange. Further peers are told that the content is unknown.
 const NEIGHBORS_MAX: usize = 64;
 
-/// One content at one peer.
+/// The state of one content at one peer.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Exchange {
     pub(super) root: Id,
     pub(super) stage: Stage,
     pub(super) neighbors: BTreeMap<PeerId, Neighbor>,
-    /// Who may have it and did not answer yet.
+    /// Possible holders that have not responded yet.
     contacts: Contacts,
-    /// Blocks that came since the others were told, and how many they know of.
+    /// Blocks received since the last announcement; `announced` counts the earlier ones.
     #[serde(skip)]
     pub(super) news: Vec<u32>,
     announced: u32,
     pub(super) slots: Choker,
-    /// Tells its timers from those of an exchange that was here before.
+    /// Distinguishes this exchange's timers from those of an earlier exchange of the same content.
     epoch: u64,
     ticking: bool,
     pub(super) conduct: Behavior,
 }
 
-/// How far it is.
+/// The phase of a download.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum Stage {
-    /// It is not known yet which blocks there are.
+    /// Fetching the branches, to learn the hashes of the data blocks.
     Index(Index),
-    /// Some are missing.
+    /// Fetching the data blocks.
     Blocks(Box<Missing>),
-    /// All are here.
+    /// All blocks are stored.
     Complete {
-        /// A file or a directory?
         kind: Kind,
         /// The length of the content in bytes.
         length: u64,
@@ -70,14 +69,13 @@ pub(super) enum Stage {
 /// Why an exchange cannot continue in its current state.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum ExchangeError {
-    /// The peer that was heard last sent something else than it said.
+    /// The sender of the last message violated the protocol.
     Liar(&'static str),
-    /// There is no such content.
+    /// No valid content has this root.
     Impossible(&'static str),
 }
 
 impl Exchange {
-    /// Of a content of which nothing is known but the root.
     pub(super) fn new(root: Id, epoch: u64, conduct: Behavior) -> Self {
         Self {
             root,
@@ -97,7 +95,7 @@ impl Exchange {
         matches!(self.stage, Stage::Complete { .. })
     }
 
-    /// What is here, as others are told.
+    /// Returns the blocks that this peer advertises.
     fn held(&self) -> Held {
         match &self.stage {
             Stage::Index(_) => Held::Nothing,
@@ -106,7 +104,7 @@ impl Exchange {
         }
     }
 
-    /// Reads what the disk has already.
+    /// Extends the index with the branches that are already on disk.
     pub(super) fn resume(&mut self, cx: &mut Context<'_, Swarm>) -> Result<(), ExchangeError> {
         while let Stage::Index(index) = &mut self.stage
             && let Some(hash) = index.fresh()
@@ -114,7 +112,7 @@ impl Exchange {
             let Some(found) = block_store::block(cx, hash).map(|block| index.take(hash, &block)) else { continue };
             match found {
                 Ok(Some(found)) => self.find(cx, found),
-                // The disk has something else there: as though it had nothing.
+                // A corrupt stored block counts as missing.
                 Ok(None) => {}
                 Err(why) => _ = unless_content_is_impossible(why)?,
             }
@@ -122,7 +120,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Goes on from what a block of the index led to.
+    /// Advances the stage after a block was added to the index.
     pub(super) fn find(&mut self, cx: &mut Context<'_, Swarm>, found: Found) {
         match found {
             Found::More => {}
@@ -142,7 +140,7 @@ impl Exchange {
         }
     }
 
-    /// Looks which blocks the disk has already, some at a time.
+    /// Performs one step of the scan for data blocks that are already on disk.
     pub(super) fn look(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) -> Result<(), ExchangeError> {
         let Stage::Blocks(missing) = &mut self.stage else { return Ok(()) };
         if epoch != self.epoch {
@@ -167,7 +165,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// It is known what is missing: the others are told, and asked.
+    /// Ends the disk scan: advertises the stored blocks and requests the missing ones.
     fn begin(&mut self, cx: &mut Context<'_, Swarm>) {
         let Stage::Blocks(missing) = &self.stage else { return };
         if missing.left() == 0 {
@@ -187,7 +185,7 @@ impl Exchange {
         }
     }
 
-    /// Everything is here.
+    /// Marks the content as complete, notifies the neighbors, and drops those that are seeds too.
     pub(super) fn finish(&mut self, cx: &mut Context<'_, Swarm>, kind: Kind, length: u64) {
         self.stage = Stage::Complete { kind, length };
         self.news.clear();
@@ -201,7 +199,7 @@ impl Exchange {
         }
     }
 
-    /// These may have the content.
+    /// Adds possible holders as contacts, and sends the handshakes that are due.
     pub(super) fn name(&mut self, cx: &mut Context<'_, Swarm>, holders: impl IntoIterator<Item = PeerId>) {
         for peer in holders {
             if peer != cx.me && !self.neighbors.contains_key(&peer) && !self.is_complete() {
@@ -212,7 +210,7 @@ impl Exchange {
         self.wake(cx);
     }
 
-    /// Tells those who own the hash of the content that it is here or wanted: they tell others who ask.
+    /// Announces this peer to the owners of the content's hash, which act as trackers.
     pub(super) fn meet(&mut self, cx: &mut Context<'_, Swarm>, at: Vec<PeerId>) {
         if !self.is_complete() {
             return self.name(cx, at);
@@ -221,12 +219,12 @@ impl Exchange {
         at.into_iter().filter(|&peer| peer != me).for_each(|peer| self.greet(cx, peer, false));
     }
 
-    /// Greets those who did not answer yet.
+    /// Sends a handshake to each contact that is due.
     fn call(&mut self, cx: &mut Context<'_, Swarm>) {
         self.contacts.due(cx.now).into_iter().for_each(|peer| self.greet(cx, peer, true));
     }
 
-    /// Says what is here.
+    /// Sends a handshake. `asks` requests one in return.
     fn greet(&self, cx: &mut Context<'_, Swarm>, to: PeerId, asks: bool) {
         let all: Vec<PeerId> = self.neighbors.keys().copied().filter(|&peer| peer != to).collect();
         let others = cx.rng.sample(&all, OTHERS_MAX).to_vec();
@@ -237,7 +235,6 @@ impl Exchange {
         self.neighbors.keys().for_each(|&peer| self.greet(cx, peer, false));
     }
 
-    /// A peer says what it has.
     pub(super) fn handle_hello(
         &mut self,
         cx: &mut Context<'_, Swarm>,
@@ -254,7 +251,7 @@ impl Exchange {
         }
         self.contacts.remove(from);
         if self.is_complete() && held == Held::All {
-            // They have nothing to give each other.
+            // Two seeds have nothing to exchange.
             self.lose(cx, from);
             return Ok(());
         }
@@ -276,7 +273,6 @@ impl Exchange {
         Ok(())
     }
 
-    /// A peer says how things stand.
     pub(super) fn handle_status(
         &mut self,
         cx: &mut Context<'_, Swarm>,
@@ -306,7 +302,7 @@ impl Exchange {
             misses = bits.count() < held as usize;
         }
         if misses {
-            // Some news was lost.
+            // A status message was lost, so request the whole bitfield.
             self.greet(cx, from, true);
         }
         if stops {
@@ -335,7 +331,7 @@ impl Exchange {
         }
     }
 
-    /// Tells a neighbor how things stand.
+    /// Sends a neighbor the choke and interest flags, and announces the blocks `news`.
     pub(super) fn tell(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
         let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
@@ -344,7 +340,7 @@ impl Exchange {
         cx.send(to, Message::Status { root, serves, wants, held, news });
     }
 
-    /// A neighbor is gone for good.
+    /// Removes a neighbor without scheduling a retry.
     pub(super) fn lose(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         self.take_back(cx, peer);
         let Some(neighbor) = self.neighbors.remove(&peer) else { return };
@@ -362,7 +358,7 @@ impl Exchange {
         self.lose(cx, peer);
     }
 
-    /// Sees to it that the next tick comes, while there is something to do.
+    /// Schedules the next tick, unless one is pending or the exchange is idle.
     pub(super) fn wake(&mut self, cx: &mut Context<'_, Swarm>) {
         if !(self.ticking || self.is_complete() && self.neighbors.is_empty()) {
             self.ticking = true;
@@ -370,7 +366,7 @@ impl Exchange {
         }
     }
 
-    /// Looks after everything that does not happen by itself.
+    /// Drops idle neighbors, retries contacts and late requests, rechokes, and announces new blocks.
     pub(super) fn tick(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) {
         if epoch != self.epoch {
             return;
@@ -398,7 +394,7 @@ impl Exchange {
         self.wake(cx);
     }
 
-    /// How much is here and how much there is, in bytes as far as known, and from how many peers more comes.
+    /// Returns the estimated bytes stored, the total bytes if known, and the number of peers with outstanding requests.
     pub(super) fn progress(&self) -> (u64, u64, u32) {
         let from = self.neighbors.values().filter(|neighbor| !neighbor.asked.is_empty()).count() as u32;
         match &self.stage {
@@ -413,10 +409,10 @@ impl Exchange {
     }
 }
 
-/// When the disk has something else where a block should be, that is as though it had nothing.
+/// Treats a stored block with the wrong hash as missing. Any other rejection means that the content is invalid.
 fn unless_content_is_impossible(why: Refused) -> Result<Option<u32>, ExchangeError> {
     if why == Refused::Hash { Ok(None) } else { Err(ExchangeError::Impossible(NO_CONTENT)) }
 }
 
-/// What is wrong with a root that no content has.
+/// The reason reported for a root that has no valid content.
 pub(super) const NO_CONTENT: &str = "a block with the right hash is malformed, or there are too many blocks";

@@ -7,11 +7,12 @@ use super::{InjectedBug, Swarm, block_store};
 use crate::content::Refused;
 use crate::ring::Id;
 
-/// Branches on their way from one peer: they are sent without a slot, for without them nobody can take part.
+/// Maximum number of outstanding branch requests to one peer. Branches are served even to choked peers, which cannot
+/// take part without them.
 pub(super) const BRANCHES_AT_ONCE: usize = 4;
 
 impl Exchange {
-    /// Asks a neighbor for as many blocks as it can send without a pause.
+    /// Requests blocks from a neighbor until its request window is full.
     pub(super) fn ask(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId) {
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
         let mut blocks = Vec::new();
@@ -33,7 +34,7 @@ impl Exchange {
         }
     }
 
-    /// A block came, or something that is said to be one.
+    /// Handles a received block, and refills the sender's request window.
     pub(super) fn handle_block(
         &mut self,
         cx: &mut Context<'_, Swarm>,
@@ -53,7 +54,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// Takes a block that is missing, if this is it.
+    /// Verifies and stores a block, if it is missing.
     fn take(&mut self, cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) -> Result<(), ExchangeError> {
         let refused = |why| match why {
             Refused::Hash => ExchangeError::Liar("it sent a block that does not match its hash"),
@@ -87,13 +88,13 @@ impl Exchange {
         Ok(())
     }
 
-    /// What a neighbor was asked for and will not send has to come from others.
+    /// Cancels all outstanding requests to a neighbor, so that the blocks can be requested from others.
     pub(super) fn take_back(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
         let asked = self.neighbors.get_mut(&from).map(|neighbor| std::mem::take(&mut neighbor.asked));
         asked.into_iter().flatten().for_each(|asked| self.give_back(cx, asked.hash));
     }
 
-    /// The same of what is late.
+    /// Cancels the requests to a neighbor that have timed out.
     pub(super) fn take_late(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
         let late = self.neighbors.get_mut(&from).map(|neighbor| neighbor.take_late(cx.now));
         late.into_iter().flatten().for_each(|hash| self.give_back(cx, hash));

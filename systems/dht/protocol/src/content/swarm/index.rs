@@ -8,29 +8,28 @@ use super::BLOCKS_MAX;
 use crate::content::{Block, DATA_MAX, Expected, Kind, Refused};
 use crate::ring::Id;
 
-/// The blocks found so far, and the branches still to be read.
+/// A partial index: the data blocks discovered, and the branches still to be read.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Index {
-    /// Branches to come, and whether they were asked for.
+    /// The missing branches, each with whether it has been requested.
     #[serde(skip)]
     ahead: BTreeMap<Id, (Expected, bool)>,
-    /// Those of them that may be here already.
+    /// The missing branches that have not been looked up on disk yet.
     #[serde(skip)]
     fresh: Vec<Id>,
-    /// Branches that were read, and how many bytes each stands for.
+    /// The branches already read, each with the data length that it covers.
     #[serde(skip)]
     read: BTreeMap<Id, u64>,
     #[serde(skip)]
     full: BTreeSet<Id>,
     kind: Kind,
-    /// The last block, when it is shorter than the others.
+    /// The last data block, if it is not full.
     #[serde(skip)]
     tail: Option<Expected>,
     length: u64,
 }
 
-/// All blocks with data of a content that has more than one. They are numbered in the order of their hashes; equal ones
-/// are one.
+/// The distinct data blocks of a multi-block content, numbered in hash order.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Catalog {
     #[serde(skip)]
@@ -41,53 +40,52 @@ pub(super) struct Catalog {
     length: u64,
 }
 
-/// What a block changed.
+/// The result of adding a block to the index.
 pub(super) enum Found {
-    /// Branches are still to come.
+    /// More branches are missing.
     More,
-    /// It was the only block.
+    /// The root is a data block, and so the whole content.
     Whole(Kind, u64),
-    /// It was the last branch.
+    /// The index is complete.
     All(Catalog),
 }
 
 impl Index {
-    /// Of the content with this root.
     pub(super) fn new(root: Id) -> Self {
         let ahead = BTreeMap::from([(root, (root.into(), false))]);
         let (read, full) = (BTreeMap::new(), BTreeSet::new());
         Self { ahead, fresh: vec![root], read, full, kind: Kind::File, tail: None, length: 0 }
     }
 
-    /// A branch that is still to come, and that the disk may have: each once.
+    /// Returns the next missing branch to look up on disk. Each is returned once.
     pub(super) fn fresh(&mut self) -> Option<Id> {
         self.fresh.pop()
     }
 
-    /// A branch that is still to come and was not asked for; from now on it was.
+    /// Returns a missing branch that has not been requested, and marks it as requested.
     pub(super) fn ask(&mut self) -> Option<Id> {
         let (hash, (_, asked)) = self.ahead.iter_mut().find(|(_, (_, asked))| !asked)?;
         *asked = true;
         Some(*hash)
     }
 
-    /// It has to be asked for again.
+    /// Marks a branch as not requested.
     pub(super) fn give_back(&mut self, hash: Id) {
         if let Some((_, asked)) = self.ahead.get_mut(&hash) {
             *asked = false;
         }
     }
 
-    /// Takes a block that should have this hash. None when nobody waits for it.
+    /// Verifies a block and adds it to the index. Returns `None` if the index does not need it.
     ///
     /// # Errors
-    /// When it has another hash, or when there is no content with this root.
+    /// If the bytes do not match `hash`, or no valid content has this root.
     pub(super) fn take(&mut self, hash: Id, bytes: &[u8]) -> Result<Option<Found>, Refused> {
         let Some(&(expected, _)) = self.ahead.get(&hash) else { return Ok(None) };
         let block = expected.open(bytes)?;
         self.ahead.remove(&hash);
         let branch = match block {
-            // Data below branches never stands here: only a root can be data.
+            // Only the root can be a data block here, because `add` queues only branches.
             Block::Data(kind, data) => return Ok(Some(Found::Whole(kind, data.len() as u64))),
             Block::Branch(branch) => branch,
         };
@@ -102,7 +100,7 @@ impl Index {
         Ok(Some(if self.ahead.is_empty() { Found::All(self.close()?) } else { Found::More }))
     }
 
-    /// Notes a child of a branch. One that is there twice must be the same each time.
+    /// Records a child of a branch. A repeated child must have the same length each time.
     fn add(&mut self, child: Expected) -> Result<(), Refused> {
         let should = child.length.unwrap_or_default();
         if should == DATA_MAX as u64 {
@@ -135,35 +133,32 @@ impl Index {
 }
 
 impl Catalog {
-    /// Is it a file or a directory?
     pub(super) const fn kind(&self) -> Kind {
         self.kind
     }
 
-    /// How many different blocks there are.
+    /// Returns the number of distinct blocks.
     pub(super) const fn count(&self) -> usize {
         self.hashes.len()
     }
 
-    /// The length of the content in bytes.
+    /// Returns the length of the content in bytes.
     pub(super) const fn length(&self) -> u64 {
         self.length
     }
 
-    /// The hash of a block.
     pub(super) fn hash(&self, number: u32) -> Id {
         self.hashes[number as usize]
     }
 
-    /// The number of the block with this hash.
     pub(super) fn number(&self, hash: Id) -> Option<u32> {
         self.hashes.binary_search(&hash).ok().map(|number| number as u32)
     }
 
-    /// Are these bytes that block?
+    /// Verifies that `bytes` are the block with this number.
     ///
     /// # Errors
-    /// When they are not.
+    /// If they are not.
     pub(super) fn check(&self, number: u32, bytes: &[u8]) -> Result<(), Refused> {
         let hash = self.hash(number);
         let full = Expected { hash, kind: Some(self.kind), length: Some(DATA_MAX as u64) };

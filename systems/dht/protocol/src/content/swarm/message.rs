@@ -10,24 +10,24 @@ use super::{BLOCKS_MAX, OTHERS_MAX};
 use crate::content::BLOCK_MAX;
 use crate::ring::Id;
 
-/// What peers of a swarm say to each other, each about one content. Any of it may be lost or come twice.
+/// A message between peers of a swarm, about one content. Any message may be lost or duplicated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Handshake: the sender wants or has the content.
     #[doc(alias = "handshake")]
     Hello {
-        /// Its root.
+        /// The content's root.
         root: Id,
-        /// What it has of it.
+        /// The blocks that the sender has.
         held: Held,
-        /// Should the receiver say the same of itself?
+        /// Whether the receiver should reply with its own handshake.
         asks: bool,
-        /// Some others of this swarm, at most 16.
+        /// Up to 16 other peers of this swarm.
         others: Vec<PeerId>,
     },
-    /// How things stand between the two. Said when it changes, and now and then.
+    /// The sender's choke and interest flags and its new blocks. Sent on a change, and periodically.
     Status {
-        /// The content.
+        /// The content's root.
         root: Id,
         /// Unchoked: whether the sender uploads to the receiver.
         #[doc(alias = "unchoked")]
@@ -35,7 +35,7 @@ pub enum Message {
         /// Interested: whether the receiver has a block that the sender lacks.
         #[doc(alias = "interested")]
         wants: bool,
-        /// How many blocks the sender has, with these.
+        /// The number of blocks that the sender has, including `news`.
         held: u32,
         /// Have: the blocks that the sender received since its last status.
         #[doc(alias = "have")]
@@ -44,42 +44,42 @@ pub enum Message {
     /// Request for blocks.
     #[doc(alias = "request")]
     Ask {
-        /// The content.
+        /// The content's root.
         root: Id,
-        /// Their hashes.
+        /// The hashes of the requested blocks.
         blocks: Vec<Id>,
     },
-    /// A block.
+    /// A requested block.
     Block {
-        /// The content.
+        /// The content's root.
         root: Id,
-        /// Its hash.
+        /// The block's hash.
         hash: Id,
-        /// The block itself.
+        /// The encoded block.
         bytes: Bytes,
     },
-    /// The sender has nothing to do with this content.
+    /// The sender cannot serve this content.
     Unknown {
-        /// The content.
+        /// The content's root.
         root: Id,
-        /// Some who greeted it for this content lately, at most 16.
+        /// Up to 16 peers that recently announced this content to the sender.
         others: Vec<PeerId>,
     },
 }
 
-/// What a peer has of a content.
+/// The blocks of a content that a peer has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Held {
-    /// Nothing that others can use: it does not know its blocks yet.
+    /// No usable blocks: the peer is still building its index.
     #[default]
     Nothing,
-    /// These blocks, and all branches.
+    /// All branches, and these data blocks.
     Some(Bitfield),
-    /// Everything.
+    /// The whole content.
     All,
 }
 
-/// The bytes of a block. Shown as their number.
+/// The bytes of a block. `Debug` prints only their length.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bytes(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
@@ -90,7 +90,6 @@ impl fmt::Debug for Bytes {
 }
 
 impl Held {
-    /// Is this block in it?
     pub(super) fn has(&self, number: u32) -> bool {
         match self {
             Self::Nothing => false,
@@ -101,7 +100,6 @@ impl Held {
 }
 
 impl Message {
-    /// The content that it is about.
     pub(super) const fn root(&self) -> Id {
         match self {
             Self::Hello { root, .. }
@@ -114,7 +112,7 @@ impl Message {
 }
 
 impl Wire for Message {
-    /// The longest say which blocks somebody has.
+    /// The size of a handshake with a full bitfield, or of a block if that is larger.
     const MAX_BYTES: usize = {
         let hello = BLOCKS_MAX / 8 + 10 * OTHERS_MAX + 64;
         if hello > BLOCK_MAX + 128 { hello } else { BLOCK_MAX + 128 }

@@ -12,10 +12,10 @@ use super::rarest_first::Picker;
 use crate::content::Refused;
 use crate::ring::Id;
 
-/// At the end, when every block was asked for, one that did not come yet is asked of so many.
+/// In endgame mode, the number of peers from which an outstanding block is requested.
 const COPIES: u8 = 2;
 
-/// The blocks of a content that is being got.
+/// The block-level state of a download.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Missing {
     catalog: Catalog,
@@ -25,31 +25,29 @@ pub(super) struct Missing {
     left: usize,
     #[serde(skip)]
     picker: Picker,
-    /// Blocks that were asked for, and of how many peers.
+    /// The requested blocks, each with its number of outstanding requests.
     #[serde(skip)]
     flying: BTreeMap<u32, u8>,
 }
 
 impl Missing {
-    /// Of a content of which no block is known to be here.
     pub(super) fn new(catalog: Catalog, rng: &mut Rng) -> Self {
         let (count, picker) = (catalog.count(), Picker::new(catalog.count(), rng));
         Self { catalog, looked_at: 0, here: Bitfield::none(count), left: count, picker, flying: BTreeMap::new() }
     }
 
-    /// The next block that the disk may have: each once, before any is asked for.
+    /// Returns the next block to look up on disk. Each is returned once, before any block is requested.
     pub(super) fn look(&mut self) -> Option<Id> {
         let next = (!self.is_looked_through()).then(|| self.catalog.hash(self.looked_at))?;
         self.looked_at += 1;
         Some(next)
     }
 
-    /// Is it known what the disk has?
     pub(super) const fn is_looked_through(&self) -> bool {
         self.looked_at as usize == self.catalog.count()
     }
 
-    /// Can somebody have this?
+    /// Returns whether `held` is valid for this content's number of blocks.
     pub(super) fn is_sound(&self, held: &Held) -> bool {
         !matches!(held, Held::Some(bits) if !bits.fits(self.catalog.count()))
     }
@@ -58,17 +56,16 @@ impl Missing {
         &self.catalog
     }
 
-    /// The blocks that are here.
     pub(super) const fn here(&self) -> &Bitfield {
         &self.here
     }
 
-    /// How many are not.
+    /// Returns the number of missing blocks.
     pub(super) const fn left(&self) -> usize {
         self.left
     }
 
-    /// How many blocks somebody has that are not here.
+    /// Returns the number of missing blocks that `held` includes.
     pub(super) fn useful(&self, held: &Held) -> usize {
         match held {
             Held::Nothing => 0,
@@ -77,33 +74,33 @@ impl Missing {
         }
     }
 
-    /// Somebody has this. Who has all makes no block rarer than others.
+    /// Counts a neighbor's blocks towards their availability. A seed is ignored, as it changes no relative rarity.
     pub(super) fn add_holder(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
             bits.iter().for_each(|number| self.picker.add_holder(number, rng));
         }
     }
 
-    /// Somebody got one more block; is it missing here?
+    /// Counts one more holder of a block. Returns whether this peer lacks it.
     pub(super) fn add_held(&mut self, number: u32, rng: &mut Rng) -> bool {
         self.picker.add_holder(number, rng);
         !self.here.has(number)
     }
 
-    /// Who had this is gone.
+    /// Reverses `add_holder`.
     pub(super) fn remove_holder(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
             bits.iter().for_each(|number| self.picker.remove_holder(number, rng));
         }
     }
 
-    /// A block to ask of somebody who has this, and was not asked for those that `is_asked` knows.
+    /// Selects a block to request from a neighbor that has `held`. `is_asked` identifies its outstanding requests.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
         if !self.is_looked_through() {
             return None;
         }
         let number = self.picker.pick(|number| held.has(number)).or_else(|| {
-            // The end game (Cohen 2003, section 2.4.4): the last blocks shall not wait for the slowest peer.
+            // Endgame mode (Cohen 2003, section 2.4.4): the last blocks should not wait for the slowest peer.
             let is_end = self.picker.left() == 0;
             let may_help =
                 |number: u32, copies: u8| copies < COPIES && held.has(number) && !is_asked(self.catalog.hash(number));
@@ -115,7 +112,7 @@ impl Missing {
         Some(self.catalog.hash(number))
     }
 
-    /// A block that was asked for will not come from there.
+    /// Cancels one outstanding request for a block.
     pub(super) fn give_back(&mut self, hash: Id, rng: &mut Rng) {
         let Some(number) = self.catalog.number(hash) else { return };
         let Some(copies) = self.flying.get_mut(&number) else { return };
@@ -126,10 +123,10 @@ impl Missing {
         }
     }
 
-    /// Takes a block that should have this hash. Its number, if it was missing.
+    /// Verifies a block and marks it as stored. Returns its number if it was missing.
     ///
     /// # Errors
-    /// When it has another hash, or when there is no content with this root.
+    /// If the bytes do not match `hash`, or no valid content has this root.
     pub(super) fn take(&mut self, hash: Id, bytes: &[u8]) -> Result<Option<u32>, Refused> {
         match self.catalog.number(hash) {
             Some(number) if !self.here.has(number) => self.catalog.check(number, bytes)?,
@@ -138,7 +135,7 @@ impl Missing {
         Ok(self.believe(hash))
     }
 
-    /// Notes that this block is here. Its number, if it was missing.
+    /// Marks a block as stored without verifying it. Returns its number if it was missing.
     pub(super) fn believe(&mut self, hash: Id) -> Option<u32> {
         let number = self.catalog.number(hash).filter(|&number| !self.here.has(number))?;
         self.flying.remove(&number);

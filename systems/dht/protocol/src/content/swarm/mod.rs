@@ -55,22 +55,22 @@ use crate::ring::Id;
 use config::Behavior;
 use exchange::{Exchange, ExchangeError, Stage};
 
-/// The most different blocks of a content that a swarm can exchange.
+/// Maximum number of distinct blocks in a content that a swarm can exchange.
 pub const BLOCKS_MAX: usize = 1 << 21;
 
-/// The most others that a greeting names.
+/// Maximum number of other peers named in a handshake.
 const OTHERS_MAX: usize = 16;
 
-/// The most holders of a content that are remembered.
+/// Maximum number of holders remembered for a content.
 const HOLDERS_MAX: usize = 64;
 
-/// The most peers that are remembered for having sent something wrong.
+/// Maximum number of banned peers.
 const BANNED_MAX: usize = 1_024;
 
-/// The name of the target: blocks of the experiment's file.
+/// The name of the progress target, which counts the blocks of the experiment's file.
 pub const TARGET: &str = "blocks";
 
-/// A peer of swarms.
+/// A peer that takes part in any number of swarms.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Swarm {
     seat: Option<Seat>,
@@ -83,56 +83,56 @@ pub struct Swarm {
     example: example::Outcome,
 }
 
-/// What a timer hands back.
+/// The swarm's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Look after a content.
+    /// Periodic maintenance of an exchange.
     Tick {
-        /// Its root.
+        /// The content's root.
         root: Id,
-        /// Which exchange of it.
+        /// The epoch of the exchange that set the timer.
         epoch: u64,
     },
-    /// Look which blocks the disk has.
+    /// Continues the scan for blocks that are already on disk.
     Look {
-        /// The root.
+        /// The content's root.
         root: Id,
-        /// Which exchange of it.
+        /// The epoch of the exchange that set the timer.
         epoch: u64,
     },
-    /// A content is complete and durable.
+    /// Checks whether a completed content has become durable.
     Settled {
-        /// Its root.
+        /// The content's root.
         root: Id,
     },
-    /// More blocks may be sent.
+    /// The upload limit permits the next block.
     Upload,
-    /// Tell the layer above how far everything is.
+    /// Reports progress to the layer above.
     Report,
-    /// The made-up file of an experiment is durable.
+    /// Checks whether the experiment's synthetic file has become durable.
     Made,
 }
 
 impl Swarm {
-    /// Is all of this content here? Of a directory, the list of what is in it.
+    /// Returns whether this content is complete. For a directory, this covers only its listing.
     #[must_use]
     pub fn has(&self, root: Id) -> bool {
         self.exchanges.get(&root).is_some_and(Exchange::is_complete)
     }
 
-    /// When a peer of an experiment had the whole file.
+    /// Returns when this peer completed the experiment's file.
     #[must_use]
     pub const fn complete_at(&self) -> Option<Instant> {
         self.example.complete_at
     }
 
-    /// Were the bytes of the experiment's file right, when it was read from the disk? None before that.
+    /// Returns whether the experiment's file was correct when read back from the disk, or `None` before that.
     #[must_use]
     pub const fn is_right(&self) -> Option<bool> {
         self.example.is_right
     }
 
-    /// Takes up what the disk knows.
+    /// Restores the completed contents and pending downloads from the disk.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
         for (root, record) in block_store::records(cx) {
             if let Some((kind, length)) = record.complete {
@@ -147,7 +147,7 @@ impl Swarm {
         self.begin_example(cx);
     }
 
-    /// What comes of a trouble with a content, or with who sent something of it.
+    /// Handles an exchange's error: bans the peer at fault, or else abandons the content.
     fn judge(&mut self, cx: &mut Context<'_, Self>, root: Id, from: Option<PeerId>, result: Result<(), ExchangeError>) {
         match (result, from) {
             (Err(ExchangeError::Liar(why)), Some(peer)) => {

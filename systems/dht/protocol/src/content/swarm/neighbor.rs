@@ -7,41 +7,40 @@ use super::message::Held;
 use super::request_window::Window;
 use crate::ring::Id;
 
-/// Another peer of the same swarm. "Serves" is what Cohen calls unchoked, "wants" interested.
+/// Another peer of the same swarm. In Cohen's terms, "serves" and "served" mean unchoked, and "wants" interested.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Neighbor {
-    /// What it has.
     #[serde(skip)]
     pub(super) held: Held,
-    /// How many blocks it has that are missing here.
+    /// The number of its blocks that this peer lacks.
     pub(super) useful: usize,
-    /// It sends what it is asked for.
+    /// Whether it has unchoked this peer.
     pub(super) serves: bool,
-    /// What it was asked for and did not send yet.
+    /// The outstanding requests to it.
     #[serde(skip)]
     pub(super) asked: Vec<Asked>,
     pub(super) window: Window,
     pub(super) received: Flow,
-    /// It wants something from here.
+    /// Whether it is interested in this peer.
     pub(super) wants: bool,
-    /// It is sent what it asks for.
+    /// Whether this peer has unchoked it.
     pub(super) served: bool,
     pub(super) sent: Flow,
-    /// When it last said something, and when it was last told how things stand.
+    /// The time of its last message; `told` is that of the last status sent to it.
     pub(super) heard: Instant,
     pub(super) told: Instant,
-    /// Was it told that something is wanted from it?
+    /// The interest flag in the last status sent to it.
     pub(super) told_wants: bool,
 }
 
-/// A block that was asked for.
+/// An outstanding block request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Asked {
     pub(super) hash: Id,
     pub(super) at: Instant,
 }
 
-/// Bytes in the present and the last round.
+/// Bytes transferred in the current and the previous rechoke interval.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Flow {
     now: u64,
@@ -53,12 +52,11 @@ impl Flow {
         self.now += bytes as u64;
     }
 
-    /// Another round begins.
+    /// Starts the next interval.
     pub(super) const fn turn(&mut self) {
         (self.now, self.before) = (0, self.now);
     }
 
-    /// Bytes in both.
     pub(super) const fn recent(self) -> u64 {
         self.now + self.before
     }
@@ -82,22 +80,20 @@ impl Neighbor {
         }
     }
 
-    /// Does it know the branches of the content?
     pub(super) fn has_branches(&self) -> bool {
         self.held != Held::Nothing
     }
 
-    /// It is asked for this block.
+    /// Records a request for a block.
     pub(super) fn ask(&mut self, hash: Id, now: Instant) {
         self.asked.push(Asked { hash, at: now });
     }
 
-    /// Was it asked for this block?
     pub(super) fn is_asked(&self, hash: Id) -> bool {
         self.asked.iter().any(|asked| asked.hash == hash)
     }
 
-    /// It sent a block.
+    /// Records a received block and its latency.
     pub(super) fn arrived(&mut self, hash: Id, bytes: usize, now: Instant) {
         self.heard = now;
         self.received.add(bytes);
@@ -106,7 +102,7 @@ impl Neighbor {
         }
     }
 
-    /// Takes back what did not come in time.
+    /// Removes and returns the requests that have timed out.
     pub(super) fn take_late(&mut self, now: Instant) -> Vec<Id> {
         let patience = self.window.timeout();
         let late = self.asked.extract_if(.., |asked| now.since(asked.at) > patience);

@@ -4,7 +4,6 @@ use rumormill_core::property::{Peer, Property};
 
 use super::Swarm;
 
-/// What must hold of a swarm.
 pub(super) fn properties() -> Vec<Property<Swarm>> {
     vec![
         Property::never_each(

@@ -6,27 +6,27 @@
 use rumormill_core::Rng;
 use serde::Serialize;
 
-/// Blocks that at least so many have are equally common.
+/// Blocks with at least this many holders count as equally common.
 const COMMON: usize = 30;
 
-/// The blocks of a content, in the order in which to ask for them: the rarest first, then the others, and at the end
-/// those that need not be asked for. Each change moves one block past a few others.
+/// The blocks of a content, sorted into classes by rarity: the rarest first, and those that need no request last.
+/// An update costs one swap for each class boundary that the block crosses.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Picker {
     order: Vec<u32>,
-    /// Where each block stands in the order.
+    /// Each block's index in `order`.
     place: Vec<u32>,
-    /// How many have each block, besides those that have all.
+    /// Each block's number of holders, excluding seeds.
     holders: Vec<u16>,
-    /// Where the blocks of each class end; the last class is that of blocks not to be asked for.
+    /// The end of each class in `order`.
     ends: [u32; COMMON + 2],
 }
 
-/// The class of blocks that need not be asked for.
+/// The class of blocks that are stored or already requested.
 const TAKEN: usize = COMMON + 1;
 
 impl Picker {
-    /// So many blocks, of which nobody has any, in random order.
+    /// Creates a picker for `count` blocks without holders, in random order.
     pub(super) fn new(count: usize, rng: &mut Rng) -> Self {
         let mut order: Vec<u32> = (0..count as u32).collect();
         rng.shuffle(&mut order);
@@ -35,36 +35,34 @@ impl Picker {
         Self { order, place, holders: vec![0; count], ends: [count as u32; COMMON + 2] }
     }
 
-    /// How many blocks are still to be asked for.
+    /// Returns the number of blocks still to be requested.
     pub(super) const fn left(&self) -> usize {
         self.ends[COMMON] as usize
     }
 
-    /// The first block in the order that meets the condition.
+    /// Returns the rarest block that needs a request and satisfies `wanted`.
     pub(super) fn pick(&self, mut wanted: impl FnMut(u32) -> bool) -> Option<u32> {
         self.order[..self.left()].iter().copied().find(|&block| wanted(block))
     }
 
-    /// One more has the block.
     pub(super) fn add_holder(&mut self, block: u32, rng: &mut Rng) {
         let from = self.class(block);
         self.holders[block as usize] = self.holders[block as usize].saturating_add(1);
         self.reclass(block, from, rng);
     }
 
-    /// One less has it.
     pub(super) fn remove_holder(&mut self, block: u32, rng: &mut Rng) {
         let from = self.class(block);
         self.holders[block as usize] = self.holders[block as usize].saturating_sub(1);
         self.reclass(block, from, rng);
     }
 
-    /// The block need not be asked for, for now or for good.
+    /// Excludes a block from selection.
     pub(super) fn take(&mut self, block: u32) {
         self.shift(block, self.class(block), TAKEN);
     }
 
-    /// It has to be asked for again.
+    /// Makes a block selectable again.
     pub(super) fn put_back(&mut self, block: u32, rng: &mut Rng) {
         if self.class(block) == TAKEN {
             let to = self.rarity(block);
@@ -89,7 +87,7 @@ impl Picker {
         }
     }
 
-    /// Moves a block from class to class: each time past the border, in exchange with the block that stands there.
+    /// Moves a block to another class, by swapping it across each boundary on the way.
     fn shift(&mut self, block: u32, from: usize, to: usize) {
         for class in from..to {
             self.ends[class] -= 1;
@@ -101,7 +99,7 @@ impl Picker {
         }
     }
 
-    /// Puts a block to a random place in its class: otherwise all would ask for what was announced last.
+    /// Moves a block to a random position in its class. Otherwise all peers would request the block announced last.
     fn stir(&mut self, block: u32, class: usize, rng: &mut Rng) {
         let start = class.checked_sub(1).map_or(0, |before| self.ends[before]);
         self.swap(block, start + rng.below(u64::from(self.ends[class] - start)) as u32);

@@ -10,10 +10,10 @@ use serde::Serialize;
 use super::{HOLDERS_MAX, OTHERS_MAX};
 use crate::ring::Id;
 
-/// Who did not greet again for so long is forgotten.
+/// An announcement expires after this time.
 const REMEMBER: Duration = Duration::from_secs(90);
 
-/// Contents for which peers are remembered, at most.
+/// Maximum number of contents tracked.
 const CONTENTS_MAX: usize = 4_096;
 
 /// For each content, the peers that announced it and when.
@@ -21,7 +21,7 @@ const CONTENTS_MAX: usize = 4_096;
 pub(super) struct Rendezvous(BTreeMap<Id, BTreeMap<PeerId, Instant>>);
 
 impl Rendezvous {
-    /// A peer greets for a content; returns others who did so lately, at most [`OTHERS_MAX`].
+    /// Records an announcement, and returns up to [`OTHERS_MAX`] other peers that recently announced the content.
     pub(super) fn greet(&mut self, root: Id, peer: PeerId, now: Instant, rng: &mut Rng) -> Vec<PeerId> {
         if self.0.len() >= CONTENTS_MAX && !self.0.contains_key(&root) {
             self.0.values_mut().for_each(|peers| peers.retain(|_, greeted| now.since(*greeted) < REMEMBER));

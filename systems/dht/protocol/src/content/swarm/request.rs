@@ -5,100 +5,97 @@ use rumormill_core::PeerId;
 use super::message::Bytes;
 use crate::ring::Id;
 
-/// What the layer above asks for.
+/// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Puts a block of at most [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes on the disk, as [`Builder`] makes them.
-    /// Answered with [`Indication::Stored`]: ask for a few at a time.
+    /// Stores a block of at most [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes, as produced by [`Builder`]. The response
+    /// is [`Indication::Stored`]; keep only a few of these requests in flight.
     ///
     /// [`Builder`]: crate::content::Builder
     Store(Bytes),
-    /// Gets content from these and from whoever else they know, and offers it to others. Of a directory, also all that
-    /// is in it. What the disk has already is not got again: to share a file, store its blocks, and then fetch its root
-    /// from nobody. Asked again it names more holders. It goes on after a restart by itself.
+    /// Downloads content from `holders` and the peers that they know, and seeds it. A directory is fetched recursively.
+    /// Stored blocks are not downloaded again, so to share a file, store its blocks and fetch its root with no holders.
+    /// Repeating the request adds holders. The download resumes after a restart.
     Fetch {
-        /// Its root.
+        /// The content's root.
         root: Id,
-        /// Peers that may have it, all or in part; the first 64 count.
+        /// Peers that may have all or part of it; only the first 64 are used.
         holders: Vec<PeerId>,
     },
-    /// Reads a block from the disk, as [`Reader`](crate::content::Reader) wants them. Answered with
-    /// [`Indication::Read`].
+    /// Reads a block from the disk, for a [`Reader`](crate::content::Reader). The response is [`Indication::Read`].
     Read {
-        /// Its hash.
+        /// The block's hash.
         hash: Id,
     },
-    /// Says to these, who own the hash of a content on a ring, that this peer has or wants it. They name others who do. To
-    /// be said again within a minute, for they forget.
+    /// Announces to the ring nodes that own a content's hash that this peer has or wants it. They reply with other such
+    /// peers. Repeat it within a minute, because announcements expire.
     Meet {
-        /// The root.
+        /// The content's root.
         root: Id,
-        /// Who owns it.
+        /// The owners of the hash.
         at: Vec<PeerId>,
     },
-    /// Neither gets nor offers a content any longer, with all that is in it, and removes the blocks that no other content
-    /// has.
+    /// Stops downloading and seeding a content, recursively, and removes the blocks that no other content uses.
     Drop {
-        /// Its root.
+        /// The content's root.
         root: Id,
-        /// Others that stay, with all that is in them.
+        /// Roots to keep, with everything below them.
         keep: Vec<Id>,
     },
 }
 
-/// What the layer above hears.
+/// An indication to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Indication {
     /// A block is durable.
     Stored {
-        /// Its hash.
+        /// The block's hash.
         hash: Id,
     },
-    /// What is on the disk under a hash.
+    /// The result of a read.
     Read {
-        /// The hash.
+        /// The requested hash.
         hash: Id,
-        /// The block, if there is one.
+        /// The block, if it is stored.
         block: Option<Bytes>,
     },
-    /// How far something is that is being got: every second. Of a directory, the numbers grow while more of it becomes
-    /// known.
+    /// The progress of a download, reported every second. A directory's totals grow as its entries are discovered.
     Progress {
-        /// The root that was asked for.
+        /// The requested root.
         root: Id,
-        /// Files and directories that are here.
+        /// The number of completed files and directories.
         contents: u32,
-        /// Of so many.
+        /// The number of known files and directories.
         of: u32,
-        /// Bytes that are here, about.
+        /// The approximate number of bytes stored.
         here: u64,
-        /// Of so many; 0 as long as that is not known.
+        /// The total number of bytes; 0 while it is unknown.
         length: u64,
-        /// Peers from whom more is on its way.
+        /// The number of peers with outstanding requests.
         from: u32,
     },
-    /// Everything that was asked for is durable, and offered to others.
+    /// The whole download is durable, and is being seeded.
     Complete {
-        /// The root that was asked for.
+        /// The requested root.
         root: Id,
-        /// How many files and directories that are.
+        /// The number of files and directories.
         contents: u32,
-        /// Their length in bytes.
+        /// Their total length in bytes.
         length: u64,
     },
-    /// There is no such content, or too much of it.
+    /// The content is invalid or too large.
     Impossible {
-        /// The root that was asked for.
+        /// The requested root.
         root: Id,
-        /// Why.
+        /// The reason.
         why: &'static str,
     },
-    /// A peer sent something else than it said. Nothing is asked of it any more.
+    /// A peer sent invalid data and was banned.
     Misbehaved {
         /// The peer.
         peer: PeerId,
-        /// What it did.
+        /// The violation.
         why: &'static str,
     },
 }

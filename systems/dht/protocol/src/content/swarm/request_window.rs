@@ -9,29 +9,29 @@ use std::time::Duration;
 use rumormill_core::Instant;
 use serde::Serialize;
 
-/// The most blocks on their way from one peer.
+/// Maximum number of outstanding block requests to one peer.
 pub(super) const BLOCKS_AT_ONCE: usize = 64;
 
-/// The least and the most, as the window counts.
+/// The bounds of the window.
 const LEAST: f64 = 2.0;
 const MOST: f64 = BLOCKS_AT_ONCE as f64;
 
-/// How long blocks may wait before a line.
+/// The target queuing delay.
 const TARGET: Duration = Duration::from_millis(200);
 
 /// The bounds of the timeout after which a request is repeated.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 
-/// How many blocks may be on their way from one peer, and how long one takes.
+/// The request window and latency estimate for one neighbor.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Window {
     blocks: f64,
     best: Duration,
-    /// Average and mean deviation of what a block takes (RFC 6298).
+    /// The smoothed latency of a block; `spread` is its mean deviation (RFC 6298).
     usual: Duration,
     spread: Duration,
-    /// Until then a loss has been answered already.
+    /// The time of the last decrease. Losing a request sent before it does not shrink the window again.
     shrunk_until: Instant,
 }
 
@@ -43,12 +43,12 @@ impl Default for Window {
 }
 
 impl Window {
-    /// How many blocks may be on their way.
+    /// Returns the number of requests that may be outstanding.
     pub(super) const fn blocks(&self) -> usize {
         self.blocks as usize
     }
 
-    /// A block came so long after it was asked for.
+    /// Updates the window for a block that arrived with the latency `after`.
     pub(super) fn arrived(&mut self, after: Duration) {
         if self.best == Duration::MAX {
             (self.usual, self.spread) = (after, after / 2);
@@ -60,16 +60,15 @@ impl Window {
         self.blocks = (self.blocks + (1.0 - waited).max(-1.0) / self.blocks).clamp(LEAST, MOST);
     }
 
-    /// A block that was asked for at this time did not come.
+    /// Halves the window after the loss of a request sent at `asked`.
     pub(super) fn lost(&mut self, asked: Instant, now: Instant) {
-        // Those that were on their way together are one loss.
+        // Requests that were in flight together count as one loss.
         if asked >= self.shrunk_until {
             self.blocks = (self.blocks / 2.0).max(LEAST);
             self.shrunk_until = now;
         }
     }
 
-    /// How long to wait for a block.
     pub(super) fn timeout(&self) -> Duration {
         (self.usual + 4 * self.spread).clamp(TIMEOUT_MIN, TIMEOUT_MAX)
     }
@@ -79,11 +78,11 @@ impl Window {
 mod tests {
     use super::*;
 
-    /// A line that takes `each` for a block, behind `way`: how many are on their way after a while.
+    /// Returns the steady-state window on a link with the round-trip time `way` and the transmission time `each`.
     fn settles(way: Duration, each: Duration) -> usize {
         let mut window = Window::default();
         for arrived in 1..2_000 {
-            // The first ones find the line free.
+            // The first blocks find the queue empty.
             let queued = each * arrived.min(window.blocks() as u32);
             window.arrived(queued.max(way + each));
         }
@@ -94,7 +93,7 @@ mod tests {
     fn it_fills_a_long_line_and_leaves_a_slow_one_free() {
         let ms = Duration::from_millis;
         assert_eq!(settles(ms(20), ms(300)), LEAST as usize);
-        // 100 ms there and back hold ten blocks, and twenty more may wait.
+        // Ten blocks fill the 100 ms round trip, and twenty more may queue.
         assert!((25..=32).contains(&settles(ms(100), ms(10))), "{}", settles(ms(100), ms(10)));
         assert!(settles(ms(1), Duration::from_micros(30)) >= BLOCKS_AT_ONCE - 1);
     }

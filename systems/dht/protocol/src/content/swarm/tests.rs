@@ -10,7 +10,7 @@ use rumormill_core::{Instant, PeerId};
 use super::*;
 use crate::content::{Builder, Built, Entry, EntryKind, Kind, Listing, Reader, list};
 
-/// Something that will happen to a peer.
+/// A scheduled event at a peer.
 enum Input {
     Message(PeerId, Message),
     Timer(Timer),
@@ -23,7 +23,7 @@ struct Net {
     ahead: BTreeMap<(Instant, u64), (usize, Input)>,
     count: u64,
     heard: Vec<(u64, Indication)>,
-    /// Blocks on their way so far, with those that came twice.
+    /// The number of blocks sent, including duplicates.
     blocks: usize,
 }
 
@@ -76,7 +76,7 @@ impl Net {
         self.now = until;
     }
 
-    /// The peer begins anew with what its disk has.
+    /// Restarts a peer from its disk.
     fn restart(&mut self, peer: u64) {
         let peer = peer as usize - 1;
         self.ahead.retain(|_, (to, _)| *to != peer);
@@ -94,14 +94,14 @@ impl Net {
         self.run(Duration::from_secs(1));
     }
 
-    /// Has the peer heard that this is complete?
+    /// Returns whether the peer has indicated that `root` is complete.
     fn is_complete(&self, peer: u64, root: Id) -> bool {
         self.heard
             .iter()
             .any(|(at, it)| *at == peer && matches!(it, Indication::Complete { root: it, .. } if *it == root))
     }
 
-    /// The bytes of a content on a peer's disk.
+    /// Reads a content from a peer's disk.
     fn read(&self, peer: u64, root: Id) -> Vec<u8> {
         let peer = &self.peers[peer as usize - 1];
         let (mut reader, mut bytes) = (Reader::new(root), Vec::new());
@@ -117,7 +117,7 @@ impl Net {
     }
 }
 
-/// Bytes of which no two blocks are equal.
+/// Returns pseudorandom bytes, so that no two blocks are equal.
 fn bytes(length: usize, seed: u8) -> Vec<u8> {
     let mut bytes = vec![0; length];
     blake3::Hasher::new().update(&[seed]).finalize_xof().fill(&mut bytes);
@@ -158,7 +158,7 @@ fn a_directory_comes_with_all_that_is_in_it() {
     net.share(1, root, blocks);
     assert!(net.is_complete(1, root));
     net.request(2, fetch(root, &[1]));
-    // Whom peer 1 does not know, peer 3 finds through it.
+    // Peer 3 discovers peer 2 through peer 1.
     net.request(3, fetch(root, &[1]));
     net.run(LONG);
     for peer in [2, 3] {
@@ -188,7 +188,7 @@ fn after_a_restart_only_the_rest_is_got() {
     net.blocks = 0;
     net.run(LONG);
     assert!(net.is_complete(2, root) && net.read(2, root) == bytes(3_000_000, 2));
-    // What was on its way is sent again.
+    // The blocks that were in flight are sent again.
     assert!(net.blocks <= total - before + 16, "{} blocks for {} missing", net.blocks, total - before);
 }
 
@@ -227,7 +227,7 @@ fn what_two_contents_share_stays_when_one_is_dropped() {
 
 #[test]
 fn a_root_that_no_content_has_is_given_up() {
-    // The only child is said to be a full block, and is shorter.
+    // The branch declares full children, but the child is shorter.
     let (leaf, mut blocks) = built(Kind::File, b"short");
     let length = 2 * crate::content::DATA_MAX as u64;
     let mut forged = vec![1];

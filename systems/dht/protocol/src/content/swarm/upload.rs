@@ -17,13 +17,13 @@ use crate::ring::Id;
 /// The maximum number of blocks queued for upload. Further requests are dropped, and the requester retries.
 const BLOCK_REQUESTS_MAX: usize = 4_096;
 
-/// What was asked for, and when the next block may leave.
+/// The upload queue, and the earliest time for its next block.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Upload {
     #[serde(skip)]
     orders: VecDeque<BlockRequest>,
     next: Instant,
-    /// A timer is set that goes on with it.
+    /// Whether an upload timer is pending.
     is_waiting: bool,
 }
 
@@ -36,18 +36,17 @@ struct BlockRequest {
 }
 
 impl Upload {
-    /// A peer asks for blocks of a content, and may have so many.
+    /// Queues at most `most` of the blocks that a peer requested.
     pub(super) fn order(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
         let room = (BLOCK_REQUESTS_MAX - self.orders.len()).min(most);
         self.orders.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
     }
 
-    /// The timer has run out.
     pub(super) const fn woke(&mut self) {
         self.is_waiting = false;
     }
 
-    /// Sends what may leave now.
+    /// Sends the queued blocks that the upload limit permits, and sets a timer for the rest.
     pub(super) fn go_on(&mut self, cx: &mut Context<'_, Swarm>, exchanges: &mut BTreeMap<Id, Exchange>) {
         while self.next <= cx.now
             && let Some(BlockRequest { to, root, hash }) = self.orders.pop_front()
@@ -65,13 +64,13 @@ impl Upload {
 }
 
 impl Exchange {
-    /// How many blocks a peer may ask for at once.
+    /// Returns how many blocks a peer may request in one message.
     pub(super) fn grants(&self, to: PeerId) -> usize {
         let is_served = self.neighbors.get(&to).is_some_and(|neighbor| neighbor.served);
         if is_served { BLOCKS_AT_ONCE } else { BRANCHES_AT_ONCE }
     }
 
-    /// Sends a block, if this peer is served or it is one that everybody may have. How many bytes that were.
+    /// Sends a block if the peer is unchoked, or if the block is the root or a branch. Returns the bytes sent.
     fn send(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, hash: Id) -> usize {
         let Some(mut bytes) = block_store::block(cx, hash) else {
             cx.send(to, Message::Unknown { root: self.root, others: Vec::new() });

@@ -15,7 +15,7 @@ use crate::dht::{Config, Content, Dht, Failure, Indication, InjectedBug, Message
 use crate::ring::{Id, Node};
 
 impl Dht {
-    /// Begins to ask holders.
+    /// Starts the read or write phase of a call.
     pub(super) fn begin(&mut self, cx: &mut Context<'_, Self>, ticket: u64, stage: Stage) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         (call.stage, call.asked, call.whole) = (stage, 0, 0);
@@ -29,14 +29,14 @@ impl Dht {
         self.go_on(cx, ticket);
     }
 
-    /// Sets the timer after which those who did not answer are passed over.
+    /// Sets the timer after which unresponsive replicas are skipped.
     pub(super) fn wait(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         call.round += 1;
         cx.set_timer(cx.config.answer_within, Timer::Late { ticket, round: call.round });
     }
 
-    /// Asks as many as are still needed, and does not count on those that were asked before.
+    /// Contacts as many further nodes as the quorum still needs, disregarding the outstanding requests.
     fn go_on(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         self.wait(cx, ticket);
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
@@ -54,11 +54,12 @@ impl Dht {
         }
     }
 
-    /// Asks further holders what they have.
+    /// Sends read requests to the next `missing` nodes.
     fn read_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
-        // The first one is the owner, and knows who else holds the key. Whoever has asked the ring wants to hear it all.
+        // The owner, which comes first, checks the coordinator's view of the preference list. A view of 0 makes it
+        // return its range and list, for the route cache.
         let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
         let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
         let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
@@ -68,7 +69,8 @@ impl Dht {
         }
     }
 
-    /// The first holder that answers writes, and has the others keep a copy. When too few of them do, others stand in.
+    /// Sends the write to one replica, which assigns its dot and replicates it. If too few acknowledge, that replica
+    /// replicates it to stand-ins.
     fn write_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
@@ -76,7 +78,7 @@ impl Dht {
             Operation::Write(value, seen) => (value, seen),
             Operation::Keep(versions) => {
                 let copy = ReplicaState { versions: versions.clone(), now: cx.now };
-                // All holders at first, and then as many as are missing.
+                // Send to all replicas at first, and later to as many stand-ins as are missing.
                 let count = if call.asked == 0 { cx.config.copies } else { missing };
                 let to: SmallVec<[PeerId; 4]> = call.next().take(count).collect();
                 call.asked += to.len();
@@ -103,7 +105,7 @@ impl Dht {
         self.tell(cx, writer, message);
     }
 
-    /// Some did not answer in time: others are asked, and when there are none, all over again.
+    /// Handles a replica timeout: contacts further nodes, or restarts the call if none are left.
     pub(in crate::dht) fn late(&mut self, cx: &mut Context<'_, Self>, ticket: u64, round: u32) {
         let Some(call) = self.calls.open.get(&ticket).filter(|call| call.round == round) else { return };
         if cx.now >= call.until {
@@ -115,10 +117,10 @@ impl Dht {
             };
             return self.finish(cx, ticket, |_| Err(failure));
         }
-        // Somebody is silent: who asks next asks the ring.
+        // A node did not respond, so the next call must look the key up again.
         self.routes.forget(call.key);
         match call.stage {
-            // Nobody is left to ask: those who answered must do.
+            // No nodes are left, so the responses received must suffice.
             Stage::Reading
                 if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.proves_nothing() =>
             {
@@ -129,7 +131,7 @@ impl Dht {
         }
     }
 
-    /// A holder says what it has, and whether that is all that there is.
+    /// Handles a read response. `whole` says whether the replica's data is complete.
     pub(in crate::dht) fn handle_have(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -163,7 +165,7 @@ impl Dht {
             return self.handle_block(cx, ticket, versions);
         }
         if !may_lie(cx, key, versions, Some(&call.found)) {
-            // As though it had not answered: others are asked.
+            // Discard the response, so that other nodes are contacted.
             call.answered.retain(|peer| *peer != from);
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a value that is invalid for this key" });
         }
@@ -179,14 +181,14 @@ impl Dht {
         }
     }
 
-    /// A holder says whether it has a block. Who has the right one is believed, whoever it is.
+    /// Handles the response to a block read. A block with the right hash is accepted from any node.
     fn handle_block(&mut self, cx: &mut Context<'_, Self>, ticket: u64, versions: &Versions) {
         let Some(call) = self.calls.open.get(&ticket) else { return };
         let block = versions.block().filter(|block| Id::of(block) == call.key).cloned();
         let under_way = call.pending();
         let is_last = under_way == 0 && call.asked >= call.nodes.len();
         if is_last && block.is_none() && !call.is_fresh {
-            // Who was remembered as its holder may be none any more.
+            // The cached replicas may be stale.
             self.routes.forget(call.key);
             self.locate(cx, ticket);
         } else if block.is_some() || is_last {
@@ -197,7 +199,7 @@ impl Dht {
         }
     }
 
-    /// Enough holders have said what they have.
+    /// Completes the read phase, once enough replicas have responded.
     fn have_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         if call.proves_nothing() {
@@ -223,7 +225,7 @@ impl Dht {
             call.answered.iter().zip(&call.prints).filter(|(peer, print)| **print != right && is_holder(**peer));
         let behind: SmallVec<[PeerId; 4]> = behind.map(|(peer, _)| *peer).collect();
         if !behind.is_empty() {
-            // Read repair: who has less than the others hears it now.
+            // Read repair: send the merged versions to the stale replicas.
             let (key, copy) = (call.key, ReplicaState { versions: call.found.clone(), now: cx.now });
             for peer in behind {
                 self.tell(cx, peer, Message::Keep { call: (cx.me, 0), key, copy: copy.clone() });
@@ -233,7 +235,7 @@ impl Dht {
         self.finish(cx, ticket, |call| Ok(Outcome::Got(Ok(content(&call.found, now)))));
     }
 
-    /// A holder has written.
+    /// Handles a write acknowledgement.
     pub(in crate::dht) fn handle_kept(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -248,7 +250,7 @@ impl Dht {
         }
     }
 
-    /// A holder refuses to write.
+    /// Handles a write refusal.
     pub(in crate::dht) fn handle_crowded(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let failure = if ticket & OVER_QUOTA == 0 { Failure::Crowded } else { Failure::Quota };
         let ticket = ticket & !OVER_QUOTA;
@@ -264,7 +266,7 @@ impl Dht {
 }
 
 impl Call {
-    /// So many must answer: fewer when the ring does not have as many.
+    /// Returns the quorum of the current phase, capped at the number of known nodes.
     fn needed(&self, config: &Config) -> usize {
         let usual = match self.stage {
             Stage::Writing if config.flaw == Some(InjectedBug::AnswersAlone) => 1,
@@ -273,7 +275,7 @@ impl Call {
         };
         let quorum = match (&self.deed, self.stage) {
             (Operation::GetBlock, _) => Some(1),
-            // The quorum of a write is about its writing.
+            // A write's quorum option applies only to its write phase.
             (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
             _ => self.quorum,
         };
@@ -287,7 +289,7 @@ impl Call {
         (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()
     }
 
-    /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.
+    /// Whether no nodes are left to contact. Never true for a block read, as an unresponsive node may have the block.
     fn has_asked_all(&self) -> bool {
         self.asked >= self.nodes.len() && !matches!(self.deed, Operation::GetBlock)
     }
@@ -297,12 +299,12 @@ impl Call {
         self.nodes.iter().take(self.asked).filter(|node| !self.answered.contains(&node.peer())).count()
     }
 
-    /// Those who can still be asked.
+    /// Returns the peers that have not been contacted yet.
     fn next(&self) -> impl Iterator<Item = PeerId> {
         self.nodes.iter().skip(self.asked).map(|node| node.peer())
     }
 
-    /// Somebody answered. False when it was not asked, or has answered before.
+    /// Records a response. Returns false for a duplicate, or for a peer outside the preference list.
     fn hear(&mut self, from: PeerId) -> bool {
         let is_new = self.nodes.iter().any(|node| node.peer() == from) && !self.answered.contains(&from);
         if is_new {
@@ -312,11 +314,11 @@ impl Call {
     }
 }
 
-/// What copies say of a key, for whoever asked.
+/// Converts merged versions into the result of a read.
 fn content(versions: &Versions, now: Instant) -> Content {
     let seen = versions.seen().clone();
     let mut values = versions.values(now);
-    // The same value, written twice, is no news.
+    // Equal siblings are reported once.
     values.sort_unstable();
     values.dedup();
     match (values.is_empty(), seen.is_empty() && versions.signed().is_none()) {

@@ -6,7 +6,7 @@ use super::*;
 
 const NOW: Instant = Instant::from_nanos(5_000_000_000);
 
-/// A write of a call of its own; without a value, a delete.
+/// Applies a write with a unique call id. `None` deletes.
 fn write(copy: &mut Versions, actor: u64, seen: &VersionVector, value: Option<&str>) -> Result<(), Crowded> {
     let call = CallId(rumormill_core::rng::mix(actor ^ copy.seen().count(Actor(actor)) << 8));
     let write = Write { call, again: false, seen: seen.clone(), value: value.map(|value| (value.into(), None)) };
@@ -41,7 +41,7 @@ fn a_write_replaces_what_it_knew_and_stands_beside_what_it_did_not() {
 
 #[test]
 fn clients_that_read_before_they_write_cause_no_explosion() {
-    // The case that plain version vectors with an entry for each server get wrong: two clients write by turns.
+    // Two clients write in turn: the case that plain version vectors with one entry per server get wrong.
     let mut copy = Versions::default();
     let mut read = [VersionVector::default(), VersionVector::default()];
     for turn in 0..1_000 {
@@ -78,12 +78,12 @@ fn times_move_with_the_clock_that_they_are_read_on() {
     assert_eq!(back.deleted(), Some(Instant::from_nanos(3_000_000_000)));
 }
 
-/// What happens to three copies.
+/// An operation on three replicas.
 #[derive(Clone, Debug)]
 enum Step {
-    /// A client that read one copy writes at another, or deletes.
+    /// A client writes or deletes at one replica, with the causal context of another.
     Write { read: usize, at: usize, delete: bool },
-    /// One copy hears of another.
+    /// One replica merges the versions of another.
     Meet { from: usize, to: usize },
 }
 
@@ -100,7 +100,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 proptest! {
-    /// Against a model that remembers for every write all writes that it knew of.
+    /// The model records the full causal history of every write.
     #[test]
     fn copies_hold_exactly_the_writes_that_no_other_knew(steps in steps()) {
         use std::collections::{BTreeMap, BTreeSet};
@@ -116,7 +116,7 @@ proptest! {
                     if write(&mut copies[at], at as u64 + 1, &seen, value).is_ok() {
                         let mut before = known[read].clone();
                         if delete {
-                            // A delete is no write of its own: it only makes all that it knew old.
+                            // A delete adds no value: it only supersedes the writes in its history.
                             past.insert(usize::MAX - number, before.clone());
                             before.insert(usize::MAX - number);
                         } else {
@@ -175,14 +175,14 @@ fn a_call_that_two_holders_wrote_is_one_write() {
     quick.write(Actor(2), Write { again: true, ..first.clone() }, NOW).unwrap();
     let read = quick.seen().clone();
     put(&mut quick, 2, &read, "b");
-    // The first holder was paused, and only now comes to it.
+    // The first replica was paused, and applies the write late.
     slow.write(Actor(1), first.clone(), NOW).unwrap();
     let mut other = slow.clone();
     slow.merge(&quick, NOW);
     assert_eq!(values(&slow), ["b"]);
     quick.merge(&other, NOW);
     assert_eq!(values(&quick), ["b"]);
-    // And when both are there, it is there once.
+    // Two live copies of the write merge into one sibling.
     let mut twice = Versions::default();
     twice.write(Actor(2), Write { again: true, ..first }, NOW).unwrap();
     other.merge(&twice, NOW);

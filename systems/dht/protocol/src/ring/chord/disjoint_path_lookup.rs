@@ -18,14 +18,14 @@ use crate::ring::{Id, Node, Step};
 pub struct DisjointPathLookup {
     key: Id,
     walks: Vec<IterativeLookup>,
-    /// Who was asked, on which path; and is the answer still to come?
+    /// Each queried node with its path, and whether its response is pending.
     asked: BTreeMap<Node, (usize, bool)>,
-    /// What the paths have found: the owner and those after it, by how far after the key they are.
+    /// The candidate owners that the paths returned, by their distance from the key.
     owners: BTreeMap<Id, Node>,
 }
 
 impl DisjointPathLookup {
-    /// A lookup of a key that begins with these nodes: each path with others of them.
+    /// Creates a lookup of `key`, and distributes the initial nodes `from` over its paths.
     pub fn of(key: Id, paths: usize, from: impl IntoIterator<Item = Node>) -> Self {
         let mut parts = vec![Vec::new(); paths.max(1)];
         from.into_iter().enumerate().for_each(|(place, node)| parts[place % paths.max(1)].push(node));
@@ -33,25 +33,25 @@ impl DisjointPathLookup {
         Self { key, walks, asked: BTreeMap::new(), owners: BTreeMap::new() }
     }
 
-    /// Of which key.
+    /// Returns the key being looked up.
     #[must_use]
     pub const fn key(&self) -> Id {
         self.key
     }
 
-    /// How many nodes answered on the longest path.
+    /// Returns the number of responses on the longest path.
     #[must_use]
     pub fn hops(&self) -> u32 {
         self.walks.iter().map(IterativeLookup::hops).max().unwrap_or_default()
     }
 
-    /// How many nodes did not answer.
+    /// Returns the number of queries that timed out.
     #[must_use]
     pub fn timeouts(&self) -> u32 {
         self.walks.iter().map(IterativeLookup::timeouts).sum()
     }
 
-    /// Whom to ask first, on all paths.
+    /// Returns the first node to query on each path.
     pub fn begin(&mut self) -> Next {
         let mut ask = SmallVec::new();
         for path in 0..self.walks.len() {
@@ -61,13 +61,13 @@ impl DisjointPathLookup {
         self.all(ask)
     }
 
-    /// A node answered, with one of its places.
+    /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         let speaks = if place == from.place() { from } else { Node::new(from.peer(), place) };
         self.answered(from, |walk| walk.hear(speaks, step))
     }
 
-    /// A node does not answer.
+    /// Handles the timeout of a query.
     pub fn give_up(&mut self, node: Node) -> Next {
         self.answered(node, IterativeLookup::give_up)
     }
@@ -83,7 +83,7 @@ impl DisjointPathLookup {
         self.all(ask)
     }
 
-    /// Takes what a path wants next. Whom another path has asked it passes over, as though that node were silent.
+    /// Advances a path, and skips the nodes that another path has already queried.
     fn go_on(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<[Node; 3]>) {
         loop {
             match next {
@@ -103,7 +103,7 @@ impl DisjointPathLookup {
         }
     }
 
-    /// What is next for all paths together.
+    /// Returns the next step of the whole lookup, which ends only when all paths have ended.
     fn all(&mut self, ask: SmallVec<[Node; 3]>) -> Next {
         if !ask.is_empty() || self.asked.values().any(|(_, is_open)| *is_open) {
             return Next::Ask(ask);
@@ -125,12 +125,12 @@ mod tests {
         let key = Id::of(b"key");
         let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
         nodes.sort_by_key(|node| key.distance(node.id()));
-        // From the key on: the owner first, and the node before it last.
+        // In ring order from the key: the owner is first, and its predecessor last.
         let (owner, before) = (nodes[0], nodes[39]);
         let mut fan = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
         let Next::Ask(first) = fan.begin() else { panic!() };
         assert_eq!(first[..], [nodes[20], nodes[21]]);
-        // A liar names another of its kind as the owner.
+        // A liar names an accomplice as the owner.
         assert_eq!(fan.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
         assert_eq!(fan.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
         assert_eq!(fan.hear(nodes[21], 0, Step::Owners(vec![nodes[1]])), Next::Ask(SmallVec::new()), "it has answered");

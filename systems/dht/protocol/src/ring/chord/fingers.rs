@@ -11,23 +11,23 @@ use serde::Serialize;
 
 use crate::ring::{BITS, Id, Node};
 
-/// The fingers of a node: for each power of two that is beyond its first successor, a node so far away or further.
+/// A finger table: for each power of two beyond the first successor, a node at that distance or farther.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Fingers(Vec<Finger>);
 
-/// A finger.
+/// An entry of the finger table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Finger {
-    /// Its range begins 2^`power` away.
+    /// The finger's interval starts at the distance 2^`power`.
     pub power: u16,
-    /// Microseconds that its last answer took, when it was measured; else the most that there are.
+    /// The last measured round-trip time in microseconds, or the maximum if it is unmeasured.
     pub round_trip_us: u32,
-    /// Who it is.
+    /// The node that the finger points to.
     pub node: Node,
 }
 
 impl Fingers {
-    /// Begins with all of them, for who is `me` in an ideal ring of these nodes, in the order of the circle.
+    /// Fills the table of `me` for an ideal ring of the sorted nodes `circle`.
     pub(in crate::ring) fn begin(&mut self, me: Node, circle: &[Node]) {
         let next = circle.get(circle.partition_point(|node| *node <= me)).or(circle.first());
         let Some(first) = next.filter(|node| **node != me) else { return };
@@ -41,12 +41,12 @@ impl Fingers {
         self.0.shrink_to_fit();
     }
 
-    /// All of them, the nearest first. One node may be several.
+    /// Returns each finger's node, nearest first. A node may occur more than once.
     pub fn nodes(&self) -> impl Iterator<Item = Node> {
         self.0.iter().map(|finger| finger.node)
     }
 
-    /// The finger of a power, if there is one.
+    /// Returns the finger for a power.
     #[must_use]
     pub fn get(&self, power: u32) -> Option<Finger> {
         Some(self.0[self.place(power).ok()?])
@@ -56,7 +56,7 @@ impl Fingers {
         self.0.binary_search_by_key(&power, |finger| finger.power.into())
     }
 
-    /// This node is the finger of a power, however long it takes to answer.
+    /// Sets the finger for a power, regardless of latency.
     pub fn set(&mut self, power: u32, node: Node) {
         let finger = Finger { power: power as u16, round_trip_us: u32::MAX, node };
         match self.place(power) {
@@ -66,7 +66,7 @@ impl Fingers {
         }
     }
 
-    /// A node in the range of a power answered within this time: it is the finger when it was, or when it is faster.
+    /// Records a candidate's round-trip time. It becomes the finger for `power` if it is faster than the current one.
     pub fn offer(&mut self, power: u32, node: Node, round_trip: Duration) {
         let round_trip_us = u32::try_from(round_trip.as_micros()).unwrap_or(u32::MAX - 1);
         let finger = Finger { power: power as u16, round_trip_us, node };
@@ -79,18 +79,18 @@ impl Fingers {
         }
     }
 
-    /// A peer does not answer any more.
+    /// Removes the fingers that point to a failed peer.
     pub fn forget(&mut self, dead: PeerId) {
         self.0.retain(|finger| finger.node.peer() != dead);
     }
 
-    /// Fingers below this power are no longer of use: they are no farther than the first successor.
+    /// Removes the fingers below `power`, which reach no farther than the first successor.
     pub fn begin_at(&mut self, power: u32) {
         self.0.retain(|finger| u32::from(finger.power) >= power);
     }
 }
 
-/// The least power of two that is beyond the first successor; none when no power is.
+/// Returns the lowest exponent whose power of two reaches beyond the first successor, if there is one.
 #[must_use]
 pub fn first_power(me: Id, successor: Id) -> Option<u32> {
     let next = me.distance(successor).power().map_or(0, |power| power + 1);

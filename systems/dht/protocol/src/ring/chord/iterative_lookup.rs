@@ -11,30 +11,28 @@ use smallvec::smallvec;
 use crate::ring::lookup::Next;
 use crate::ring::{Id, Node, Step};
 
-/// Nodes that a lookup remembers to ask, at most: the nearest.
+/// Maximum number of candidates. The nearest are kept.
 const CANDIDATES_MAX: usize = 24;
 
-/// Nodes that a lookup asks at most; a lookup that lies lead on for so long fails.
+/// Maximum number of queries, which bounds a lookup that liars misdirect.
 const ASKED_MAX: usize = 256;
 
 /// An in-flight iterative Chord lookup.
 #[derive(Clone, Debug, Serialize)]
 pub struct IterativeLookup {
     key: Id,
-    /// Nodes to ask, by how far it is from them to the key.
+    /// The nodes not yet queried, by their distance to the key.
     candidates: BTreeMap<Id, Node>,
     asked: BTreeSet<Node>,
-    /// Who comes after the key, as the nearest node says that knows: the first of them that lives is the owner, should
-    /// nobody be left to ask before the key.
+    /// The nearest responder that named nodes after the key, with those nodes. They are the result if no nearer node
+    /// responds, and the first live one is then the owner.
     heirs: Option<(Node, Vec<Node>)>,
-    /// Nodes that answered.
     hops: u32,
-    /// Nodes that did not.
     timeouts: u32,
 }
 
 impl IterativeLookup {
-    /// A lookup of a key that begins with these nodes: any that are members, or those that the node `me` names itself.
+    /// Creates a lookup of `key` from the candidates `from`. With `me`, they are treated as that node's response.
     pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
         let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
         let mut lookup = Self { key, candidates, asked, heirs: None, hops: 0, timeouts: 0 };
@@ -45,29 +43,29 @@ impl IterativeLookup {
         lookup
     }
 
-    /// Of which key.
+    /// Returns the key being looked up.
     #[must_use]
     pub const fn key(&self) -> Id {
         self.key
     }
 
-    /// How many nodes answered.
+    /// Returns the number of responses.
     #[must_use]
     pub const fn hops(&self) -> u32 {
         self.hops
     }
 
-    /// How many nodes did not answer.
+    /// Returns the number of queries that timed out.
     #[must_use]
     pub const fn timeouts(&self) -> u32 {
         self.timeouts
     }
 
-    /// The nearest node that was not asked yet.
+    /// Selects the nearest candidate to query, or ends the lookup.
     pub fn ask_next(&mut self) -> Next {
         let next = self.candidates.first_key_value().map(|(&distance, _)| distance);
         let key = self.key;
-        // Of those that answer, the nearest knows best who comes after the key: none farther away is asked.
+        // The nearest responder knows the key's successors best, so no farther node is queried.
         let is_known = |(before, _): &mut (Node, Vec<Node>)| next.is_none_or(|next| before.id().distance(key) < next);
         if let Some((before, owners)) = self.heirs.take_if(is_known) {
             return Next::Done { before: Some(before), owners };
@@ -81,7 +79,7 @@ impl IterativeLookup {
         }
     }
 
-    /// A node answered.
+    /// Handles a response.
     pub fn hear(&mut self, from: Node, step: Step) -> Next {
         self.hops += 1;
         match step {
@@ -94,13 +92,13 @@ impl IterativeLookup {
         }
     }
 
-    /// A node does not answer.
+    /// Handles the timeout of a query.
     pub fn give_up(&mut self) -> Next {
         self.timeouts += 1;
         self.ask_next()
     }
 
-    /// A node names others. Only who is nearer than itself is asked: else two could send a lookup to and fro.
+    /// Adds the nodes that `from` named. Only those nearer to the key than itself are queried, which prevents loops.
     fn follow(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) {
         let (key, reach) = (self.key, from.id().distance(self.key));
         let others = nodes.into_iter().filter(|node| *node != from);
@@ -128,7 +126,7 @@ mod tests {
 
     use super::*;
 
-    /// Nodes in the order in which they come before a key.
+    /// Returns nodes sorted by their distance to the key.
     fn nodes(key: Id) -> Vec<Node> {
         let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
         nodes.sort_by_key(|node| node.id().distance(key));

@@ -15,75 +15,74 @@ use smallvec::SmallVec;
 
 use crate::ring::Node;
 
-/// The most entries of a successor list.
+/// Maximum length of a successor list.
 pub const SUCCESSORS_MAX: usize = 64;
 
 /// A virtual node's successor list and predecessor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Neighbors {
     me: Node,
-    /// Those after it, the nearest first; of so many at most. Empty when it is alone.
+    /// Up to `wanted` successors, nearest first. Empty if the node is alone.
     successors: SmallVec<[Node; 8]>,
     wanted: usize,
-    /// Who is before it, if that is known.
     predecessor: Option<Node>,
 }
 
-/// What a node does about one that says that it is before it.
+/// The outcome of rectify for a notifying node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rectified {
-    /// It is the predecessor now, or was.
+    /// The notifier is the predecessor.
     Accepted,
-    /// It is, if this present predecessor does not answer.
+    /// The notifier becomes the predecessor only if this current one does not respond.
     Ask(Node),
 }
 
 impl Neighbors {
-    /// A node that is alone and wants so many successors, 1 to [`SUCCESSORS_MAX`].
+    /// Creates the state of a lone node, whose list holds up to `wanted` successors (1 to [`SUCCESSORS_MAX`]).
     #[must_use]
     pub fn alone(me: Node, wanted: usize) -> Self {
         Self { me, successors: SmallVec::new(), wanted: wanted.clamp(1, SUCCESSORS_MAX), predecessor: None }
     }
 
-    /// Begins as one of the founders of a ring, with those after it and the one before it.
+    /// Initializes the successors and predecessor of a bootstrap node.
     pub(in crate::ring) fn begin(&mut self, after: impl IntoIterator<Item = Node>, before: Option<Node>) {
         self.set(after);
         self.predecessor = before;
     }
 
-    /// Whose they are.
+    /// Returns the node to which this state belongs.
     #[must_use]
     pub const fn me(&self) -> Node {
         self.me
     }
 
-    /// Those after it, the nearest first.
+    /// Returns the successor list, nearest first.
     #[must_use]
     pub fn successors(&self) -> &[Node] {
         &self.successors
     }
 
-    /// Who is next, if it is not alone.
+    /// Returns the first successor, unless the node is alone.
     #[must_use]
     pub fn first(&self) -> Option<Node> {
         self.successors.first().copied()
     }
 
-    /// Who is before it, if that is known.
+    /// Returns the predecessor, if it is known.
     #[must_use]
     pub const fn predecessor(&self) -> Option<Node> {
         self.predecessor
     }
 
-    /// Is a place this node's to answer for, as far as it knows? It is when it lies after the predecessor's.
+    /// Returns whether this node believes that it owns an identifier, which must lie in `(predecessor, me]`.
     #[must_use]
     pub fn owns(&self, place: crate::ring::Id) -> bool {
         place == self.me.id()
             || self.predecessor.map_or(self.successors.is_empty(), |before| place.is_between(before.id(), self.me.id()))
     }
 
-    /// Joins between `before` and the first of `list`, which is that one's successor list; and when a member is alone,
-    /// the list is empty. False when this is not where the node belongs.
+    /// Joins between `before` and the first node of its successor list `list`, which is empty if `before` is alone.
+    /// Returns false if this node does not belong there.
     pub fn join(&mut self, before: Node, list: &[Node]) -> bool {
         let after = list.first().copied().unwrap_or(before);
         if !self.me.id().is_between(before.id(), after.id()) {
@@ -94,8 +93,8 @@ impl Neighbors {
         true
     }
 
-    /// A successor that was asked says that it lives, with its own list: it is the first one now. Only the first one
-    /// and who is nearer than that are asked.
+    /// Adopts a node that responded as the first successor, followed by its own list. Does nothing unless it is the
+    /// first successor or a nearer node.
     pub fn hear(&mut self, successor: Node, list: &[Node]) {
         let is_nearer = |first: Node| first == successor || successor.id().is_between(self.me.id(), first.id());
         if successor != self.me && self.first().is_none_or(is_nearer) {
@@ -103,8 +102,8 @@ impl Neighbors {
         }
     }
 
-    /// The same; but a successor that is not named any more stays, for its neighbor may want to hide it. Those are returned:
-    /// whoever of them does not answer is to be [forgotten](Self::forget).
+    /// Like `hear`, but keeps the successors that `list` omits, since an eclipse attacker may be hiding them. Returns
+    /// those; the caller must [forget](Self::forget) each one that does not respond.
     pub fn hear_and_doubt(&mut self, successor: Node, list: &[Node]) -> SmallVec<[Node; 8]> {
         let known = self.successors.clone();
         self.hear(successor, list);
@@ -123,25 +122,25 @@ impl Neighbors {
         missing
     }
 
-    /// Is a node that the first successor has before itself a better successor, if it lives?
+    /// Returns whether `candidate`, if it is live, is a better first successor than the current one.
     #[must_use]
     pub fn is_better(&self, candidate: Node) -> bool {
         candidate != self.me && self.first().is_none_or(|first| candidate.id().is_between(self.me.id(), first.id()))
     }
 
-    /// A node does not answer: it is no successor any more, nor the predecessor.
+    /// Removes an unresponsive node from the successor list and as the predecessor.
     pub fn forget(&mut self, dead: Node) {
         self.successors.retain(|node| *node != dead);
         self.predecessor.take_if(|node| *node == dead);
     }
 
-    /// A peer does not answer at all: none of its nodes is a successor any more, nor the predecessor.
+    /// Removes all virtual nodes of an unresponsive peer from the successor list and as the predecessor.
     pub fn forget_peer(&mut self, dead: PeerId) {
         self.successors.retain(|node| node.peer() != dead);
         self.predecessor.take_if(|node| node.peer() == dead);
     }
 
-    /// A node says that it is before this one.
+    /// Handles a notification that `candidate` may be this node's predecessor.
     pub fn rectify(&mut self, candidate: Node) -> Rectified {
         if candidate == self.me {
             return Rectified::Accepted;
@@ -152,14 +151,14 @@ impl Neighbors {
             }
             _ => self.predecessor = Some(candidate),
         }
-        // Whoever was alone is not any more.
+        // A lone node also gains its first successor.
         if self.successors.is_empty() {
             self.set([candidate]);
         }
         Rectified::Accepted
     }
 
-    /// The list of successors is this, as far as it goes: it ends where it comes round to the node itself.
+    /// Replaces the successor list with `list`, truncated to its capacity or where it wraps around to this node.
     pub(super) fn set(&mut self, list: impl IntoIterator<Item = Node>) {
         let mut list = list.into_iter().take_while(|node| *node != self.me);
         self.successors.clear();

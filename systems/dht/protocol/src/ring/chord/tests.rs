@@ -8,52 +8,52 @@ use rumormill_core::{PeerId, Rng};
 use super::{Neighbors, Rectified};
 use crate::ring::Node;
 
-/// Entries of a successor list.
+/// The length of a successor list.
 const WANTED: usize = 3;
 
-/// Operations of a schedule.
+/// The number of operations in a schedule.
 const STEPS: usize = 80;
 
 /// A bug of the early Chord papers.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum InjectedBug {
     None,
-    /// A newcomer knows one successor, and gets to know others later.
+    /// A node joins with a single successor.
     JoinsWithOne,
-    /// A first successor's predecessor is believed to live.
+    /// A node adopts its successor's predecessor without checking that it is live.
     Trusts,
-    /// A predecessor that does not answer stays.
+    /// An unresponsive predecessor is never replaced.
     KeepsPredecessor,
 }
 
-/// A part of an operation that comes later: others may come between.
+/// A deferred step of an operation, which other operations may overtake.
 #[derive(Clone, Copy, Debug)]
 enum Pending {
-    /// The node asks one that its first successor has before itself.
+    /// The node queries its first successor's predecessor.
     Ask(Node, Node),
-    /// The node asks a successor that its neighbor does not name any more.
+    /// The node checks a successor that its neighbor's list omits.
     Check(Node, Node),
-    /// A node hears that another one is before it.
+    /// The node is notified of a possible predecessor.
     Rectify(Node, Node),
 }
 
-/// Members, and what is under way between them. What is asked is answered at once.
+/// A model of a ring: its members and their pending steps. A query and its response are atomic.
 struct Circle {
     members: BTreeMap<Node, Neighbors>,
     pending: VecDeque<Pending>,
-    /// These stay.
+    /// The stable base: members that never fail.
     base: Vec<Node>,
     next: u64,
     flaw: InjectedBug,
-    /// Do nodes ask successors that their neighbors do not name any more?
+    /// Whether nodes verify the successors that a neighbor's list omits.
     doubt: bool,
     rng: Rng,
 }
 
 impl Circle {
-    /// An ideal ring of so many members, who stay for good.
+    /// Creates an ideal ring whose `count` members are the stable base.
     fn new(seed: u64, count: u64, flaw: InjectedBug) -> Self {
-        // Each schedule has other places on the circle.
+        // Each seed gives different identifiers.
         let first = seed * 1_000;
         let base: Vec<Node> = (1..=count).map(|number| Node::new(PeerId(first + number), 0)).collect();
         let mut order = base.clone();
@@ -96,7 +96,7 @@ impl Circle {
         }
     }
 
-    /// The member that is found when somebody looks for who comes before a place: by live successors, from anywhere.
+    /// Finds the predecessor of `me` by following live successors from a random member.
     fn before(&mut self, me: Node) -> Option<Node> {
         let mut at = self.anybody();
         for _ in 0..100 {
@@ -122,7 +122,7 @@ impl Circle {
         self.members.insert(me, one);
     }
 
-    /// A member fails, unless it stays for good, or somebody had no live successor then.
+    /// Fails a random member, unless it is in the stable base or is another's last live successor.
     fn fail(&mut self) {
         let node = self.anybody();
         let is_needed = |other: &Neighbors| {
@@ -133,7 +133,7 @@ impl Circle {
         }
     }
 
-    /// The first half of stabilizing: the first successor is asked.
+    /// The first step of stabilize: queries the first successor.
     fn stabilize(&mut self, node: Node) {
         let Some(first) = self.members[&node].first() else { return };
         let asked = self.members.get(&first).cloned();
@@ -194,7 +194,7 @@ impl Circle {
         }
     }
 
-    /// Zave's invariant: each member has a live successor, and enough members are passed over by nobody.
+    /// Zave's invariant: each member has a live successor, and enough members are principals, which no list skips.
     fn invariant(&self) -> Result<(), String> {
         for (node, one) in &self.members {
             if !one.successors().is_empty() && !one.successors().iter().any(|&next| self.lives(next)) {
@@ -214,7 +214,7 @@ impl Circle {
         Ok(())
     }
 
-    /// When nobody comes or goes any more, the ring becomes ideal.
+    /// Checks that the ring becomes ideal once churn stops.
     fn becomes_ideal(&mut self) -> Result<(), String> {
         for _ in 0..4 * self.members.len() + 10 {
             for node in self.members.keys().copied().collect::<Vec<_>>() {
@@ -237,7 +237,7 @@ impl Circle {
     }
 }
 
-/// What goes wrong in a schedule, if something does.
+/// Runs one random schedule, and returns the first violation.
 fn judge(seed: u64, flaw: InjectedBug, doubt: bool) -> Result<(), String> {
     let mut circle = Circle { doubt, ..Circle::new(seed, WANTED as u64 + 1, flaw) };
     for step in 0..STEPS {
@@ -257,7 +257,7 @@ fn the_invariant_holds_in_random_schedules() {
     }
 }
 
-/// Zave proves nothing of rings in which fewer nodes stay than a list has entries and one.
+/// Zave's proof does not cover a stable base that is no larger than a successor list.
 #[test]
 fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
     for seed in rumormill_test_kit::seeds(1..=5_000) {
@@ -281,7 +281,7 @@ fn who_is_not_named_any_more_stays_until_it_is_silent() {
     let [me, first, second, third, friend, last] = nodes[..] else { unreachable!() };
     let mut one = Neighbors::alone(me, WANTED);
     one.hear(first, &[second, third]);
-    // The first one names only its friends.
+    // The first successor lists only its accomplices.
     assert_eq!(one.hear_and_doubt(first, &[friend, last])[..], [second, third]);
     assert_eq!(one.successors(), [first, second, third]);
     one.forget(second);

@@ -5,14 +5,14 @@ use serde::Serialize;
 
 use crate::ring::{Id, Node};
 
-/// The most nodes in a bucket.
+/// Maximum size of a k-bucket.
 pub const BUCKET_MAX: usize = 64;
 
-/// Whom a node knows: for each power of two, up to k nodes whose distance has it as its greatest.
+/// The k-buckets of a node: for each i, up to k nodes at an XOR distance between 2^i and 2^(i+1).
 ///
-/// Nodes come in when they say something, so whoever is only talked about is not believed to live. A bucket that is full
-/// keeps those that it has, and remembers the newest other one: whoever was up for long will probably stay (section
-/// 2.2), and the other one takes the place of the first that is silent (section 4.1).
+/// A node is added only when it sends a message, never because another one names it. A full bucket keeps its nodes,
+/// since long-lived nodes tend to stay up (section 2.2). It caches the newest other node, which replaces the first one
+/// that fails (section 4.1).
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Buckets(Vec<Bucket>);
 
@@ -24,9 +24,9 @@ struct Bucket {
 }
 
 impl Buckets {
-    /// Begins as though `me` had met as many of these nodes as it can remember, in the order of their ids.
+    /// Fills each bucket of `me` with a random sample of `nodes`, which must be sorted by identifier.
     pub(in crate::ring) fn begin(&mut self, me: Node, nodes: &[Node], size: usize, rng: &mut Rng) {
-        // All that share more than so many bits with it are a range; from the whole circle down to itself.
+        // The nodes that share a prefix with `me` are contiguous, so each bit splits the remaining range in two.
         let (mut low, mut high) = (0, nodes.len());
         for power in (0..crate::ring::BITS).rev() {
             if high - low <= 1 {
@@ -49,7 +49,7 @@ impl Buckets {
         self.0.reverse();
     }
 
-    /// Another node said something; buckets have so many nodes at most.
+    /// Records that `node` sent a message. `size` is the capacity of a bucket.
     pub fn hear(&mut self, me: Node, node: Node, size: usize) {
         let Some(power) = me.id().xor(node.id()).power().map(|power| power as u16) else { return };
         let place = self.0.binary_search_by_key(&power, |bucket| bucket.power);
@@ -68,7 +68,7 @@ impl Buckets {
         }
     }
 
-    /// A peer does not answer any more.
+    /// Removes a failed peer, and promotes its bucket's replacement.
     pub fn forget(&mut self, dead: PeerId) {
         for bucket in &mut self.0 {
             let before = bucket.nodes.len();
@@ -81,10 +81,10 @@ impl Buckets {
         self.0.retain(|bucket| !bucket.nodes.is_empty());
     }
 
-    /// The `count` nodes that are nearest to a key, the nearest first.
+    /// Returns the `count` nodes nearest to a key, nearest first.
     #[must_use]
     pub fn nearest(&self, me: Node, key: Id, count: usize) -> Vec<Node> {
-        // Who shares with the key what `me` does not is nearest; then those that share as much as `me`; then the others.
+        // The key's own bucket is nearest, then all lower buckets together, then the higher ones in order.
         let power = me.id().xor(key).power().map_or(0, |power| power as u16);
         let (below, rest) = self.0.split_at(self.0.partition_point(|bucket| bucket.power < power));
         let (same, above) = rest.split_at(usize::from(rest.first().is_some_and(|bucket| bucket.power == power)));
@@ -100,12 +100,12 @@ impl Buckets {
         nearest
     }
 
-    /// The powers of two whose buckets have nodes, the least first.
+    /// Returns the indices of the non-empty buckets in ascending order.
     pub fn powers(&self) -> impl DoubleEndedIterator<Item = u32> {
         self.0.iter().map(|bucket| bucket.power.into())
     }
 
-    /// All of them, the nearest buckets first.
+    /// Returns all nodes, nearest bucket first.
     pub fn nodes(&self) -> impl Iterator<Item = Node> {
         self.0.iter().flat_map(|bucket| &bucket.nodes).copied()
     }

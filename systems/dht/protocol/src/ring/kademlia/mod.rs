@@ -14,19 +14,19 @@ pub use crate::deprecated::kademlia::*;
 pub use k_buckets::{BUCKET_MAX, Buckets};
 pub use node_lookup::NodeLookup;
 
-/// How Kademlia's lookups go on, and how much a node knows.
+/// Kademlia's parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct Settings {
-    /// k: nodes in a bucket, and nodes that a lookup finds, 1 to [`BUCKET_MAX`].
+    /// k: the size of a bucket and of a lookup's result, 1 to [`BUCKET_MAX`].
     pub bucket: usize,
-    /// α: nodes that each path of a lookup asks at the same time, 1 or more.
+    /// α: the number of concurrent queries on each path, at least 1.
     pub alpha: usize,
-    /// d: paths of a lookup that have no node in common, 1 or more.
+    /// d: the number of disjoint paths per lookup, at least 1.
     pub paths: usize,
 }
 
 impl Default for Settings {
-    /// As published: k = 20, α = 3, one path.
+    /// The paper's values: k = 20, α = 3, one path.
     fn default() -> Self {
         Self { bucket: 20, alpha: 3, paths: 1 }
     }

@@ -12,7 +12,7 @@ use super::Settings;
 use crate::ring::lookup::Next;
 use crate::ring::{Id, Node};
 
-/// Nodes that a lookup asks at most, for each path: whoever is led on for so long takes what it has.
+/// Maximum number of queries per path. A lookup that reaches it returns the nodes found so far.
 const ASKED_MAX: usize = 128;
 
 /// An in-flight Kademlia node lookup.
@@ -21,18 +21,18 @@ pub struct NodeLookup {
     key: Id,
     settings: Settings,
     paths: Vec<BTreeMap<Id, Candidate>>,
-    /// Who was asked, on which path.
+    /// Each queried node with its path.
     asked: BTreeMap<Node, usize>,
-    /// Who answered, by its distance to the key.
+    /// The nodes that responded, with their hop counts, by their distance to the key.
     answered: BTreeMap<Id, (Node, u32)>,
     timeouts: u32,
 }
 
-/// A node that a path knows.
+/// An entry of a path's shortlist.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Candidate {
     node: Node,
-    /// How many nodes had to answer, one after the other, for it to be known.
+    /// The length of the chain of responses that led to this node.
     hops: u32,
     state: State,
 }
@@ -45,7 +45,7 @@ enum State {
 }
 
 impl NodeLookup {
-    /// A lookup of a key that begins with these nodes. `me` is who looks, when it may be one of those that are found.
+    /// Creates a lookup of `key` from the initial nodes `from`. `me` is the initiator, if it may be part of the result.
     pub fn of(key: Id, from: impl IntoIterator<Item = Node>, me: Option<Node>, settings: Settings) -> Self {
         let mut paths = vec![BTreeMap::new(); settings.paths.max(1)];
         for (place, node) in from.into_iter().enumerate() {
@@ -56,25 +56,25 @@ impl NodeLookup {
         Self { key, settings, paths, asked: BTreeMap::new(), answered, timeouts: 0 }
     }
 
-    /// Of which key.
+    /// Returns the key being looked up.
     #[must_use]
     pub const fn key(&self) -> Id {
         self.key
     }
 
-    /// How many nodes had to answer, one after the other, until the nearest one was known.
+    /// Returns the length of the chain of responses that led to the nearest node.
     #[must_use]
     pub fn hops(&self) -> u32 {
         self.answered.first_key_value().map_or(0, |(_, (_, hops))| *hops)
     }
 
-    /// How many nodes did not answer.
+    /// Returns the number of queries that timed out.
     #[must_use]
     pub const fn timeouts(&self) -> u32 {
         self.timeouts
     }
 
-    /// A node answered, and named others.
+    /// Handles a response that names `nodes`.
     pub fn hear(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) -> Next {
         let (distance, size) = (from.id().xor(self.key), self.settings.bucket);
         let Some(&path) = self.asked.get(&from) else { return self.go_on() };
@@ -95,7 +95,7 @@ impl NodeLookup {
         self.go_on()
     }
 
-    /// A node does not answer.
+    /// Handles the timeout of a query.
     pub fn give_up(&mut self, node: Node) -> Next {
         self.timeouts += 1;
         let distance = node.id().xor(self.key);
@@ -103,7 +103,7 @@ impl NodeLookup {
         self.go_on()
     }
 
-    /// Whom to ask now, on all paths; and when all have asked the nearest that they know, who these are.
+    /// Returns the nodes to query on all paths, or the result once every path has exhausted its shortlist.
     pub fn go_on(&mut self) -> Next {
         let mut ask = SmallVec::new();
         let mut is_waiting = false;
@@ -124,7 +124,7 @@ impl NodeLookup {
         if owners.is_empty() { Next::Failed } else { Next::Done { before: None, owners } }
     }
 
-    /// The nearest node on a path that nobody was asked for yet.
+    /// Claims the nearest node on a path that no path has queried yet.
     fn next_of(&mut self, path: usize) -> Option<Node> {
         if self.asked.len() >= ASKED_MAX * self.paths.len() {
             return None;
@@ -138,7 +138,7 @@ impl NodeLookup {
                 next.state = State::Asked;
                 return Some(node);
             }
-            // Another path has it.
+            // Another path has queried it.
             self.paths[path].remove(&distance);
         }
     }
@@ -150,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    /// Nodes in the order in which they are near to a key.
+    /// Returns nodes sorted by their XOR distance to the key.
     fn nodes(key: Id, count: u64) -> Vec<Node> {
         let mut nodes: Vec<Node> = (1..=count).map(|number| Node::new(PeerId(number), 0)).collect();
         nodes.sort_by_key(|node| node.id().xor(key));
@@ -190,7 +190,7 @@ mod tests {
         assert_eq!(open, [near[100], near[101]]);
         while let Some(node) = open.pop() {
             assert!(seen.insert(node), "{node:?} is asked twice");
-            // One path is led astray for good; the other one is told who is near.
+            // One path is misdirected, and the other one learns the nearest nodes.
             let named = if node == near[100] { &near[150..158] } else { &near[..8] };
             match search.hear(node, named.iter().copied()) {
                 Next::Ask(more) => open.extend(more),
