@@ -10,49 +10,49 @@ use super::{Flood, Held, Indication, ItemId, Message};
 
 /// The maximum number of authors in one summary: about 60 kB.
 const BUCKETS_MAX: usize = 4_096;
-/// Numbers beyond a prefix in one summary, at most, over all authors.
+/// Maximum number of out-of-order sequence numbers in one summary, over all authors.
 const AHEAD_MAX: usize = 16_384;
-/// Messages in one batch, at most.
+/// Maximum number of messages in one batch.
 const BATCH_MAX: usize = 500;
-/// Bytes of content in one batch, about: below [`Message`]'s limit.
+/// The approximate maximum size of a batch, which is below [`Message`]'s limit.
 const BATCH_BYTES_MAX: usize = 128 * 1024;
-/// Batches in answer to one summary, at most; what is left waits for the next exchange.
+/// Maximum number of batches in response to one summary. The rest waits for the next exchange.
 const BATCHES_MAX: usize = 8;
 
-/// What a peer has of the authors from `low` to `high`.
+/// An anti-entropy digest: the messages that a peer has from the authors `low` to `high`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
-    /// First author that this summary speaks of.
+    /// The first author covered.
     pub low: PeerId,
-    /// Last author that this summary speaks of. Authors in the range without a shelf: nothing is held.
+    /// The last author covered. The peer has nothing from a covered author without a bucket.
     pub high: PeerId,
     /// Digest buckets, one per author, in ascending order of author.
     #[doc(alias = "buckets")]
     pub shelves: Vec<DigestBucket>,
-    /// Shall the receiver answer with its own summary when it lacks something?
+    /// Whether the receiver should respond with its own summary if it lacks a message.
     pub answer: bool,
 }
 
 /// The part of an anti-entropy digest that lists the messages a peer has from one author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DigestBucket {
-    /// Who.
+    /// The author.
     pub author: PeerId,
-    /// All of 1 to this.
+    /// The peer has all sequence numbers from 1 to this one.
     pub prefix: u32,
-    /// And these beyond, ascending.
+    /// The sequence numbers that it has beyond the prefix, in ascending order.
     pub ahead: Vec<u32>,
 }
 
 impl Summary {
-    /// A summary of `held`. When there are too many authors for one, it covers a random stretch of them.
+    /// Summarizes `held`. If it has too many authors, the summary covers a random range of them.
     pub fn of(held: &Held, rng: &mut Rng, answer: bool) -> Self {
         let authors = held.authors();
         if authors.len() <= BUCKETS_MAX {
             return Self::of_range(held, PeerId(0), PeerId(u64::MAX), answer);
         }
         let start = rng.below((authors.len() - BUCKETS_MAX) as u64 + 1) as usize;
-        // The ends of the stretch reach up to its neighbors, so that every author is in some summary.
+        // The range extends to the adjacent authors, so that every possible author is in some summary.
         let low = if start == 0 { PeerId(0) } else { PeerId(authors[start - 1].author.0 + 1) };
         let last = authors[start..].get(BUCKETS_MAX);
         let high = last.map_or(PeerId(u64::MAX), |next| PeerId(next.author.0 - 1));
@@ -69,7 +69,7 @@ impl Summary {
         Self { low, high, shelves: shelves.collect(), answer }
     }
 
-    /// No correct peer sends shelves out of order or out of range.
+    /// Returns whether the buckets are sorted and within the range, as those of a correct peer are.
     fn is_well_formed(&self) -> bool {
         let ordered = self.shelves.windows(2).all(|pair| pair[0].author < pair[1].author);
         let in_range = self.shelves.iter().all(|shelf| (self.low..=self.high).contains(&shelf.author));
@@ -93,7 +93,7 @@ impl DigestBucket {
 }
 
 impl Flood {
-    /// Sends what the sender of `theirs` lacks, and asks for what this peer lacks.
+    /// Sends the messages that the sender of `theirs` lacks, and requests those that this peer lacks.
     pub(super) fn compare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, theirs: &Summary) {
         if !theirs.is_well_formed() {
             cx.indicate(Indication::Misbehaved { peer: from, why: "an unsorted digest" });
@@ -109,7 +109,7 @@ impl Flood {
         }
     }
 
-    /// What this peer has and the sender of `theirs` has not.
+    /// Returns the messages that this peer has and `theirs` lacks.
     fn missing(&self, theirs: &Summary) -> impl Iterator<Item = ItemId> {
         within(&self.held, theirs.low, theirs.high)
             .iter()
@@ -121,7 +121,7 @@ impl Flood {
             .take(BATCH_MAX * BATCHES_MAX)
     }
 
-    /// Has the sender of `theirs` something that this peer has not?
+    /// Returns whether `theirs` includes a message that this peer lacks.
     fn lacks(&self, theirs: &Summary) -> bool {
         theirs.shelves.iter().any(|shelf| {
             let held = |number| self.held.contains(ItemId { author: shelf.author, number });
@@ -129,7 +129,7 @@ impl Flood {
         })
     }
 
-    /// These messages in batches that fit the wire.
+    /// Packs messages into batches within the size limit.
     pub(super) fn batches(&self, signed: bool, ids: impl IntoIterator<Item = ItemId>) -> Vec<Message> {
         let ids: Vec<ItemId> = ids.into_iter().collect();
         if !signed {
@@ -152,7 +152,7 @@ impl Flood {
     }
 }
 
-/// What is held of the authors from `low` to `high`.
+/// Returns the entries of the authors `low` to `high`.
 fn within(held: &Held, low: PeerId, high: PeerId) -> &[Author] {
     let authors = held.authors();
     let first = authors.partition_point(|held| held.author < low);

@@ -5,30 +5,29 @@ use std::time::Duration;
 
 use rumormill_core::{ParameterError, Parameters, Value};
 
-/// Up to this many peers, messages are signed and kept on disk unless the experiment says otherwise.
+/// Up to this many peers, messages are signed and durable by default.
 const SMALL: u32 = 1_000;
 
-/// What all members share.
+/// Configuration shared by all members.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Messages that each peer creates, peer 1 first.
+    /// The number of messages that each peer creates, starting with peer 1.
     pub shares: Arc<[u64]>,
-    /// All messages that there will be.
+    /// The total number of messages.
     pub total: u64,
     /// The largest share.
     pub share_max: u32,
-    /// Neighbors to which a message is pushed on first receipt, at most.
+    /// Maximum number of neighbors to which a message is pushed on first receipt.
     pub fanout: usize,
-    /// Are messages signed by their author? Without, a message is nothing but its id, so that a million
-    /// peers fit into memory.
+    /// Whether authors sign their messages. An unsigned message is only its id, so that a million peers fit in memory.
     pub signed: bool,
-    /// Are messages kept on disk?
+    /// Whether messages are stored on disk.
     pub durable: bool,
-    /// Does a peer compare what it has with a random neighbor from time to time?
+    /// Whether each peer periodically runs anti-entropy with a random neighbor.
     pub anti_entropy: bool,
-    /// How often, on average.
+    /// The mean anti-entropy interval.
     pub sync_every: Duration,
-    /// Time between two messages of one peer.
+    /// The interval at which a peer creates messages.
     pub create_every: Duration,
 }
 
@@ -65,7 +64,7 @@ impl Config {
         })
     }
 
-    /// Messages that peer number `peerid` creates.
+    /// Returns the number of messages that peer `peerid` creates.
     pub(super) fn share(&self, peerid: u32) -> u32 {
         let share = (peerid as usize).checked_sub(1).and_then(|index| self.shares.get(index));
         share.map_or(0, |&share| u32::try_from(share).unwrap_or(u32::MAX))
@@ -80,7 +79,7 @@ fn optional<T>(
     if parameters.0.contains_key(name) { read(parameters, name).map(Some) } else { Ok(None) }
 }
 
-/// Yes, no, or auto: `otherwise`.
+/// Parses `yes`, `no` or `auto`, which means `otherwise`.
 fn switch(parameters: &Parameters, name: &str, otherwise: bool) -> Result<bool, ParameterError> {
     match parameters.0.get(name) {
         None => Ok(otherwise),

@@ -7,64 +7,62 @@ use serde::{Deserialize, Serialize};
 
 use super::ItemId;
 
-/// A set of message ids, compact because numbers of one author arrive nearly in order: for each author
-/// all numbers up to a prefix, and the few beyond it.
+/// A set of message ids. An author's messages arrive nearly in order, so the set stores a contiguous prefix of
+/// sequence numbers for each author, and the few numbers beyond it.
 ///
-/// Messages of a single author fit without an allocation: in a simulation of one rumor, a million peers
-/// hold nothing else.
+/// A single author's prefix needs no allocation, which matters when a million simulated peers hold one rumor.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
-    /// What is held as long as it is of a single author.
+    /// The set while it has at most one author.
     only: Author,
-    /// What is held of several authors; `only` is empty then.
+    /// The set once it has several authors; `only` is then empty.
     many: Option<Box<Many>>,
 }
 
-/// What is held of several authors.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Many {
-    /// Ascending.
+    /// Sorted by author.
     authors: Vec<Author>,
     len: u64,
 }
 
-/// What is held of one author.
+/// The sequence numbers held of one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Author {
     pub(super) author: PeerId,
-    /// All of 1 to this are held.
+    /// All numbers from 1 to this one are held.
     pub(super) prefix: u32,
-    /// Held beyond the prefix; never contains `prefix + 1`.
+    /// The numbers held beyond the prefix; never contains `prefix + 1`.
     #[expect(clippy::box_collection, reason = "mostly absent: 8 bytes of a million peers instead of 24")]
     pub(super) ahead: Option<Box<BTreeSet<u32>>>,
 }
 
 impl Held {
-    /// How many messages are held.
+    /// Returns the number of messages.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.many.as_ref().map_or_else(|| self.only.len(), |many| many.len)
     }
 
-    /// Is none held?
+    /// Returns whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Is this message held?
+    /// Returns whether the set contains a message.
     #[must_use]
     pub fn contains(&self, id: ItemId) -> bool {
         self.of(id.author).is_some_and(|held| held.contains(id.number))
     }
 
-    /// The largest number up to which all messages of `author` are held.
+    /// Returns the largest number up to which all messages of `author` are held.
     #[must_use]
     pub fn prefix(&self, author: PeerId) -> u32 {
         self.of(author).map_or(0, |held| held.prefix)
     }
 
-    /// Adds a message with a number above 0; says whether it was missing.
+    /// Adds a message, whose number must be above 0. Returns whether it was absent.
     pub fn insert(&mut self, id: ItemId) -> bool {
         debug_assert!(id.number > 0, "messages are numbered from 1");
         if self.many.is_none() && (self.only.len() == 0 || self.only.author == id.author) {
@@ -85,7 +83,7 @@ impl Held {
         fresh
     }
 
-    /// The authors of whom something is held, ascending.
+    /// Returns the entries of all authors, in ascending order.
     pub(super) fn authors(&self) -> &[Author] {
         match &self.many {
             Some(many) => &many.authors,
@@ -94,7 +92,6 @@ impl Held {
         }
     }
 
-    /// What is held of this author, if anything.
     fn of(&self, author: PeerId) -> Option<&Author> {
         match &self.many {
             None => (self.only.author == author).then_some(&self.only),
@@ -128,7 +125,7 @@ impl Author {
         true
     }
 
-    /// Moves the prefix over what is held right behind it.
+    /// Extends the prefix over the numbers that directly follow it.
     fn close_gap(&mut self) {
         let Some(ahead) = &mut self.ahead else { return };
         while ahead.first() == Some(&(self.prefix + 1)) {
@@ -140,7 +137,7 @@ impl Author {
         }
     }
 
-    /// The numbers held, ascending.
+    /// Returns the sequence numbers in ascending order.
     pub(super) fn numbers(&self) -> impl Iterator<Item = u32> + '_ {
         (1..=self.prefix).chain(self.ahead.iter().flat_map(|ahead| ahead.iter().copied()))
     }

@@ -28,51 +28,50 @@ pub use deprecated::*;
 pub use id_set::Held;
 pub use message::{Item, ItemId, Message};
 
-/// The name of the target: messages held over messages there are.
+/// The name of the progress target, which counts the messages that a peer has.
 pub const TARGET: &str = "messages";
 
-/// One member of the community.
+/// A member of a flood.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Flood {
-    /// This peer's number in the experiment, which its messages tell.
+    /// This peer's number in the experiment, which its messages mention.
     peerid: u32,
-    /// Messages that this peer creates.
+    /// The number of messages that this peer creates.
     share: u32,
-    /// Which messages this peer has.
+    /// The ids of the messages that this peer has.
     held: Held,
-    /// Their content, when they have any (see [`Config::signed`]).
+    /// The messages' contents, if they are signed (see [`Config::signed`]).
     items: Option<Box<Items>>,
 }
 
-/// Messages with content, by id.
 type Items = BTreeMap<ItemId, Arc<Item>>;
 
-/// What a timer hands back.
+/// The flood's timers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timer {
-    /// Create the next message.
+    /// Creates the next message.
     Create,
-    /// Compare with a random neighbor.
+    /// Runs anti-entropy with a random neighbor.
     Sync,
 }
 
-/// What a member can be asked.
+/// A request to a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Compare with every neighbor, now: `sync`.
+    /// Runs anti-entropy with every neighbor immediately. Its text form is `sync`.
     Sync,
 }
 
-/// What a member reports.
+/// An indication from a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
     /// This peer has all messages.
     Complete,
     /// A peer sent something that no correct peer sends.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// The violation.
         why: &'static str,
     },
 }
@@ -110,7 +109,7 @@ impl Protocol for Flood {
             cx.set_timer(Duration::ZERO, Timer::Create);
         }
         if cx.config.anti_entropy {
-            // The first exchanges are spread, or all peers would talk in step for ever.
+            // A random first delay keeps the peers from running anti-entropy in lockstep.
             let first = cx.rng.between(Duration::ZERO, cx.config.sync_every);
             cx.set_timer(first, Timer::Sync);
         }
@@ -148,18 +147,17 @@ impl Protocol for Flood {
 }
 
 impl Flood {
-    /// Which messages this peer has.
+    /// Returns the ids of the messages that this peer has.
     #[must_use]
     pub fn held(&self) -> &Held {
         &self.held
     }
 
-    /// How many of its own messages this peer has created: their numbers have no gaps.
+    /// Returns how many messages this peer has created. Their numbers have no gaps.
     fn created(&self, me: PeerId) -> u32 {
         self.held.prefix(me)
     }
 
-    /// The content of a message that this peer has.
     fn item(&self, id: &ItemId) -> Option<&Arc<Item>> {
         self.items.as_ref()?.get(id)
     }
@@ -184,7 +182,7 @@ impl Flood {
         }
     }
 
-    /// Takes messages without content: huge simulations.
+    /// Receives messages without content, as large simulations use them.
     fn learn_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
         if cx.config.signed {
             cx.indicate(Indication::Misbehaved {
@@ -203,7 +201,7 @@ impl Flood {
         self.spread(cx, from, fresh);
     }
 
-    /// Takes messages with content, each signed by its author.
+    /// Receives signed messages, and verifies each signature.
     fn learn_signed(&mut self, cx: &mut Context<'_, Self>, from: PeerId, items: &[Arc<Item>]) {
         if !cx.config.signed {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a signed message, although signatures are off" });
@@ -247,7 +245,7 @@ impl Flood {
         }
     }
 
-    /// Pushes what was new on, and reports.
+    /// Pushes the new messages to other neighbors, and reports the progress.
     fn spread(&mut self, cx: &mut Context<'_, Self>, from: PeerId, fresh: SmallVec<[ItemId; 1]>) {
         if !fresh.is_empty() {
             self.push(cx, Some(from), fresh);
@@ -255,7 +253,7 @@ impl Flood {
         }
     }
 
-    /// Sends messages to at most [`Config::fanout`] neighbors, not back to where they came from.
+    /// Sends messages to at most [`Config::fanout`] neighbors, excluding their sender.
     fn push(&self, cx: &mut Context<'_, Self>, from: Option<PeerId>, fresh: SmallVec<[ItemId; 1]>) {
         let neighbors = cx.neighbors;
         let (fanout, signed) = (cx.config.fanout, cx.config.signed);
@@ -274,7 +272,7 @@ impl Flood {
         }
     }
 
-    /// Says how far this peer is.
+    /// Reports the progress, and the completion once this peer has all messages.
     fn report(&self, cx: &mut Context<'_, Self>) {
         let (held, total) = (self.held.len(), cx.config.total);
         cx.progress(TARGET, held, total);
@@ -284,7 +282,7 @@ impl Flood {
         }
     }
 
-    /// Takes back what the disk kept.
+    /// Restores the messages from the disk.
     fn recover(&mut self, cx: &mut Context<'_, Self>) {
         if !cx.config.durable {
             return;

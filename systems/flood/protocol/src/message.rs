@@ -8,19 +8,19 @@ use serde::{Deserialize, Serialize};
 
 use super::Summary;
 
-/// The name of a message of the community: its author and the author's count, from 1.
+/// The id of a broadcast message: its author and sequence number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ItemId {
-    /// Who created it.
+    /// The peer that created it.
     pub author: PeerId,
-    /// The author's how manieth, from 1.
+    /// The author's sequence number, from 1.
     pub number: u32,
 }
 
-/// A message of the community, signed by its author.
+/// A broadcast message, signed by its author.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
-    /// Its name.
+    /// Its id.
     pub id: ItemId,
     /// Its content.
     pub body: Vec<u8>,
@@ -28,20 +28,19 @@ pub struct Item {
     pub signature: Signature,
 }
 
-/// What members send each other: at most 16 bytes in memory, so that the simulator keeps it in place.
+/// A message between members. It takes at most 16 bytes in memory, so that the simulator stores it inline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// A new message without content. The id's fields stand here one by one: as an [`ItemId`] they would
-    /// take 8 bytes more.
+    /// A new message without content. The id's fields are inlined, because an [`ItemId`] would take 8 more bytes.
     Push {
-        /// Who created it.
+        /// The peer that created it.
         author: PeerId,
-        /// The author's how manieth, from 1.
+        /// The author's sequence number, from 1.
         number: u32,
     },
     /// A new message with content.
     PushSigned(Arc<Item>),
-    /// What the sender has; the receiver sends what that lacks.
+    /// Anti-entropy digest: the receiver responds with the messages that the sender lacks.
     Compare(Arc<Summary>),
     /// Several messages without content.
     Bare(Arc<Vec<ItemId>>),
@@ -71,14 +70,14 @@ impl Wire for Message {
     }
 }
 
-/// Author and number, as in `#3/12`.
+/// Prints the author and number, as in `#3/12`.
 impl fmt::Debug for ItemId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}/{}", self.author, self.number)
     }
 }
 
-/// The id and the content as text: what a person wants to see in a trace of many.
+/// Prints the id and the content as text, and omits the signature to keep traces readable.
 impl fmt::Debug for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?} {:?}", self.id, String::from_utf8_lossy(&self.body))
@@ -86,15 +85,14 @@ impl fmt::Debug for Item {
 }
 
 impl ItemId {
-    /// Begins every disk key of a message.
+    /// The prefix of every message's disk key.
     pub(super) const KEY_PREFIX: &'static [u8] = b"item/";
 
-    /// The disk key, in the order of ids.
+    /// Returns the disk key. Keys sort in the order of their ids.
     pub(super) fn to_key(self) -> Vec<u8> {
         [Self::KEY_PREFIX, &self.author.to_bytes(), &self.number.to_be_bytes()].concat()
     }
 
-    /// The id of which this is the disk key.
     pub(super) fn from_key(key: &[u8]) -> Option<Self> {
         let (author, number) = key.strip_prefix(Self::KEY_PREFIX)?.split_first_chunk::<8>()?;
         Some(Self { author: PeerId::from_bytes(*author), number: u32::from_be_bytes(number.try_into().ok()?) })
@@ -102,18 +100,18 @@ impl ItemId {
 }
 
 impl Item {
-    /// What the author signs: a name for this use of its key, the id and the content.
+    /// Returns the bytes that the author signs: a domain separation prefix, the id and the content.
     #[must_use]
     pub fn signed_bytes(id: ItemId, body: &[u8]) -> Vec<u8> {
         [b"rumormill flood 1:".as_slice(), &id.author.to_bytes(), &id.number.to_be_bytes(), body].concat()
     }
 
-    /// Signature and content, as the disk keeps them under the id.
+    /// Encodes the signature and content for the disk.
     pub(super) fn to_value(&self) -> Vec<u8> {
         [self.signature.0.as_slice(), &self.body].concat()
     }
 
-    /// The message that the disk kept, or none when it had no content.
+    /// Decodes a stored message. Returns `None` if it was stored without content.
     pub(super) fn from_value(id: ItemId, value: &[u8]) -> Option<Self> {
         let (signature, body) = value.split_first_chunk::<64>()?;
         Some(Self { id, body: body.to_vec(), signature: Signature(*signature) })

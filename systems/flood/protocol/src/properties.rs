@@ -4,7 +4,6 @@ use rumormill_core::property::Property;
 
 use super::Flood;
 
-/// What must hold of a flood.
 pub(super) fn properties() -> Vec<Property<Flood>> {
     vec![
         Property::<Flood>::always_each(

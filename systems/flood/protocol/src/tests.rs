@@ -28,7 +28,7 @@ fn sends(effects: &[EffectOf<Flood>]) -> Vec<(u64, Message)> {
     sent.collect()
 }
 
-/// Carries messages between two members until both are silent.
+/// Delivers messages between two members until none are left.
 fn talk(members: &mut [TestPeer<Flood>; 2], effects: Vec<EffectOf<Flood>>, speaker: usize) {
     let mut open: Vec<(usize, Message)> = sends(&effects).into_iter().map(|(_, message)| (speaker, message)).collect();
     let mut steps = 0;

@@ -6,7 +6,7 @@ use rumormill_core::{Launch, Outcome, Parameters, Value};
 use rumormill_flood_protocol::Flood;
 use rumormill_sim::{Report, Settings, Simulation};
 
-/// Behavior changed on purpose: pin the new digest, and say so in CHANGELOG.md.
+/// After an intended change of behavior, pin the new digest and say so in CHANGELOG.md.
 const PINNED: &str = include_str!("flood.digest");
 
 fn run(seed: u64, threads: u32) -> Report {
