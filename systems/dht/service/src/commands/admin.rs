@@ -13,10 +13,10 @@ use super::args::{AskArgs, BackupArgs, GcArgs, RestoreArgs};
 use super::client::Client;
 use crate::ring::{BACKUP_KIND, FORMAT};
 
-/// The records of a backup that are restored in one commit.
+/// The number of backup records restored in one commit.
 const BATCH: usize = 256;
 
-/// Has a node leave its ring. Fails if keys remain that no other node took.
+/// Makes a node leave its ring. Fails if keys remain that no other node took.
 pub(super) fn leave(args: &AskArgs) -> CommandResult {
     let left = Client::find(args.server.as_deref())?.leave()?;
     if args.json.json {

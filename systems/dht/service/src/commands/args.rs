@@ -187,17 +187,16 @@ pub(crate) enum Wire {
 /// The argument of `--join`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum JoinTarget {
-    /// The node with this key, at this address.
+    /// A node's key and address.
     Known(Contact),
     /// The node with this key, at a `HOST:PORT` that is resolved for each attempt.
     Named(PeerKey, String),
-    /// Those whom an invitation names.
+    /// An invitation, which names the nodes to contact.
     Invited(Box<Invitation>),
-    /// Whoever is at this address.
+    /// An address without a key.
     At {
-        /// A name or number.
+        /// A host name or IP address.
         host: String,
-        /// Its port.
         port: u16,
     },
 }
@@ -417,12 +416,12 @@ fn named(key: &str, place: &str) -> Option<JoinTarget> {
     Some(JoinTarget::Named(key, place.into()))
 }
 
-/// Any text but none.
+/// Parses a key, which must not be empty.
 fn key(text: &str) -> Result<String, String> {
     if text.is_empty() { Err("a key must not be empty".into()) } else { Ok(text.into()) }
 }
 
-/// By whom to join, as a person writes it.
+/// Parses the argument of `--join`.
 pub(super) fn join_target(text: &str) -> Result<JoinTarget, String> {
     if Invitation::is_meant(text) {
         return text

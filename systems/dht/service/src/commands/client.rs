@@ -16,34 +16,34 @@ pub(super) use rumormill_cli::client::ClientError;
 use rumormill_cli::client::Server;
 use rumormill_cli::client::escaped;
 
-/// Where nodes listen that are told nothing else: the first port that is free.
+/// The default ports. A node listens on the first free one.
 pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
 
-/// The longest that a node may take to answer: it gives up before, and says why.
+/// The response timeout. It exceeds the node's own, so that the node can report why it failed.
 const ANSWER_WITHIN: Duration = Duration::from_secs(70);
 
-/// How often an upload is made when garbage collection keeps removing its blocks.
+/// The number of attempts at an upload whose blocks garbage collection keeps removing.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
 /// No garbage collection can begin and end unnoticed within this time.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// A node.
+/// A client of one node.
 #[derive(Clone)]
 pub(super) struct Client(Server);
 
-/// Under which key a value is put.
+/// Where a value is stored.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Under<'a> {
-    /// Its own hash.
+    /// Under its own hash.
     Hash,
-    /// This one.
+    /// Under this key.
     Key(&'a str),
-    /// The node's own of this name, where nobody else can write.
+    /// Under the node's signed key for this name, which no other node can write.
     Name(&'a str),
-    /// Nowhere on the ring: its own hash, on the node that is asked.
+    /// Not on the ring: on the contacted node's disk, for sharing.
     Here,
-    /// No key: it is part of a folder.
+    /// Under no key, as part of a folder.
     Nothing,
 }
 
@@ -54,10 +54,10 @@ impl Under<'_> {
     }
 }
 
-/// What is read.
+/// The source of a read.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Source<'a> {
-    /// This one of a key's concurrent values, from 0.
+    /// A key, and the index of one of its concurrent values.
     Key(&'a str, usize),
     /// Immutable content.
     Content(Id),
@@ -72,12 +72,12 @@ impl std::fmt::Display for Source<'_> {
     }
 }
 
-/// A value on its way.
+/// A download whose body has not been read yet.
 pub(super) struct Incoming {
     pub(super) kind: Kind,
-    /// The hash that verifies it.
+    /// The content's root hash.
     pub(super) hash: Id,
-    /// The bytes still to come.
+    /// The length of the body, which excludes the bytes before the requested offset.
     pub(super) length: u64,
     /// The number of concurrent values of its key.
     pub(super) values: usize,
@@ -91,12 +91,12 @@ impl Incoming {
 }
 
 impl Client {
-    /// The node at this address, such as `http://127.0.0.1:7300` or only `127.0.0.1:7300`. Nothing is asked yet.
+    /// Creates a client for an address such as `http://127.0.0.1:7300` or `127.0.0.1:7300`, without connecting.
     pub(super) fn at(address: &str) -> Result<Self, Failure> {
         Server::at(address, ANSWER_WITHIN).map(Self)
     }
 
-    /// The node that is named; without a name, the first one on this machine that listens where nodes usually do.
+    /// Creates a client for `server`, or else for the first local node on a default port.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
         let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
         Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", is_node).map(Self)
@@ -107,27 +107,26 @@ impl Client {
         Self(Server { url: self.0.url.clone(), agent: self.0.agent.config().clone().into() })
     }
 
-    /// The node, and those next to it.
+    /// Returns the node's status and neighbors.
     pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/ring")
     }
 
-    /// All nodes of its ring.
+    /// Returns all members of the ring.
     pub(super) fn peers(&self) -> Result<Vec<Member>, ClientError> {
         self.0.json::<Peers>("/v1/peers").map(|answer| answer.peers)
     }
 
-    /// Who has a key.
+    /// Returns the replicas of a key.
     pub(super) fn lookup(&self, key: &str) -> Result<Owners, ClientError> {
         self.0.json(&format!("/v1/lookup/{}", escaped(key)))
     }
 
-    /// What the node itself holds.
+    /// Returns a page of the keys that the node stores.
     pub(super) fn held(&self, after: Option<&str>) -> Result<Held, ClientError> {
         self.0.json(&after.map_or_else(|| "/v1/held".to_string(), |after| format!("/v1/held?after={after}")))
     }
 
-    /// Writes a value.
     pub(super) fn write(&self, under: Under<'_>, kind: Kind, value: &mut dyn Read) -> Result<Written, ClientError> {
         let kind = if kind == Kind::Directory { "?kind=directory" } else { "" };
         let request = match under {
@@ -142,7 +141,7 @@ impl Client {
         self.0.parsed(self.0.answered(answer)?)
     }
 
-    /// Begins to read a value, from this byte on.
+    /// Starts to read a key's value at the byte offset `from`.
     pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, ClientError> {
         self.read_source(Source::Key(key, 0), from)
     }
@@ -192,7 +191,7 @@ impl Client {
         Ok(self.0.answered(self.0.agent.post(format!("{}{path}", self.0.url)).send(body))?.into_body())
     }
 
-    /// Has the node leave its ring for good.
+    /// Makes the node leave its ring permanently.
     pub(super) fn leave(&self) -> Result<Left, ClientError> {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
     }
@@ -202,7 +201,7 @@ impl Client {
         Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
     }
 
-    /// About how many more bytes of content fit into the nodes' quotas, if any has one.
+    /// Returns about how many more bytes of content fit into the nodes' quotas, if any has one.
     pub(super) fn room(&self) -> Result<Option<u64>, ClientError> {
         Ok(self.0.json::<Room>("/v1/room")?.bytes)
     }
@@ -258,37 +257,35 @@ impl Client {
         self.0.parsed(self.0.answered(request.send_empty())?)
     }
 
-    /// Begins to read a backup of the node.
+    /// Starts to download a backup of the node.
     pub(super) fn backup(&self) -> Result<impl Read + use<>, ClientError> {
         Ok(self.0.answered(self.0.agent.get(format!("{}/v1/backup", self.0.url)).call())?.into_body().into_reader())
     }
 
-    /// Deletes a value.
     pub(super) fn delete(&self, key: &str) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/keys/{}", escaped(key)))
     }
 
-    /// Has the node share a content, and get what is missing of it.
+    /// Makes the node share a content, and download its missing blocks.
     pub(super) fn share(&self, hash: Id) -> Result<Sharing, ClientError> {
         self.0.parsed(self.0.answered(self.0.agent.put(format!("{}/v1/shared/{hash}", self.0.url)).send_empty())?)
     }
 
-    /// What the node shares.
+    /// Returns the contents that the node shares.
     pub(super) fn shared(&self) -> Result<Vec<Sharing>, ClientError> {
         self.0.json::<AllShared>("/v1/shared").map(|answer| answer.shared)
     }
 
-    /// Has the node share a content no longer.
     pub(super) fn unshare(&self, hash: Id) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/shared/{hash}"))
     }
 
-    /// Has the node invite somebody.
+    /// Creates an invitation.
     pub(super) fn invite(&self, wanted: &InvitationRequest) -> Result<Invited, ClientError> {
         self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
     }
 
-    /// Has the node let somebody in no more.
+    /// Revokes a node or an invitation.
     pub(super) fn revoke(&self, revocation: &Revocation) -> Result<(), ClientError> {
         self.0.tell("/v1/revocations", revocation).map(drop)
     }

@@ -9,7 +9,7 @@ use super::client::{Client, ClientError};
 use super::files::Uploaded;
 use super::local;
 
-/// The uploads in flight, each on a connection of its own.
+/// The number of concurrent uploads, each on its own connection.
 const CONNECTIONS: usize = 48;
 
 /// The size up to which a file is small. The node already writes the blocks of a larger one concurrently.
@@ -26,7 +26,8 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Calls `upload` for each small file below `folder` that is not yet `uploaded`, and `progress` after each. The first error stops it.
+/// Calls `upload` for each small file below `folder` that is not yet `uploaded`, and `progress` after each. Stops at
+/// the first error.
 pub(super) fn small_files(
     client: &Client,
     folder: &Path,

@@ -11,11 +11,10 @@ use super::args::{JoinTarget, NodeArgs};
 use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// Where nodes listen that are told nothing else: BitDrizzle's own ports lie among those that systems give to
-/// connections, and are sometimes taken.
+/// The default ports. BitDrizzle's own lie in the ephemeral range, so outgoing connections sometimes occupy them.
 const PORTS: std::ops::Range<u16> = 20_000..20_024;
 
-/// What `--json` says, on one line, when the node is ready.
+/// The line that `--json` prints when the node is ready.
 #[derive(Serialize)]
 struct Ready {
     wire: &'static str,
@@ -26,7 +25,7 @@ struct Ready {
     nodes: usize,
 }
 
-/// Is one node until a person stops it.
+/// Runs a node until it is interrupted.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     LocalSet::new().block_on(&runtime()?, run(args))
 }
@@ -80,7 +79,7 @@ async fn run(args: &NodeArgs) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Starts the node where it was told to listen, or at the first place that is free.
+/// Starts the node at `--listen`, or on the first free default port.
 async fn start(args: &NodeArgs) -> Result<Node, DrizzleError> {
     let settings = |listen| {
         let usual = Settings::new(listen);

@@ -19,25 +19,24 @@ use super::local::{self, DEPTH_MAX, Unchanged};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
-/// How often a value that breaks off is gone on with.
+/// The number of attempts at a download that keeps being interrupted.
 const TRIES: usize = 5;
 
-/// Bytes that are read at once.
+/// The size of the read buffer.
 const CHUNK: usize = 1 << 16;
 
-/// What went to the ring or came from it.
+/// The summary of an upload or download.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Moved {
-    /// The key under which it is.
     pub(super) key: String,
-    /// The hash that verifies all of it.
+    /// The root hash of the whole content.
     pub(super) hash: String,
     pub(super) files: u64,
     pub(super) bytes: u64,
-    /// Pieces in which it is kept.
+    /// The number of blocks in which it is stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pieces: Option<u64>,
-    /// How many of them were there already.
+    /// The number of those blocks that were already stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) found: Option<u64>,
     /// Entries of folders that were not stored, such as symbolic links.
@@ -49,12 +48,12 @@ pub(super) struct Moved {
     pub(super) seconds: f64,
 }
 
-/// The hash that a key is, if it is one. What lies under an author's key its author has signed, and the node has checked that.
+/// Parses a key as a content hash. A signed key is none: the node verifies its value's signature instead.
 pub(super) fn hash_in(key: &str) -> Option<Id> {
     key.parse().ok().filter(|id: &Id| !id.is_an_authors())
 }
 
-/// Moves things, and shows how far that is.
+/// Runs an upload or download with a progress bar.
 pub(super) struct Mover<'a> {
     client: &'a Client,
     bar: Bar,
@@ -67,14 +66,14 @@ pub(super) struct Mover<'a> {
     uploaded: BTreeMap<PathBuf, Uploaded>,
 }
 
-/// A value that a node has taken, and the hashes of its blocks.
+/// A value that a node has accepted, and the hashes of its blocks.
 #[derive(Clone)]
 pub(super) struct Uploaded {
     pub(super) written: Written,
     blocks: Vec<Id>,
 }
 
-/// Hashes what is read.
+/// A reader that hashes the bytes that pass through it.
 struct Hashed<'a, R> {
     inner: R,
     builder: Builder,
@@ -104,7 +103,7 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Puts a file, a folder or standard input (`-`).
+    /// Uploads a file, a folder or standard input (`-`).
     pub(super) fn put(mut self, source: &Path, under: Under<'_>) -> Result<Moved, ClientError> {
         let Uploaded { written, .. } = if source == Path::new("-") {
             self.moved.files = 1;
@@ -116,14 +115,14 @@ impl<'a> Mover<'a> {
         Ok(self.end(written.hash))
     }
 
-    /// Puts bytes of this program under a key.
+    /// Uploads bytes from memory under a key.
     pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, ClientError> {
         let Uploaded { written, .. } = self.send(Under::Key(key), Kind::File, bytes)?;
         self.moved.key = key.into();
         Ok(self.end(written.hash))
     }
 
-    /// Gets what is under a key to this place.
+    /// Downloads a key's value to a path.
     pub(super) fn get(mut self, key: &str, target: &Path) -> Result<Moved, ClientError> {
         if fs::metadata(target).is_ok_and(|about| !about.is_file() && !about.is_dir()) {
             let opened = OpenOptions::new().write(true).open(target);
@@ -134,7 +133,7 @@ impl<'a> Mover<'a> {
         Ok(self.end(hash))
     }
 
-    /// Gets the value under a key into a writer.
+    /// Downloads a key's value into a writer.
     pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, ClientError> {
         self.moved.key = key.to_string();
         let incoming = self.client.read_source(Source::Key(key, self.nth), 0)?;
@@ -173,7 +172,7 @@ impl<'a> Mover<'a> {
         self.moved
     }
 
-    /// Uploads a file or a folder, and again the files of which garbage collection has removed a block meanwhile.
+    /// Uploads a file or a folder, and retries the files that lost a block to garbage collection meanwhile.
     fn put_repeatedly(&mut self, source: &Path, under: Under<'_>) -> Result<Uploaded, ClientError> {
         let (has_parts, mut attempt) = (source.is_dir() && !matches!(under, Under::Here), 1);
         loop {
@@ -274,7 +273,7 @@ impl<'a> Mover<'a> {
         Ok(hash)
     }
 
-    /// Goes on with what an earlier attempt left, and replaces what was there when all is verified.
+    /// Downloads a file, resuming from its part file. Replaces the target only after verification.
     fn get_file(
         &mut self,
         key: Source<'_>,
@@ -300,7 +299,7 @@ impl<'a> Mover<'a> {
                 if verify(key, hash, builder.clone()).is_ok() {
                     break;
                 }
-                // What an earlier attempt left may be damaged.
+                // The part from an earlier attempt may be corrupt.
                 file.set_len(0).map_err(failed)?;
                 if began_with == 0 {
                     let _ = fs::remove_file(part);
@@ -324,7 +323,7 @@ impl<'a> Mover<'a> {
         fs::create_dir_all(target).with_context(|| format!("cannot create the folder {}", target.display()))?;
         for Entry { name, kind, length, root } in entries {
             let path = target.join(std::ffi::OsString::from_vec(name));
-            // An attempt before may have come so far.
+            // An earlier attempt may have downloaded this file.
             if kind != EntryKind::Directory && is_there(&path, length, root) {
                 continue;
             }
@@ -337,7 +336,7 @@ impl<'a> Mover<'a> {
         Ok(())
     }
 
-    /// Writes what comes until it ends or breaks off.
+    /// Copies and hashes the body until it ends or the connection breaks.
     fn pour(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), ClientError> {
         let (mut reader, mut buffer) = (incoming.reader(), vec![0; CHUNK]);
         while let Ok(read @ 1..) = reader.read(&mut buffer) {
@@ -383,7 +382,7 @@ fn upload(
     Ok(Uploaded { written, blocks })
 }
 
-/// Opens a file for an upload. If it cannot be read or changes meanwhile, that is the error.
+/// Opens a file for an upload. A read error, or a change to the file, takes precedence over the upload's result.
 fn with_file(
     path: &Path,
     send: impl FnOnce(&mut Unchanged) -> Result<Uploaded, ClientError>,
@@ -394,7 +393,7 @@ fn with_file(
     file.failure.map_or(sent, |error| Err(ClientError::Wrong(format!("{}: {error}", unreadable()))))
 }
 
-/// The entries of a folder on the ring, verified.
+/// Downloads and verifies a folder's entries.
 pub(super) fn entries(client: &Client, hash: Id) -> Result<Vec<Entry>, ClientError> {
     let key = Source::Content(hash);
     let wrong = |error: Refused| ClientError::Wrong(format!("{key}: {error}"));
@@ -409,7 +408,7 @@ pub(super) fn entries(client: &Client, hash: Id) -> Result<Vec<Entry>, ClientErr
     Ok(entries)
 }
 
-/// Is what was hashed what this hash stands for?
+/// Checks that the hashed content has the expected root.
 fn verify(what: impl std::fmt::Display, expected: Id, builder: Builder) -> Result<(), ClientError> {
     compare(what, expected, builder.finish().0)
 }
@@ -421,7 +420,7 @@ fn compare(what: impl std::fmt::Display, expected: Id, hash: Id) -> Result<(), C
     Err(ClientError::Wrong(format!("{what} failed verification: its hash is {hash}, expected {expected}")))
 }
 
-/// Hashes what is written.
+/// A writer that only hashes its input.
 struct Sink<'a>(&'a mut Builder);
 
 impl Write for Sink<'_> {
@@ -435,7 +434,7 @@ impl Write for Sink<'_> {
     }
 }
 
-/// Is this file there as it should be?
+/// Returns whether the file at `path` already has this length and root.
 fn is_there(path: &Path, length: u64, root: Id) -> bool {
     let mut builder = Builder::new(Kind::File);
     fs::metadata(path).is_ok_and(|about| about.is_file() && about.len() == length)

@@ -1,4 +1,4 @@
-//! The local side of `ring put` and `ring get`: reads and writes files without harming or tearing any.
+//! The local side of `ring put` and `ring get`: detects changes during reads, and replaces files atomically.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Read};
@@ -10,10 +10,10 @@ use anyhow::{Context as _, ensure};
 
 use crate::ring::Id;
 
-/// Folders in folders, at most.
+/// Maximum nesting depth of folders.
 pub(super) const DEPTH_MAX: usize = 64;
 
-/// Symbolic links that are followed in a row, at most.
+/// Maximum length of a chain of symbolic links.
 const LINKS_MAX: usize = 40;
 
 /// A file whose last read fails if it has changed since it was opened.
@@ -69,7 +69,7 @@ pub(super) fn entries(folder: &Path) -> anyhow::Result<Entries> {
     Ok(Entries { stored, skipped })
 }
 
-/// The bytes to send. A tree that is too deep is refused before anything is sent.
+/// Returns the number of bytes to upload. A tree that is too deep is rejected here, before anything is sent.
 pub(super) fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
     let about = fs::metadata(source).with_context(|| format!("cannot read {}", source.display()))?;
     if !about.is_dir() {
@@ -79,13 +79,13 @@ pub(super) fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
     entries(source)?.stored.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
 }
 
-/// The path that symbolic links lead to, whether or not it exists.
+/// Resolves a chain of symbolic links, whether or not the final target exists.
 pub(super) fn followed(path: &Path) -> PathBuf {
     let next = |path: &PathBuf| Some(rumormill_fs::parent(path).join(fs::read_link(path).ok()?));
     std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX).last().unwrap_or_default()
 }
 
-/// Where a download is until it is verified: a hidden file that no other download or target shares.
+/// Returns the path of a download's part file: a hidden file that no other download or target shares.
 pub(super) fn part_of(target: &Path, hash: Id) -> PathBuf {
     let name = target.file_name().unwrap_or_default().as_bytes();
     let tag = Id::of(&[name, &hash.to_bytes()].concat()).to_string();
@@ -107,7 +107,7 @@ pub(super) fn finish_part(file: &File, part: &Path, target: &Path) -> io::Result
     fs::rename(part, target)
 }
 
-/// Lets those who may read a file execute it.
+/// Sets the execute bit for each class of users that can read the file.
 pub(super) fn make_executable(path: &Path) -> io::Result<()> {
     let mode = fs::metadata(path)?.mode();
     fs::set_permissions(path, Permissions::from_mode(mode | (mode & 0o444) >> 2))

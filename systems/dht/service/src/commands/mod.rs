@@ -52,7 +52,7 @@ impl Run for Ring {
     }
 }
 
-/// Does what a `ring` command says; without one, asks what to do until told to leave.
+/// Runs a subcommand, or the interactive prompt if there is none.
 fn ring(command: Option<&RingCommand>) -> CommandResult {
     match command {
         None => prompt::prompt(),

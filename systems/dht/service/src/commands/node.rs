@@ -19,7 +19,7 @@ use super::seeds::Seeds;
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
-/// What `--json` says, on one line, when the node is ready.
+/// The line that `--json` prints when the node is ready.
 #[derive(Serialize)]
 struct Ready {
     wire: &'static str,
@@ -37,7 +37,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// The time for the response to a request to leave, after the node has stopped.
 const RESPONSE_GRACE: Duration = Duration::from_millis(300);
 
-/// What a node reuses at its next start, so that the others find it where they remember it.
+/// The settings that a node reuses at its next start, so that its peers find it at the address that they know.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct LastStart {
     listen: SocketAddr,
@@ -51,7 +51,7 @@ impl LastStart {
     }
 }
 
-/// Is one node until a person stops it.
+/// Runs a node until it is interrupted or leaves the ring.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
@@ -131,7 +131,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
         let resolved = seeds.resolve().await;
         settings.join = resolved.iter().flatten().copied().collect();
         let mut problems: Vec<String> = resolved.into_iter().filter_map(Result::err).collect();
-        // With no contact at all it would found a ring.
+        // Without any contact, the node would bootstrap a new ring.
         if problems.is_empty() || !settings.join.is_empty() || knows_others {
             match start(args, &places, settings.clone()).await? {
                 Ok(started) => return Ok(started),
@@ -147,8 +147,8 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
     }
 }
 
-/// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the
-/// same number: one by UDP, the others by TCP. The inner error is that no ring has let it join.
+/// Starts the node at the first free address. It uses the same port number for peers (UDP) and for clients (TCP).
+/// The inner error means that it could not join a ring.
 async fn start(
     args: &NodeArgs,
     places: &[SocketAddr],
@@ -175,7 +175,7 @@ async fn start(
 async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> Result<(Node, Api), RingError> {
     let taken =
         |at: SocketAddr| move |error| RingError::Node(NodeError::Socket(format!("cannot listen on {at}: {error}")));
-    // Whoever lets other machines in lets in nodes, and no programs.
+    // Listening on an external address admits peers only. HTTP stays on loopback unless `--local` is given.
     let ip = if listen.ip().is_loopback() { listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
     let local = args.local.unwrap_or_else(|| SocketAddr::new(ip, listen.port()));
     let listener = TcpListener::bind(local).await.map_err(taken(local))?;
@@ -192,7 +192,7 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
     Ok((node, api))
 }
 
-/// What stands on the lines of a file, without comments.
+/// Reads a file's lines, without blank lines and comments.
 pub(super) fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
     let text = text.map_err(Failure::Input)?;
@@ -200,7 +200,7 @@ pub(super) fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     Ok(lines.map(String::from).collect())
 }
 
-/// Who may be on the ring.
+/// Derives the admission policy from the arguments.
 fn access(args: &NodeArgs, targets: &[JoinTarget]) -> Result<Access, Failure> {
     let invitation = targets.iter().find_map(|join_target| match join_target {
         JoinTarget::Invited(invitation) => Some(invitation.clone()),

@@ -11,7 +11,6 @@ use super::files::{Moved, Mover, hash_in};
 use super::share;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// `rumormill ring put`.
 pub(super) fn put(args: &PutArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     let under = match (&args.key, &args.sign) {
@@ -29,7 +28,6 @@ pub(super) fn put(args: &PutArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring get`.
 pub(super) fn get(args: &GetArgs) -> CommandResult {
     if args.ask.json.json && args.output.is_none() {
         return Err(Failure::Input(anyhow!("--json uses standard output: choose a destination with --output FILE")));
@@ -44,7 +42,7 @@ pub(super) fn get(args: &GetArgs) -> CommandResult {
         }
     };
     let hash = hash_in(&args.key);
-    // What the node is just getting from others is not whole yet.
+    // If the node is still downloading this content from the swarm, wait for it.
     if let Some(hash) = hash.filter(|hash| client.shared().is_ok_and(|all| share::is_coming(&all, *hash))) {
         share::fetch(&client, hash)?;
     }
@@ -63,7 +61,6 @@ pub(super) fn get(args: &GetArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring delete`.
 pub(super) fn delete(args: &KeyArgs) -> CommandResult {
     Client::find(args.ask.server.as_deref())?.delete(&args.key)?;
     if args.ask.json.json {
@@ -72,7 +69,6 @@ pub(super) fn delete(args: &KeyArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring lookup`.
 pub(super) fn lookup(args: &KeyArgs) -> CommandResult {
     let owners = Client::find(args.ask.server.as_deref())?.lookup(&args.key)?;
     if args.ask.json.json {
@@ -84,7 +80,6 @@ pub(super) fn lookup(args: &KeyArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring peers`.
 pub(super) fn peers(args: &AskArgs) -> CommandResult {
     let peers = Client::find(args.server.as_deref())?.peers()?;
     if args.json.json {
@@ -95,7 +90,6 @@ pub(super) fn peers(args: &AskArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring size`.
 pub(super) fn size(args: &AskArgs) -> CommandResult {
     let nodes = Client::find(args.server.as_deref())?.peers()?.len();
     if args.json.json {
@@ -106,7 +100,6 @@ pub(super) fn size(args: &AskArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring invite`.
 pub(super) fn invite(args: &InviteArgs) -> CommandResult {
     let right = match args.right {
         Allowed::Read => Right::Read,
@@ -124,7 +117,6 @@ pub(super) fn invite(args: &InviteArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring revoke`.
 pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
     let key = args.key.to_string();
     Client::find(args.ask.server.as_deref())?.revoke(&Revocation { key: key.clone() })?;
@@ -136,18 +128,18 @@ pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Where a node is, and on the circle.
+/// Formats a member's address and identifier.
 pub(super) fn place(member: &Member) -> String {
     let address = member.contact.map_or_else(|| "(address unknown)".into(), |contact| contact.address.to_string());
     format!("{address:<21} {}", member.id)
 }
 
-/// `1,500,000 bytes in 46 pieces, 0.3 s`.
+/// Formats a transfer, as in `1,500,000 bytes in 46 pieces, 0.3 s`.
 pub(super) fn summary(moved: &Moved) -> String {
     format!("{}, {}", amount(moved), output::seconds(moved.seconds))
 }
 
-/// How much went or came.
+/// Formats the size of a transfer.
 pub(super) fn amount(moved: &Moved) -> String {
     let files = if moved.files > 1 { format!("{}, ", output::plural(moved.files, "file")) } else { String::new() };
     let pieces = moved.pieces.map(|pieces| format!(" in {}", output::plural(pieces, "piece"))).unwrap_or_default();

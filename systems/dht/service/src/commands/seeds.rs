@@ -1,4 +1,4 @@
-//! A node's seeds: the nodes in `--join` and `--seeds`, which are resolved again and again because they may be down or move.
+//! A node's seeds from `--join` and `--seeds`. They are resolved periodically, because they may be down or move.
 
 use std::net::ToSocketAddrs as _;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl Seeds {
     }
 }
 
-/// Who is at an address: a node on this machine is asked for its key.
+/// Resolves a target to a contact. For a bare address, fetches the key from the local node there.
 pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
     match join_target {
         JoinTarget::Known(contact) => Ok(*contact),

@@ -13,16 +13,15 @@ use super::one::summary;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, output};
 
-/// So long nobody may answer who shares it: then nobody does.
+/// If no peer responds within this time, the content counts as not shared.
 const NOBODY_WITHIN: Duration = Duration::from_secs(10);
 
-/// So long nothing may come from those who share it.
+/// A download that makes no progress for this long has stalled.
 const NOTHING_WITHIN: Duration = Duration::from_secs(60);
 
-/// How often to look how far it is.
+/// The interval at which a download's progress is polled.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// `rumormill ring share`.
 pub(super) fn share(args: &ShareArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     let moved = Mover::new(&client).put(&args.file, Under::Here)?;
@@ -36,7 +35,6 @@ pub(super) fn share(args: &ShareArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring shared`.
 pub(super) fn shared(args: &AskArgs) -> CommandResult {
     let shared = Client::find(args.server.as_deref())?.shared()?;
     if args.json.json {
@@ -50,7 +48,6 @@ pub(super) fn shared(args: &AskArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// `rumormill ring unshare`.
 pub(super) fn unshare(args: &UnshareArgs) -> CommandResult {
     Client::find(args.ask.server.as_deref())?.unshare(args.hash)?;
     if args.ask.json.json {
@@ -59,12 +56,12 @@ pub(super) fn unshare(args: &UnshareArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Is a node getting this from others at the moment?
+/// Returns whether the node is still downloading this content.
 pub(super) fn is_coming(shared: &[Sharing], hash: Id) -> bool {
     shared.iter().any(|one| one.hash == hash && !one.is_complete && one.trouble.is_none())
 }
 
-/// Has the node get a content from those who share it, and waits until all of it is there.
+/// Makes the node download a content from the swarm, and waits until it is complete.
 pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     let (bar, mut last) = (Bar::new(), (Instant::now(), 0));
     client.share(hash)?;
@@ -97,7 +94,7 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     }
 }
 
-/// How far it is, in words.
+/// Formats a download's progress.
 fn state(shared: &Sharing) -> String {
     if let Some(why) = &shared.trouble {
         return why.clone();

@@ -12,10 +12,10 @@ use super::client::Client;
 use super::one::place;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// How often a watched ring is looked at.
+/// The interval at which the member list is polled.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// What `--json` says, on one line, whenever something has changed.
+/// The line that `--json` prints for each change.
 #[derive(Serialize)]
 struct Change<'a> {
     nodes: usize,
@@ -23,14 +23,13 @@ struct Change<'a> {
     went: Vec<&'a Member>,
 }
 
-/// `rumormill ring watch`.
 pub(super) fn command(args: &WatchArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     watch(args.span, args.ask.json.json, || Ok(client.clone())).map_err(Failure::Run)?;
     Ok(Exit::Success)
 }
 
-/// Says for so long who comes and goes, by way of whichever node is there.
+/// Prints joins and leaves for the duration `span`. `client` selects the node for each poll.
 pub(super) fn watch(
     span: Duration,
     json: bool,
@@ -45,7 +44,7 @@ pub(super) fn watch(
                 tell(known.as_ref(), &now, json);
                 known = Some(now);
             }
-            // While a node is dying, the way around the ring may be cut for a moment.
+            // A traversal of the ring may fail briefly after a node has crashed.
             Err(_) if known.is_some() => {}
             Err(error) => return Err(error.into()),
         }

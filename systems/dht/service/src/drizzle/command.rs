@@ -6,35 +6,28 @@ use super::message::{Parsed, text};
 /// A command to a local port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Command {
-    /// Are you there?
     Ping,
-    /// Who are your neighbors? In full for a person, or as comma-separated values.
+    /// Requests the node's neighbors.
     Status {
-        /// For a person.
+        /// Whether to use the human-readable format instead of CSV.
         full: bool,
     },
-    /// Find a network on this host.
+    /// Finds a network on this host.
     FindPeer(String),
-    /// Which node has this key?
+    /// Finds the owner of a key.
     Lookup(Key),
-    /// How many nodes are there?
+    /// Counts the nodes.
     Size,
-    /// Join the network that was found.
+    /// Joins the network that was found.
     Join,
-    /// Leave the network.
     Leave,
-    /// Keep this value in the network.
     Write {
-        /// Its key.
         key: Key,
-        /// The value.
         value: String,
     },
-    /// Which value has this key?
     Read(Key),
-    /// Delete the value of this key.
     Delete(Key),
-    /// What do you keep yourself?
+    /// Lists the values that the node stores.
     Dump,
 }
 
@@ -53,7 +46,7 @@ const VERBS: [&str; 11] = [
 ];
 
 impl Command {
-    /// What has arrived at a local port so far.
+    /// Parses the bytes received so far on a local port.
     pub fn parse(bytes: &[u8]) -> Parsed<Self> {
         let text = match text(bytes) {
             Ok(text) => text,
@@ -92,7 +85,7 @@ fn about_a_key(text: &str, make: fn(Key) -> Command) -> Parsed<Command> {
     }
 }
 
-/// `key|value`, where the value is all that follows.
+/// Parses `key|value`, where the value is the whole rest.
 fn write(rest: &str) -> Parsed<Command> {
     let Some((key, value)) = rest.split_once('|') else { return Parsed::Part };
     let Some(key) = Key::typed(key) else { return Parsed::Wrong };

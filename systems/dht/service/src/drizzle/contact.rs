@@ -6,44 +6,44 @@ use std::sync::Arc;
 
 use super::id::Id;
 
-/// The longest name of a host, in bytes.
+/// Maximum length of a host name in bytes.
 pub(super) const HOST_BYTES_MAX: usize = 253;
 
-/// A node, by the address of its peer port. Who it is follows from where it is.
+/// A node, identified by the address of its peer port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contact {
-    /// Its host, as it calls itself: the text counts, for it is hashed.
+    /// The host as the node names itself. The spelling matters, because it is hashed.
     pub host: Arc<str>,
     /// Its peer port.
     pub port: u16,
-    /// Its place on the circle: the hash of host and port.
+    /// Its identifier: the hash of host and port.
     pub id: Id,
 }
 
 impl Contact {
-    /// The node at this address.
+    /// Returns the contact of the node at this address.
     #[must_use]
     pub fn new(host: &str, port: u16) -> Self {
         Self { host: host.into(), port, id: Id::of(&format!("{host}{port}")) }
     }
 
-    /// What two fields of a message say, when they can be an address.
+    /// Parses the host and port fields of a message.
     pub(super) fn read(host: &str, port: &str) -> Option<Self> {
         let is_host = (1..=HOST_BYTES_MAX).contains(&host.len())
             && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_:%".contains(&byte));
-        // One number has one text: that is what is hashed.
+        // The port's text is hashed, so only its canonical form is accepted.
         let port = port.parse().ok().filter(|number: &u16| number.to_string() == port)?;
         (is_host && port != 0).then(|| Self::new(host, port))
     }
 
-    /// What a node answers when it names another, `HASH:host:port`. The host may have colons itself.
+    /// Parses a response that names a node, `HASH:host:port`. The host may contain colons.
     pub(super) fn answered(text: &str) -> Option<Self> {
         let (_, address) = text.split_once(':')?;
         let (host, port) = address.rsplit_once(':')?;
         Self::read(host, port)
     }
 
-    /// How a node answers that names this one.
+    /// Formats a response that names this node.
     pub(super) fn answer(&self) -> String {
         format!("{}:{}:{}", self.id, self.host, self.port)
     }
@@ -54,7 +54,7 @@ impl Contact {
     }
 }
 
-/// As BitDrizzle shows a node to people: `host,port,HASH`.
+/// BitDrizzle's display format: `host,port,HASH`.
 impl fmt::Display for Contact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{},{},{}", self.host, self.port, self.id)

@@ -13,14 +13,14 @@ use super::message::MESSAGE_BYTES_MAX;
 /// Why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ExchangeError {
-    /// Nobody takes connections there.
+    /// The connection could not be established.
     Gone,
-    /// Somebody does, and does not answer, or not so that it makes sense.
+    /// The node accepted the connection, but sent no valid response.
     Silent,
 }
 
-/// Sends a message to a port, and returns the answer: what comes until `is_whole` says so, the connection ends, or no
-/// more comes. BitDrizzle leaves connections open after its answer.
+/// Sends a message and returns the response. BitDrizzle leaves the connection open after responding, so the response
+/// ends when `is_whole` holds, the connection closes, or no more bytes arrive.
 pub(super) async fn exchange(
     host: &str,
     port: u16,
@@ -31,14 +31,14 @@ pub(super) async fn exchange(
     let deadline = Instant::now() + within;
     let connected = timeout_at(deadline, TcpStream::connect((host, port))).await;
     let Ok(Ok(mut stream)) = connected else { return Err(ExchangeError::Gone) };
-    // Where nobody listens, the system may connect a port of this machine to itself.
+    // If nothing listens on a local port, TCP may connect the socket to itself.
     if stream.local_addr().ok() == stream.peer_addr().ok() {
         return Err(ExchangeError::Gone);
     }
     let asked = async {
         stream.set_nodelay(true)?;
         stream.write_all(message.as_bytes()).await?;
-        // That no more comes spares our own nodes to wait for it.
+        // The half-close tells Rumormill nodes that the message is complete, so they need not wait.
         stream.shutdown().await?;
         answer(&mut stream, is_whole).await
     };
@@ -48,7 +48,7 @@ pub(super) async fn exchange(
     }
 }
 
-/// What is answered, and a little more than is allowed at most.
+/// Reads a response. Stops after the first read that exceeds the size limit.
 async fn answer(stream: &mut TcpStream, is_whole: impl Fn(&str) -> bool) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(1_024);
     let mut more = stream.read_buf(&mut bytes).await?;

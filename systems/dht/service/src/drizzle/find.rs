@@ -10,7 +10,7 @@ use super::peer::{DONE_WITHIN, PAUSE, Peer};
 use super::ring::Phase;
 
 impl Peer {
-    /// All nodes on this host that answer in the ports in which networks are looked for, in the order of ports.
+    /// Scans the discovery ports of a host, and returns the nodes that respond in port order.
     pub async fn find(&self, host: &str) -> Vec<Contact> {
         let me = self.me();
         let ports = self.scan.clone().map(|port| Contact::new(host, port)).filter(|node| *node != me);
@@ -18,14 +18,14 @@ impl Peer {
         found.into_iter().flatten().filter(|node| *node != me).collect()
     }
 
-    /// The node at this address, as it calls itself.
+    /// Returns the contact under which the node at this address names itself.
     pub async fn find_at(&self, address: &Contact) -> Option<Contact> {
         let answer = self.ask(address, &Message::FindPeer).await.ok()?;
         let (host, port) = answer.rsplit_once(':')?;
         Contact::read(host, port).filter(|node| self.trusts(node))
     }
 
-    /// The first node on this host, by which this one will join.
+    /// Finds the first node on a host, and remembers it as the entry point for a join.
     pub async fn find_entry(&self, host: &str) -> Result<Contact, DrizzleError> {
         let entry = self.find(host).await.into_iter().next().ok_or_else(|| {
             DrizzleError::NoNetwork(format!("{host}, ports {} to {}", self.scan.start(), self.scan.end()))
@@ -34,7 +34,7 @@ impl Peer {
         Ok(entry)
     }
 
-    /// How many nodes the network has, this one included: all of them are asked.
+    /// Counts the nodes, including this one, by traversing the whole ring.
     pub async fn size(&self) -> Result<usize, DrizzleError> {
         if self.ring().phase == Phase::Out {
             return Err(DrizzleError::Out);

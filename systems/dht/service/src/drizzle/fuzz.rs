@@ -7,17 +7,17 @@ use super::contact::Contact;
 use super::message::{Message, Parsed};
 use super::state::State;
 
-/// Bytes as a message, a command and an answer.
+/// Parses the bytes as a message, a command and a response.
 ///
 /// # Panics
-/// When a message begins with what is none, or does not come back from its own text.
+/// If a message has a prefix that is rejected, or does not round-trip through its text.
 pub fn fuzz(bytes: &[u8]) {
     in_pieces(bytes, Message::parse);
     in_pieces(bytes, Command::parse);
     let me = Contact::new("127.0.0.1", 40_000);
     if let Some(message) = Message::parse(bytes).at_end() {
         let text = message.text(&me);
-        // Grown by who sends it, a message may be too long to be sent on.
+        // With the sender's address, the encoded message may exceed the size limit.
         if text.len() <= bytes.len() {
             assert_eq!(Message::parse(text.as_bytes()).at_end().as_ref(), Some(&message));
         }
@@ -28,7 +28,7 @@ pub fn fuzz(bytes: &[u8]) {
     }
 }
 
-/// What is wrong never becomes a message, whatever follows.
+/// Checks that no extension of a rejected prefix is a message.
 fn in_pieces<T: Debug>(bytes: &[u8], parse: fn(&[u8]) -> Parsed<T>) {
     let message = parse(bytes).at_end();
     for end in [bytes.len() / 2, bytes.len().saturating_sub(1)] {
@@ -38,7 +38,7 @@ fn in_pieces<T: Debug>(bytes: &[u8], parse: fn(&[u8]) -> Parsed<T>) {
     }
 }
 
-/// A node that hears the message keeps to its bounds.
+/// Applies the message to a node's state, which must not panic.
 fn act(me: Contact, message: Message) {
     let mut state = State::new(me, 1 << 10);
     match message {

@@ -13,10 +13,10 @@ use super::message::{MESSAGE_BYTES_MAX, Message, UPDATED_PRED, UPDATED_SUCC, WRI
 use super::peer::{DONE_WITHIN, Peer};
 use super::ring::Phase;
 
-/// The answer to a write for which there is no room: BitDrizzle knows none, but takes only [`WRITTEN`] for success.
+/// The response to a write that does not fit. BitDrizzle defines none, but treats only [`WRITTEN`] as success.
 const FULL: &str = "FULL";
 
-/// Answers another node. One that has left, or is not there yet, does not: whoever looks for a network goes on looking.
+/// Handles a peer's message. A node that is not a member does not respond, so that discovery moves on to others.
 pub(super) async fn to_node(peer: Rc<Peer>, message: Message) -> Option<String> {
     let tells =
         matches!(message, Message::UpdatePred(_) | Message::UpdateSucc(_) | Message::Write { only_keep: true, .. });
@@ -49,7 +49,7 @@ pub(super) async fn to_node(peer: Rc<Peer>, message: Message) -> Option<String> 
     })
 }
 
-/// Answers a program on this machine, in any case and within a while: BitDrizzle's command line waits for ever.
+/// Handles a local command. It always responds in bounded time, because BitDrizzle's command line has no timeout.
 pub(super) async fn to_program(peer: Rc<Peer>, command: Command) -> Option<String> {
     let done = timeout(DONE_WITHIN * 3 / 2, carry_out(&peer, command)).await;
     Some(match done {
@@ -86,7 +86,7 @@ async fn carry_out(peer: &Rc<Peer>, command: Command) -> Result<String, DrizzleE
     })
 }
 
-/// Who the node and its neighbors are, in the two forms that BitDrizzle has for it.
+/// Formats the node and its neighbors in one of BitDrizzle's two formats.
 fn status(peer: &Peer, full: bool) -> String {
     let ring = peer.ring();
     let nodes = [&ring.me, ring.pred(), ring.succ()];
@@ -101,7 +101,7 @@ fn status(peer: &Peer, full: bool) -> String {
     text
 }
 
-/// The values that lie here, a line each, as many as BitDrizzle's command line reads.
+/// Lists the stored values, one per line, up to the size that BitDrizzle's command line reads.
 fn dump(peer: &Peer) -> String {
     let line = |(key, value): (&Key, &str)| format!("{key},'{}'", value.escape_debug());
     peer.with(|state| {

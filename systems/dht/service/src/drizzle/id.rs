@@ -4,29 +4,29 @@ use std::fmt;
 
 use md5::{Digest as _, Md5};
 
-/// Digits of a hash.
+/// The number of hexadecimal digits in a hash.
 const DIGITS: usize = 32;
 
-/// The longest text that is taken for a key, in bytes.
+/// Maximum length of a key in bytes.
 pub(super) const KEY_BYTES_MAX: usize = 64;
 
-/// A place on the circle of 2^128, written as 32 upper-case hexadecimal digits.
+/// A position on the circle of 2^128 identifiers, written as 32 upper-case hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Id(u128);
 
 impl Id {
-    /// The MD5 hash of a text.
+    /// Returns the MD5 hash of a text.
     #[must_use]
     pub fn of(text: &str) -> Self {
         Self(u128::from_be_bytes(Md5::digest(text).into()))
     }
 
-    /// The next place clockwise.
+    /// Returns the next identifier clockwise.
     pub(super) fn next(self) -> Self {
         Self(self.0.wrapping_add(1))
     }
 
-    /// Whether it lies clockwise after `from`, and not after `to`. From a place to itself is all of the circle.
+    /// Whether it lies in the clockwise interval `(from, to]`. Equal bounds denote the whole circle.
     pub(super) fn is_within(self, from: Self, to: Self) -> bool {
         let (here, end) = (self.0.wrapping_sub(from.0), to.0.wrapping_sub(from.0));
         end == 0 || (1..=end).contains(&here)
@@ -39,43 +39,43 @@ impl fmt::Display for Id {
     }
 }
 
-/// The key of a value: its hash, as BitDrizzle writes it. Other short texts are keys too, for real nodes take them.
+/// The key of a value: normally its hash in BitDrizzle's format, but BitDrizzle's nodes accept any short text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key(Box<str>);
 
 impl Key {
-    /// The key of this value.
+    /// Returns the key of a value, which is its hash.
     #[must_use]
     pub fn of(value: &str) -> Self {
         Id::of(value).into()
     }
 
-    /// What a person or a program wrote: a hash in lower case is the same as in upper case.
+    /// Parses a key from user input. A hash is converted to upper case.
     ///
-    /// Returns nothing for what cannot travel as a key: it is empty, has more than 64 bytes, or a `|` in it.
+    /// Returns `None` if the key is empty, has more than 64 bytes, or contains a `|`.
     #[must_use]
     pub fn typed(text: &str) -> Option<Self> {
         let key = Self::exact(text.trim())?;
         Some(if key.is_hash() { Self(key.0.to_ascii_uppercase().into()) } else { key })
     }
 
-    /// What another node wrote. Case counts, for it counts for the other nodes that are asked about the same key.
+    /// Parses a key from another node. Its case is preserved, because the other nodes distinguish it.
     pub(super) fn exact(text: &str) -> Option<Self> {
         let fits = !text.is_empty() && text.len() <= KEY_BYTES_MAX && !text.contains('|');
         fits.then(|| Self(text.into()))
     }
 
-    /// Whether this is a whole hash.
+    /// Whether this is a complete hash.
     pub(super) fn is_hash(&self) -> bool {
         self.0.len() == DIGITS && self.0.bytes().all(|byte| byte.is_ascii_hexdigit())
     }
 
-    /// Whether it is the key of this value.
+    /// Whether this is the hash of `value`.
     pub(super) fn is_of(&self, value: &str) -> bool {
         self.0.len() == DIGITS && *self == Self::of(value)
     }
 
-    /// The first place that, as text, is not before the key: the node that has it is the first one from there.
+    /// Returns the first identifier whose text sorts at or after the key. The key's owner is its successor.
     pub(super) fn place(&self) -> Id {
         let mut place = 0;
         for (nth, byte) in self.0.bytes().take(DIGITS).enumerate() {
@@ -85,7 +85,7 @@ impl Key {
                 b'A'..=b'F' => byte - b'A' + 10,
                 ..b'0' => return Id(place),
                 b':'..=b'@' => return Id(place | 10 << shift),
-                // After all hashes that begin like this. What is after all there are begins the circle anew.
+                // The key sorts after all hashes with this prefix. Beyond the last hash, it wraps around to 0.
                 _ => return Id(place.wrapping_add(16 << shift)),
             };
             place |= u128::from(digit) << shift;
@@ -134,7 +134,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whoever compares texts and whoever compares places finds the same node.
+        /// BitDrizzle compares texts, and this implementation compares identifiers.
         #[test]
         fn the_node_of_a_key_is_the_same_by_text_and_by_place(
             ids in proptest::collection::vec(any::<u128>(), 1..8),
@@ -143,7 +143,7 @@ mod tests {
         ) {
             let mut ids: Vec<Id> = ids.into_iter().map(Id).collect();
             ids.sort();
-            // Half of the time it begins as one of the nodes does.
+            // The key shares a prefix of random length with one of the nodes.
             let text = format!("{}{rest}", &ids[0].to_string()[..shared]);
             let Some(key) = Key::exact(&text) else { return Ok(()) };
             let by_text = ids.iter().find(|id| id.to_string().as_str() >= text.as_str()).unwrap_or(&ids[0]);

@@ -15,31 +15,31 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::message::Parsed;
 use rumormill_service::tcp;
 
-/// Connections whose message has not come yet, at most: for a further one, the oldest is closed.
+/// Maximum number of connections that await their message. A further one evicts the oldest.
 const HEARING_MAX: usize = 512;
 
-/// Messages that are answered at once, at most: a further one gets no answer.
+/// Maximum number of messages handled concurrently. A further one gets no response.
 const ANSWERING_MAX: usize = 512;
 
-/// How long a message may take to come.
+/// The timeout for receiving a message.
 const HEAR_WITHIN: Duration = Duration::from_secs(5);
 
-/// When nothing more comes for so long, what may be whole is whole.
+/// After this long without further bytes, a message that may be complete counts as complete.
 pub(super) const SILENCE: Duration = Duration::from_millis(30);
 
-/// How long an answer may take.
+/// The timeout for handling a message.
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 
-/// How long the other side may take to read the answer and close.
+/// The timeout for the client to read the response and close.
 const CLOSE_WITHIN: Duration = Duration::from_secs(2);
 
-/// What is said to whoever sends something that is no message.
+/// The response to an invalid message.
 const UNKNOWN: &str = "CMD NOT FOUND";
 
-/// Connections whose message has not come yet, by the order in which they came.
+/// The connections that await their message, in order of arrival.
 type Hearing = Rc<RefCell<BTreeMap<u64, AbortHandle>>>;
 
-/// Answers messages for as long as it is polled; without an answer, the connection is only closed.
+/// Serves connections for as long as it is polled. If `answer` returns `None`, the connection is simply closed.
 pub(super) async fn serve<T: 'static>(
     listener: TcpListener,
     parse: fn(&[u8]) -> Parsed<T>,
@@ -77,7 +77,7 @@ pub(super) async fn serve<T: 'static>(
     }
 }
 
-/// The message of a connection; nothing when it is none.
+/// Reads a connection's message. Returns `None` if it is invalid.
 async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::Result<Option<T>> {
     let (deadline, mut bytes) = (Instant::now() + HEAR_WITHIN, Vec::with_capacity(1_024));
     loop {
@@ -96,8 +96,8 @@ async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::R
     }
 }
 
-/// Answers in one piece, for BitDrizzle reads once, and lets the other side close first: what it still sends would
-/// otherwise make the system throw the answer away.
+/// Sends the response in one write, because BitDrizzle reads only once. Then waits for the client to close, since
+/// unread input would reset the connection and discard the response.
 async fn say(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
     let said = async {
         stream.write_all(reply.as_bytes()).await?;
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
     use crate::drizzle::message::Message;
 
-    /// A listener that answers with what it understood.
+    /// Starts a listener that responds with the parsed message.
     async fn echo() -> SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();

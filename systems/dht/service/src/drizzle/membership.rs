@@ -14,14 +14,14 @@ use super::message::{Message, UPDATED_SUCC};
 use super::peer::{DONE_WITHIN, PAUSE, Peer};
 use super::ring::Phase;
 
-/// How long keys may take to a newcomer before it is told its place; the rest follows.
+/// The time spent handing keys to a joining node before it is inserted. The remaining keys follow later.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(3);
 
-/// How often something is tried while a neighbor is down or busy.
+/// The number of attempts while a neighbor is down or busy.
 const TRIES: usize = 3;
 
 impl Peer {
-    /// Joins the network of this node; returns the one that comes next on the ring.
+    /// Joins the network through `entry`, and returns the successor.
     pub async fn join(&self, entry: Contact) -> Result<Contact, DrizzleError> {
         let _placing = self.placing.lock().await;
         if !self.ring().is_alone() {
@@ -39,7 +39,7 @@ impl Peer {
         Ok(next)
     }
 
-    /// The neighbors between which this node has its place now.
+    /// Retries until this node has been inserted, and returns its predecessor and successor.
     async fn find_place(&self, entry: &Contact) -> (Contact, Contact) {
         let (me, mut tries) = (self.me(), 0);
         loop {
@@ -49,7 +49,7 @@ impl Peer {
                         return (pred, succ);
                     }
                 }
-                // The ring still counts on who was at this address before. Our own nodes notice; others never do.
+                // The ring still lists an earlier node at this address. Only Rumormill nodes detect that.
                 Ok(_) if tries >= TRIES => {
                     if let Some(neighbors) = self.find_old_place(entry).await {
                         return neighbors;
@@ -62,7 +62,7 @@ impl Peer {
         }
     }
 
-    /// The neighbors of a node that was at this address before and went without a word.
+    /// Finds the neighbors of an earlier node at this address that stopped without leaving.
     async fn find_old_place(&self, entry: &Contact) -> Option<(Contact, Contact)> {
         let me = self.me();
         let (mut pred, mut succ) = (None, None);
@@ -77,11 +77,11 @@ impl Peer {
         pred.zip(succ)
     }
 
-    /// Takes in a node that comes right before this one; returns the one that did so far.
+    /// Inserts `new` as this node's predecessor, and returns the previous one.
     pub async fn insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let me = self.me();
         if new == me {
-            // Somebody mends the ring, and only wants to know: see `rounds.rs`.
+            // A stabilizing node only wants to know the predecessor: see `stabilization.rs`.
             return Some(self.ring().pred().clone());
         }
         if !self.trusts(&new) {
@@ -95,7 +95,7 @@ impl Peer {
                 return self.pass_on(new).await;
             }
             if new != pred {
-                // The keys go first: from the moment on that others know of it, it is asked for them.
+                // Transfer the keys first, because the new node receives reads as soon as others know it.
                 let given = self.hand_over(&new).await;
                 let told =
                     is_alone || self.ask(&pred, &Message::UpdateSucc(new.clone())).await.as_deref() == Ok(UPDATED_SUCC);
@@ -110,14 +110,14 @@ impl Peer {
                     return Some(pred);
                 }
             }
-            // Who was before this one is gone, or has come back without knowing its neighbors.
+            // The predecessor has failed, or has restarted without its neighbors.
             self.round().await;
         }
         None
     }
 
-    /// Another node came between since the newcomer was sent here: that one takes it in. The newcomer believes that it
-    /// comes right before this node, until it is told better.
+    /// Forwards an insertion to the node that has joined in between since the lookup. The joining node takes this node
+    /// for its successor, so it is sent a correction afterwards.
     async fn pass_on(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let succ = self.owner(&new.id.into()).await.ok()?;
         let pred = self.ask_node(&succ, &Message::Insert(new.clone())).await.ok()?;
@@ -129,13 +129,13 @@ impl Peer {
         Some(pred)
     }
 
-    /// Gives a newcomer the values that will be its own; returns those that it has.
+    /// Sends a joining node the values that it will own, and returns those that it acknowledged.
     async fn hand_over(&self, new: &Contact) -> Vec<(Key, Arc<str>)> {
         let keys = self.with(|state| state.keys_of(new.id));
         self.give_all(new, keys, HAND_OVER_WITHIN).await
     }
 
-    /// Leaves the network, when others have what was here.
+    /// Hands off all values, and leaves the network.
     pub async fn leave(&self) -> Result<(), DrizzleError> {
         let _placing = self.placing.lock().await;
         if self.ring().phase != Phase::In {
@@ -155,7 +155,7 @@ impl Peer {
             };
             let _ = timeout(DONE_WITHIN / 2, bringing).await;
             let (pred, succ) = (self.ring().pred().clone(), self.ring().succ().clone());
-            // Who does not answer is gone itself; the others close the ring around both.
+            // If a neighbor does not respond, it has failed, and the others close the ring around both nodes.
             let _ = self.ask(&succ, &Message::UpdatePred(pred.clone())).await;
             let _ = self.ask(&pred, &Message::UpdateSucc(succ.clone())).await;
             *self.entry.borrow_mut() = Some(succ);

@@ -6,42 +6,42 @@
 use super::contact::Contact;
 use super::id::Key;
 
-/// The longest message, in bytes: BitDrizzle reads no more at once.
+/// Maximum size of a message in bytes, which is the size of BitDrizzle's single read.
 pub(super) const MESSAGE_BYTES_MAX: usize = 8_192;
 
-/// The longest value, in bytes: the rest of a message fits beside it, with the longest host.
+/// Maximum size of a value in bytes. The rest of a message still fits, even with the longest host name.
 pub const VALUE_BYTES_MAX: usize = 7_800;
 
-/// The answer to a node that was told who comes before it.
+/// The response to a predecessor update.
 pub(super) const UPDATED_PRED: &str = "UPDATED_PRED_OK";
 
-/// The answer to a node that was told who comes after it.
+/// The response to a successor update.
 pub(super) const UPDATED_SUCC: &str = "UPDATED_SUCC_OK";
 
-/// The answer to who wrote a value.
+/// The response to a successful write.
 pub(super) const WRITTEN: &str = "OK";
 
-/// The answer when a key has no value.
+/// The response to a read of a key without a value.
 pub(super) const MISSING: &str = "failed read";
 
-/// The value of a key that was deleted.
+/// The tombstone: the value of a deleted key.
 pub(super) const DELETED: &str = "0";
 
-/// How far a message has come.
+/// The result of parsing the bytes received so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Parsed<T> {
-    /// It is whole, whatever follows.
+    /// A complete message, whatever follows.
     Whole(T),
-    /// It is whole, unless more follows.
+    /// A complete message, unless more bytes follow.
     Perhaps(T),
-    /// More must follow.
+    /// An incomplete message.
     Part,
-    /// It is none, whatever follows.
+    /// Invalid, whatever follows.
     Wrong,
 }
 
 impl<T> Parsed<T> {
-    /// What the message is when nothing follows.
+    /// Returns the message, given that no more bytes follow.
     pub fn at_end(self) -> Option<T> {
         match self {
             Self::Whole(message) | Self::Perhaps(message) => Some(message),
@@ -49,7 +49,7 @@ impl<T> Parsed<T> {
         }
     }
 
-    /// Whole when `sure`, or perhaps.
+    /// Returns `Whole` if `sure`, and `Perhaps` otherwise.
     pub fn when(sure: bool, message: T) -> Self {
         if sure { Self::Whole(message) } else { Self::Perhaps(message) }
     }
@@ -58,31 +58,30 @@ impl<T> Parsed<T> {
 /// A message to a peer port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Message {
-    /// Who are you?
+    /// Requests the receiver's address.
     FindPeer,
-    /// Who has this key: you, or whom do I ask next?
+    /// Requests the next hop for a key. The owner names itself.
     Lookup(Key),
-    /// This node comes before you from now on; who did so far?
+    /// Inserts a node as the receiver's predecessor. The response names the previous one.
     Insert(Contact),
-    /// This node comes before you from now on.
+    /// Sets the receiver's predecessor.
     UpdatePred(Contact),
-    /// This node comes after you from now on.
+    /// Sets the receiver's successor.
     UpdateSucc(Contact),
-    /// Keep this value.
+    /// Stores a value.
     Write {
-        /// Its key.
         key: Key,
-        /// The value; `0` under a key that is not its own deletes.
+        /// The value. `0` deletes, except under its own hash.
         value: String,
-        /// Only keep it: whoever sends it sees to the other copies. BitDrizzle does not look at what says so.
+        /// Whether the receiver must not replicate it, because the sender does. BitDrizzle ignores this marker.
         only_keep: bool,
     },
-    /// Which value do you have for this key?
+    /// Requests the receiver's value for a key.
     Read(Key),
 }
 
 impl Message {
-    /// As it travels from this node.
+    /// Encodes the message as sent by `from`.
     pub fn text(&self, from: &Contact) -> String {
         let Contact { host, port, .. } = from;
         let named = |verb, node: &Contact| format!("{verb}|{}|{}|{}", node.id, node.host, node.port);
@@ -93,7 +92,7 @@ impl Message {
             Self::UpdatePred(node) => named("UPDATE_PRED", node),
             Self::UpdateSucc(node) => named("UPDATE_SUCC", node),
             Self::Write { key, value, only_keep } => {
-                // Nobody answers to the port of who writes; nobody has port 0.
+                // The writer's port is otherwise unused, and no node has port 0, so 0 can serve as the marker.
                 let port = if *only_keep { 0 } else { *port };
                 format!("WRITE_DATA|{key}|{value}|{host}|{port}")
             }
@@ -101,7 +100,7 @@ impl Message {
         }
     }
 
-    /// Whether this is all of an answer to it. Others may be too, when nothing more comes.
+    /// Whether `answer` is certainly a complete response. Other text counts as complete once no more bytes arrive.
     pub fn is_answered(&self, answer: &str) -> bool {
         match self {
             Self::FindPeer => false,
@@ -115,7 +114,7 @@ impl Message {
         }
     }
 
-    /// What has arrived at a peer port so far.
+    /// Parses the bytes received so far on a peer port.
     pub fn parse(bytes: &[u8]) -> Parsed<Self> {
         let text = match text(bytes) {
             Ok(text) => text,
@@ -143,7 +142,7 @@ impl Message {
 
 const VERBS: [&str; 7] = ["FIND_PEER", "LOOKUP", "INSERT", "UPDATE_PRED", "UPDATE_SUCC", "WRITE_DATA", "READ_DATA"];
 
-/// Bytes as text, when they are; a character may still be on its way.
+/// Decodes UTF-8. A truncated last character means that the message is incomplete.
 pub(super) fn text<T>(bytes: &[u8]) -> Result<&str, Parsed<T>> {
     if bytes.len() > MESSAGE_BYTES_MAX {
         return Err(Parsed::Wrong);
@@ -151,7 +150,7 @@ pub(super) fn text<T>(bytes: &[u8]) -> Result<&str, Parsed<T>> {
     std::str::from_utf8(bytes).map_err(|error| if error.error_len().is_none() { Parsed::Part } else { Parsed::Wrong })
 }
 
-/// `key|host|port`: who asks does not matter.
+/// Parses `key|host|port`, and ignores the sender's address.
 fn about_a_key(rest: &str, make: fn(Key) -> Message) -> Parsed<Message> {
     let mut fields = rest.split('|');
     let [key, host, port] = [(); 3].map(|()| fields.next());
@@ -162,7 +161,7 @@ fn about_a_key(rest: &str, make: fn(Key) -> Message) -> Parsed<Message> {
     }
 }
 
-/// `hash|host|port`.
+/// Parses `hash|host|port`.
 fn about_a_node(rest: &str, make: fn(Contact) -> Message) -> Parsed<Message> {
     let fields: Vec<&str> = rest.splitn(4, '|').collect();
     match fields[..] {
@@ -175,7 +174,7 @@ fn about_a_node(rest: &str, make: fn(Contact) -> Message) -> Parsed<Message> {
     }
 }
 
-/// `key|value|host|port`, read from both ends: the value may have any character in it.
+/// Parses `key|value|host|port` from both ends, because the value may contain any character.
 fn write(rest: &str) -> Parsed<Message> {
     let Some((key, rest)) = rest.split_once('|') else { return Parsed::Part };
     let Some(key) = Key::exact(key) else { return Parsed::Wrong };
@@ -224,7 +223,7 @@ mod tests {
             prop_assert_eq!(Message::parse(text.as_bytes()).at_end(), Some(message));
         }
 
-        /// In whatever pieces it comes: no beginning is taken for another whole message, or refused.
+        /// No prefix of a message is rejected, or taken for a different complete message.
         #[test]
         fn a_beginning_is_never_taken_for_all(message in message(), from in node()) {
             let text = message.text(&from);

@@ -17,28 +17,28 @@ use super::state::State;
 use super::values::Found;
 use super::{handlers, listener};
 
-/// Nodes that BitDrizzle looks for on one machine, in as many ports.
+/// The number of consecutive ports that BitDrizzle scans on a machine.
 const PORTS: u16 = 24;
 
-/// How far a node's local port is from its peer port, as BitDrizzle has it.
+/// The offset of the local port from the peer port, as in BitDrizzle.
 const LOCAL_PORT_AFTER: u16 = 10_000;
 
-/// How a node is started.
+/// A node's settings.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Where other nodes reach it; the port decides its place on the ring. Port 0 takes a free one.
+    /// The address for other nodes, which determines the node's identifier. Port 0 selects a free port.
     pub listen: SocketAddr,
-    /// Where programs on this machine reach it.
+    /// The address for local clients.
     pub local: SocketAddr,
-    /// The ports in which it looks for a network.
+    /// The ports scanned to discover a network.
     pub scan: RangeInclusive<u16>,
-    /// About how many bytes of values it keeps; further ones are refused.
+    /// The approximate storage limit in bytes. Writes beyond it are refused.
     pub bytes_max: usize,
 }
 
 impl Settings {
-    /// The usual settings of a node that listens here: its local port is 10,000 further and for this machine only, and
-    /// networks are looked for in the 24 ports with which its thousand begins.
+    /// Returns the defaults for a listen address. The local port is 10,000 higher and on loopback, and discovery scans
+    /// 24 ports, starting at the listen port rounded down to a multiple of 1,000.
     #[must_use]
     pub fn new(listen: SocketAddr) -> Self {
         let loopback: IpAddr = if listen.is_ipv4() { [127, 0, 0, 1].into() } else { [0, 0, 0, 0, 0, 0, 0, 1].into() };
@@ -50,10 +50,10 @@ impl Settings {
     }
 }
 
-/// A node of a BitDrizzle network: its own, or one that it joined.
+/// A node of a BitDrizzle network.
 ///
-/// The wire has no authentication: whoever reaches the peer port can read and write everything, and take the ring
-/// apart. A node that listens on loopback has to do with nodes on loopback only.
+/// The protocol has no authentication: any client that reaches the peer port can read and write everything, and
+/// break the ring. A node that listens on loopback talks only to nodes on loopback.
 pub struct Node {
     pub(super) peer: Rc<Peer>,
     address: SocketAddr,
@@ -62,10 +62,10 @@ pub struct Node {
 }
 
 impl Node {
-    /// Starts a node, which is a network of its own. Must run within a [`LocalSet`](tokio::task::LocalSet).
+    /// Starts a node as a network of one. Must run within a [`LocalSet`](tokio::task::LocalSet).
     ///
     /// # Errors
-    /// When an address cannot be listened on, or is none by which others could reach the node.
+    /// If an address cannot be bound, or the listen address is a wildcard.
     pub async fn start(settings: Settings) -> Result<Self, DrizzleError> {
         if settings.listen.ip().is_unspecified() {
             return Err(DrizzleError::Anywhere(settings.listen));
@@ -87,66 +87,66 @@ impl Node {
         Ok(Self { peer, address, local, tasks })
     }
 
-    /// The node itself.
+    /// Returns this node's contact.
     #[must_use]
     pub fn me(&self) -> Contact {
         self.peer.me()
     }
 
-    /// Where other nodes reach it.
+    /// Returns the address for other nodes.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Where programs on this machine reach it, BitDrizzle's command line among them.
+    /// Returns the address for local clients, such as BitDrizzle's command line.
     #[must_use]
     pub fn local(&self) -> SocketAddr {
         self.local
     }
 
-    /// The nodes before and after this one; the node itself when it is alone.
+    /// Returns the predecessor and successor. A lone node is both.
     #[must_use]
     pub fn neighbors(&self) -> (Contact, Contact) {
         let ring = self.peer.ring();
         (ring.pred().clone(), ring.succ().clone())
     }
 
-    /// How many values are on their way to nodes that should have them too. At 0, all that lies here lies twice.
+    /// Returns the number of values that await replication. At 0, every local value has a second copy.
     #[must_use]
     pub fn owes(&self) -> usize {
         self.peer.with(|state| state.owes())
     }
 
-    /// Joins the network of the node at this address; returns the node that comes next on the ring.
+    /// Joins the network of the node at this address, and returns the successor.
     ///
     /// # Errors
-    /// When nobody answers there, the node is in a network already, or is not taken in within ten seconds.
+    /// If no node responds there, this node is already in a network, or the join takes more than ten seconds.
     pub async fn join(&self, host: &str, port: u16) -> Result<Contact, DrizzleError> {
         let entry = self.peer.find_at(&Contact::new(host, port)).await;
         self.peer.join(entry.ok_or_else(|| DrizzleError::NoNetwork(format!("{host}:{port}")))?).await
     }
 
-    /// Leaves the network; others get what lay here.
+    /// Hands off all values, and leaves the network.
     ///
     /// # Errors
-    /// When the node is in none, or others could not be given everything.
+    /// If the node is in no network, or some values could not be handed off.
     pub async fn leave(&self) -> Result<(), DrizzleError> {
         self.peer.leave().await
     }
 
-    /// The node that has this key.
+    /// Returns the owner of a key.
     ///
     /// # Errors
-    /// When nobody answers for it within ten seconds.
+    /// If no owner responds within ten seconds.
     pub async fn lookup(&self, key: &Key) -> Result<Contact, DrizzleError> {
         self.peer.owner(key).await
     }
 
-    /// Writes a value of at most [`VALUE_BYTES_MAX`](super::VALUE_BYTES_MAX) bytes; returns its key.
+    /// Writes a value of at most [`VALUE_BYTES_MAX`](super::VALUE_BYTES_MAX) bytes, and returns its key.
     ///
     /// # Errors
-    /// When it is longer, there is no room for it, or nobody answers for its key within ten seconds.
+    /// If the value is too long, the owner has no room for it, or no owner responds within ten seconds.
     pub async fn write(&self, value: &str) -> Result<Key, DrizzleError> {
         let key = Key::of(value);
         self.peer.write(&key, value).await.map(|()| key)
@@ -155,29 +155,29 @@ impl Node {
     /// Reads the value of a key.
     ///
     /// # Errors
-    /// When nobody answers for it within ten seconds.
+    /// If no owner responds within ten seconds.
     pub async fn read(&self, key: &Key) -> Result<Found, DrizzleError> {
         self.peer.read(key).await
     }
 
-    /// Deletes the value of a key; returns the node that had it.
+    /// Deletes the value of a key, and returns the key's owner.
     ///
     /// # Errors
-    /// When nobody answers for it within ten seconds.
+    /// If no owner responds within ten seconds.
     pub async fn delete(&self, key: &Key) -> Result<Contact, DrizzleError> {
         self.peer.delete(key).await
     }
 
-    /// How many nodes the network has, this one included.
+    /// Counts the network's nodes, including this one.
     ///
     /// # Errors
-    /// When the node is in none, or one does not answer and the ring cannot be closed around it within ten seconds.
+    /// If the node is in no network, or the ring cannot be repaired around an unresponsive node within ten seconds.
     pub async fn size(&self) -> Result<usize, DrizzleError> {
         self.peer.size().await
     }
 }
 
-/// Without a word to the others: they find out. Who wants to go in good order leaves first.
+/// Stops the node without notice, like a crash. For a graceful exit, call `leave` first.
 impl Drop for Node {
     fn drop(&mut self) {
         self.tasks.iter().for_each(JoinHandle::abort);

@@ -16,35 +16,35 @@ use super::message::Message;
 use super::ring::{MEMBERS_MAX, Phase, Ring};
 use super::state::State;
 
-/// How long another node may take to answer.
+/// The timeout of a request to another node.
 const ASK_WITHIN: Duration = Duration::from_secs(2);
 
-/// How long it may take to take a newcomer in: it hands keys over first.
+/// The timeout of an insertion, which includes a transfer of keys.
 const INSERT_WITHIN: Duration = Duration::from_secs(8);
 
-/// How long anything may take that a person asked for, whoever is down.
+/// The timeout of a whole client operation, whichever nodes are down.
 pub(super) const DONE_WITHIN: Duration = Duration::from_secs(10);
 
-/// The pause before something is tried again.
+/// The delay before a retry.
 pub(super) const PAUSE: Duration = Duration::from_millis(100);
 
-/// How long others wait for a node that is just joining.
+/// How long a request waits for this node's join to complete.
 const PLACED_WITHIN: Duration = Duration::from_millis(300);
 
-/// A node, shared by its listeners and its rounds; all of them run on one thread.
+/// A node's state, shared by its listeners and its stabilization task, which all run on one thread.
 pub(super) struct Peer {
     state: RefCell<State>,
-    /// Held while the place of this node or of one before it changes.
+    /// Held while this node joins, leaves or inserts a predecessor.
     pub placing: Mutex<()>,
-    /// Told when the ring may not be as it should, or when there is something to bring.
+    /// Wakes stabilization when the ring may be broken, or values await replication.
     pub doubt: Notify,
-    /// Told when the node has joined.
+    /// Notified when the node has joined.
     placed: Notify,
-    /// The node by which to join, once one was found.
+    /// The node to join through, once one was found.
     pub entry: RefCell<Option<Contact>>,
-    /// Nodes that did not answer when they were to keep a value with a `|`: those of BitDrizzle cannot.
+    /// The nodes that did not respond to a write of a value with a `|`, which BitDrizzle's nodes cannot store.
     without_bars: RefCell<BTreeSet<Id>>,
-    /// The ports in which networks are looked for.
+    /// The ports scanned to discover a network.
     pub scan: RangeInclusive<u16>,
 }
 
@@ -63,19 +63,19 @@ impl Peer {
         Ref::map(self.state.borrow(), State::ring)
     }
 
-    /// Looks at what the node knows, or changes it, all at once.
+    /// Reads or changes the state atomically.
     pub fn with<T>(&self, look: impl FnOnce(&mut State) -> T) -> T {
         look(&mut self.state.borrow_mut())
     }
 
-    /// Changes the node's place; what others should have now is brought to them soon.
+    /// Changes the routing state, and wakes stabilization to replicate the affected values.
     pub fn change(&self, change: impl FnOnce(&mut Ring)) {
         self.with(|state| state.change(change));
         self.placed.notify_waiters();
         self.doubt.notify_one();
     }
 
-    /// Whether the node takes part; while it joins, that takes a moment to know.
+    /// Whether the node is a member. During a join, waits briefly for the outcome.
     pub async fn is_in(&self) -> bool {
         if self.ring().phase == Phase::Joining {
             let _ = timeout(PLACED_WITHIN, async {
@@ -88,13 +88,13 @@ impl Peer {
         matches!(self.ring().phase, Phase::In | Phase::Leaving)
     }
 
-    /// Whether this node has to do with that one: nobody from elsewhere can have a node that is only for this machine
-    /// connect to others.
+    /// Whether this node may contact `node`. A node on loopback contacts only others on loopback, so that no message can
+    /// make it connect to another host.
     pub fn trusts(&self, node: &Contact) -> bool {
         node.is_loopback() || !self.ring().me.is_loopback()
     }
 
-    /// Sends a message to another node, and returns its answer.
+    /// Sends a message to another node, and returns its response.
     pub async fn ask(&self, to: &Contact, message: &Message) -> Result<String, ExchangeError> {
         if !self.trusts(to) {
             return Err(ExchangeError::Gone);
@@ -118,22 +118,22 @@ impl Peer {
         answer
     }
 
-    /// Whether this value cannot be kept by that node, as far as is known.
+    /// Whether `node` is known to be unable to store this value, because it contains a `|`.
     pub fn lacks_bars(&self, node: &Contact, value: &str) -> bool {
         value.contains('|') && self.without_bars.borrow().contains(&node.id)
     }
 
-    /// Asks another node something that is answered by naming a node.
+    /// Sends a request whose response names a node.
     pub async fn ask_node(&self, to: &Contact, message: &Message) -> Result<Contact, ExchangeError> {
         let answer = self.ask(to, message).await?;
         Contact::answered(&answer).filter(|node| self.trusts(node)).ok_or(ExchangeError::Silent)
     }
 
-    /// The node that has this key, asked for from here; a step at a time, as everybody does on this wire.
+    /// Finds a key's owner by an iterative lookup, the only kind in this protocol. Retries until the timeout.
     pub async fn owner(&self, key: &Key) -> Result<Contact, DrizzleError> {
         let found = async {
             loop {
-                // Before it joins, a node asks the one by which it will.
+                // Before it has joined, the node starts at its entry point.
                 let entry = self.entry.borrow().clone().filter(|_| self.ring().is_alone());
                 match self.owner_from(entry.unwrap_or_else(|| self.me()), key).await {
                     Ok(owner) => return owner,
@@ -147,7 +147,7 @@ impl Peer {
         timeout(DONE_WITHIN, found).await.map_err(|_| DrizzleError::Unanswered(key.clone()))
     }
 
-    /// The node that has this key, beginning with that one: asked is who is named, until one names itself.
+    /// Follows the next hops from `start` until a node names itself as the key's owner.
     pub async fn owner_from(&self, start: Contact, key: &Key) -> Result<Contact, ExchangeError> {
         let (me, mut at) = (self.me(), start);
         for _ in 0..MEMBERS_MAX {

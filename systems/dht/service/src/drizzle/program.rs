@@ -9,13 +9,13 @@ use super::id::Key;
 use super::message::{MISSING, WRITTEN};
 use super::values::Found;
 
-/// The longest value that a local port of BitDrizzle takes, in bytes: it reads 2,048 at once, and cuts off the rest.
+/// Maximum size of a value on BitDrizzle's local port, which reads 2,048 bytes once and discards the rest.
 pub const PIECE_BYTES_MAX: usize = 2_004;
 
-/// How long a node may take to answer. Ours always do sooner; those of BitDrizzle may never do.
+/// The response timeout. Rumormill nodes always respond sooner, but BitDrizzle's may never respond.
 const ANSWER_WITHIN: Duration = Duration::from_secs(20);
 
-/// A text in pieces of at most [`PIECE_BYTES_MAX`] bytes, cut between characters. An empty text is one piece.
+/// Splits a text at character boundaries into pieces of at most [`PIECE_BYTES_MAX`] bytes. An empty text is one piece.
 pub fn pieces(text: &str) -> impl Iterator<Item = &str> {
     let (mut rest, mut is_first) = (text, true);
     std::iter::from_fn(move || {
@@ -29,16 +29,16 @@ pub fn pieces(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The local port of a node, ours or one of BitDrizzle.
+/// The local port of a Rumormill or BitDrizzle node.
 #[derive(Clone, Copy, Debug)]
 pub struct LocalPort(pub SocketAddr);
 
 impl LocalPort {
-    /// Writes a text in pieces; returns their keys.
+    /// Writes a text in pieces, and returns their keys.
     ///
     /// # Errors
-    /// When the node does not answer, or does not have a piece afterwards as it was: BitDrizzle says that it has
-    /// written whatever it was sent, and ends a value at its first `|`.
+    /// If the node does not respond, or a piece does not read back unchanged: BitDrizzle acknowledges every write, but
+    /// truncates a value at its first `|`.
     pub async fn write(&self, text: &str) -> Result<Vec<Key>, DrizzleError> {
         let mut keys = Vec::new();
         for piece in pieces(text) {
@@ -55,10 +55,10 @@ impl LocalPort {
         Ok(keys)
     }
 
-    /// Reads a text again that was written in pieces.
+    /// Reads and concatenates the pieces of a text.
     ///
     /// # Errors
-    /// When the node does not answer, or a piece is not there.
+    /// If the node does not respond, or a piece is missing.
     pub async fn read(&self, keys: &[Key]) -> Result<String, DrizzleError> {
         let mut text = String::new();
         for key in keys {

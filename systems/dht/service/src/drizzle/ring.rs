@@ -3,35 +3,33 @@
 use super::contact::Contact;
 use super::id::{Id, Key};
 
-/// Nodes that are remembered, at most; further ones are not, and lookups that could use them take more steps.
+/// Maximum number of known members. Further ones are ignored, so some lookups take more hops.
 pub(super) const MEMBERS_MAX: usize = 1_024;
 
-/// Whether a node takes part.
+/// A node's membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// It does, if only by itself.
+    /// A member, possibly of a ring of one.
     In,
-    /// It is about to.
     Joining,
-    /// It still does, but not for long.
+    /// Still a member, while it hands off its values.
     Leaving,
-    /// It has left.
     Out,
 }
 
-/// A node's place on the ring. Without a network, the node itself is before and after itself.
+/// A node's routing state. A lone node is its own predecessor and successor.
 #[derive(Clone, Debug)]
 pub(super) struct Ring {
     pub me: Contact,
     pub phase: Phase,
     pred: Contact,
     succ: Contact,
-    /// All others that are known, clockwise from this node.
+    /// All other known members, clockwise from this node.
     members: Vec<Contact>,
 }
 
 impl Ring {
-    /// A ring of this node alone.
+    /// Creates a ring of one.
     pub fn new(me: Contact) -> Self {
         Self { pred: me.clone(), succ: me.clone(), me, phase: Phase::In, members: Vec::new() }
     }
@@ -44,18 +42,17 @@ impl Ring {
         &self.succ
     }
 
-    /// Whether there is nobody else.
     pub fn is_alone(&self) -> bool {
         self.succ == self.me && self.pred == self.me
     }
 
-    /// Whether the keys of this place are this node's.
+    /// Whether this node owns an identifier.
     pub fn owns(&self, place: Id) -> bool {
         place.is_within(self.pred.id, self.me.id)
     }
 
-    /// Whom to ask next about this key: this node when it has the key itself, or else the last known node before the
-    /// key, for that one knows exactly what comes after it.
+    /// Returns the next hop for a key: this node if it is the owner, or else the closest known node before the key,
+    /// which knows its own successor exactly.
     pub fn toward(&self, key: &Key) -> &Contact {
         let place = key.place();
         if self.owns(place) {
@@ -65,15 +62,15 @@ impl Ring {
         before.next().unwrap_or(&self.succ)
     }
 
-    /// Whom another node should ask next. BitDrizzle counts nodes by looking up the hash of one, a step for each: such
-    /// a lookup may skip nobody.
+    /// Returns the next hop for another node's lookup. BitDrizzle counts nodes by the hops of a lookup of a node's
+    /// identifier, so such a lookup must not skip any.
     pub fn answer(&self, key: &Key) -> &Contact {
         let place = key.place();
         let is_node = place == self.me.id || self.members.iter().any(|node| node.id == place);
         if is_node && !self.owns(place) { &self.succ } else { self.toward(key) }
     }
 
-    /// The node has its place between these. What others told it in the meantime is newer.
+    /// Completes a join between these neighbors. Updates received in the meantime are newer, and are kept.
     pub fn join(&mut self, pred: Contact, succ: Contact) {
         self.phase = Phase::In;
         if self.succ == self.me {
@@ -84,17 +81,16 @@ impl Ring {
         }
     }
 
-    /// All others that are known.
     pub fn known(&self) -> &[Contact] {
         &self.members
     }
 
-    /// How many others are known.
+    /// Returns the number of other known members.
     pub fn members(&self) -> usize {
         self.members.len()
     }
 
-    /// Another node comes before this one from now on.
+    /// Sets the predecessor, and forgets the members between it and this node.
     pub fn set_pred(&mut self, node: Contact) {
         let (from, me) = (node.id, self.me.id);
         self.members.retain(|other| other.id == from || !other.id.is_within(from, me));
@@ -102,7 +98,7 @@ impl Ring {
         self.pred = node;
     }
 
-    /// Another node comes after this one from now on.
+    /// Sets the successor, and forgets the members between this node and it.
     pub fn set_succ(&mut self, node: Contact) {
         let (me, to) = (self.me.id, node.id);
         self.members.retain(|other| other.id == to || !other.id.is_within(me, to));
@@ -110,28 +106,28 @@ impl Ring {
         self.succ = node;
     }
 
-    /// The whole ring is this: all others, clockwise.
+    /// Replaces the other members with the result of a traversal, in clockwise order.
     pub fn set_members(&mut self, members: Vec<Contact>) {
         self.members = members;
         let (pred, succ) = (self.pred.clone(), self.succ.clone());
-        // What was heard since they were asked is newer.
+        // The neighbors may have changed since the traversal.
         self.meet(&succ);
         self.meet(&pred);
     }
 
-    /// The first other node after this place that is known; this node itself when there is none before it.
+    /// Returns the first known node after an identifier, which may be this node.
     pub fn after(&self, place: Id) -> &Contact {
         let found = self.members.iter().find(|node| node.id != place && node.id.is_within(place, self.me.id));
         found.unwrap_or(&self.me)
     }
 
-    /// The node before the one before this one, when all are known.
+    /// Returns the predecessor's predecessor, if it is known.
     pub fn second_pred(&self) -> Option<&Contact> {
         let [.., second, last] = &self.members[..] else { return None };
         (*last == self.pred).then_some(second)
     }
 
-    /// Another node does not answer: nobody is sent to it.
+    /// Stops routing to an unresponsive node, unless it is a neighbor.
     pub fn forget(&mut self, node: &Contact) {
         if *node != self.succ && *node != self.pred {
             self.members.retain(|other| other != node);
@@ -152,7 +148,7 @@ impl Ring {
 mod tests {
     use super::*;
 
-    /// A ring of this many nodes, as each of them sees it.
+    /// Returns each node's view of a ring of `count` nodes.
     fn rings(count: u16) -> Vec<Ring> {
         let mut nodes: Vec<Contact> = (0..count).map(|nth| Contact::new("127.0.0.1", 40_000 + nth)).collect();
         nodes.sort_by_key(|node| node.id);
@@ -169,7 +165,7 @@ mod tests {
         rings.collect()
     }
 
-    /// The nodes that are asked until one has the key itself, as BitDrizzle does it.
+    /// Returns the hops of a lookup, as BitDrizzle follows them.
     fn path(rings: &[Ring], from: &Contact, key: &Key) -> Vec<Contact> {
         let mut path = vec![from.clone()];
         while path.len() <= rings.len() {

@@ -15,16 +15,16 @@ use super::message::{Message, UPDATED_PRED, UPDATED_SUCC};
 use super::peer::{PAUSE, Peer};
 use super::ring::{MEMBERS_MAX, Phase, Ring};
 
-/// The pause between rounds. In a large ring it is longer, so that nobody is asked more often for there being more.
+/// The pause between rounds. It grows with the ring, so that each node's request rate stays constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
-/// So many nodes are asked in each [`ROUND_PAUSE`].
+/// The number of members that add one [`ROUND_PAUSE`] to the pause.
 const NODES_A_PAUSE: usize = 8;
 
-/// How long values are brought to where they belong before the next round; a node that hangs may hold them up.
+/// The time limit for replication after a round, which a hanging node could otherwise hold up.
 const BRING_WITHIN: Duration = Duration::from_secs(5);
 
-/// A node that does not answer so many times, with pauses between, is gone.
+/// A node that misses this many attempts, with pauses between them, is presumed dead.
 const TRIES: usize = 3;
 
 impl Peer {
@@ -38,24 +38,24 @@ impl Peer {
                 let known = self.ring().known().to_vec();
                 self.round().await;
                 let _ = timeout(BRING_WITHIN, self.bring_all()).await;
-                // On a busy machine, others may have been silent for so long that they were taken for dead.
+                // On a busy machine, all the others may have been wrongly presumed dead.
                 lost = if self.ring().is_alone() { known.into() } else { VecDeque::new() };
             } else if self.ring().phase == Phase::In {
                 self.look_for(&mut lost).await;
             }
-            // However much there is to doubt, others have a break.
+            // Limit the rate of rounds, however often they are triggered.
             sleep(PAUSE).await;
         }
     }
 
-    /// A node that has lost all others asks one of them whether it is there after all, and joins it again.
+    /// After losing all other members, probes one of them in turn, and rejoins through it if it responds.
     pub async fn look_for(&self, lost: &mut VecDeque<Contact>) {
         let Some(node) = lost.pop_front() else { return };
         lost.push_back(node.clone());
         if self.ask_node(&node, &Message::Lookup(node.id.next().into())).await.is_err() {
             return;
         }
-        // Of two that look for each other, one is to find the other.
+        // If two nodes probe each other, the higher one waits, so that only one of them joins.
         if self.me().id > node.id {
             sleep(PAUSE * 10).await;
         }
@@ -65,11 +65,11 @@ impl Peer {
         }
     }
 
-    /// Goes around the ring once, and closes it where nodes are gone. Returns all others, clockwise, unless something
-    /// was not as it should be and could not be mended.
+    /// Traverses the ring once, and closes the gaps that failed nodes left. Returns the other members in clockwise
+    /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // Who comes after the last one: as it says itself, and as it should be.
+        // `told` is the successor that `last` reports, and `at` the one that it should have.
         let mut told = self.ring().succ().clone();
         let mut at = told.clone();
         while at != me && at.id.is_within(last.id, me.id) {
@@ -81,11 +81,11 @@ impl Peer {
                 at = self.after_gone(&at).await;
                 continue;
             };
-            // Between two neighbors there must be no keys that both deny to have.
+            // The successor must own every key after its predecessor, or some keys have no owner.
             if at != told || !self.has(&at, last.id.next()).await {
                 let now = self.succ_of(&last).await?;
                 if now != told {
-                    // Somebody came or left, and nothing is wrong.
+                    // A node joined or left meanwhile, and the ring is intact.
                     (told, at) = (now.clone(), now);
                     continue;
                 }
@@ -109,14 +109,15 @@ impl Peer {
         Some(others)
     }
 
-    /// A node between these two that only the later one knows.
+    /// Returns a live node between these two that only `after` knows.
     async fn between(&self, before: &Contact, after: &Contact) -> Option<Contact> {
         let node = self.pred_of(after).await?;
         let is_between = node != *after && node != *before && node.id.is_within(before.id, after.id);
         (is_between && self.next_of(&node).await.is_some()).then_some(node)
     }
 
-    /// The first node after one that is gone. Those that came since the last round are known to the one after them only.
+    /// Finds the first node after a failed one. Nodes that joined since the last round are known only to their
+    /// successors.
     async fn after_gone(&self, gone: &Contact) -> Contact {
         let (me, mut node) = (self.me(), self.ring().after(gone.id).clone());
         for _ in 0..MEMBERS_MAX {
@@ -135,8 +136,8 @@ impl Peer {
         node
     }
 
-    /// The node before that one. A node of BitDrizzle tells this only to one that is to come between: so it is asked to
-    /// take in itself, and is then told again what it had known.
+    /// Returns a node's predecessor. BitDrizzle reveals it only in response to an insertion, so this asks the node to
+    /// insert itself, and then restores its predecessor.
     async fn pred_of(&self, node: &Contact) -> Option<Contact> {
         let pred = self.ask_node(node, &Message::Insert(node.clone())).await.ok()?;
         for _ in 0..TRIES {
@@ -147,13 +148,13 @@ impl Peer {
         None
     }
 
-    /// Ends a round: the last node and this one must be neighbors. `told` is who comes next, as the last one says.
+    /// Ends a round by linking the last node to this one. `told` is the successor that the last node reported.
     async fn close(&self, last: Contact, told: Contact) -> bool {
         let (me, pred) = (self.me(), self.ring().pred().clone());
         if pred == last && told == me {
             return true;
         }
-        // Somebody who came or left in the meantime is no reason to change anything.
+        // A concurrent join or leave needs no repair, so check again after a pause.
         sleep(PAUSE).await;
         if *self.ring().pred() != pred || self.succ_of(&last).await != Some(told) {
             return false;
@@ -164,12 +165,12 @@ impl Peer {
         self.link(&last, &me).await
     }
 
-    /// The node after that one, or after this one.
+    /// Returns the successor of a node, which may be this one.
     async fn succ_of(&self, node: &Contact) -> Option<Contact> {
         if *node == self.me() { Some(self.ring().succ().clone()) } else { self.next_of(node).await }
     }
 
-    /// The node after that one, as it says itself; nothing when it is gone, or has lost its place.
+    /// Asks another node for its successor. Returns `None` if it has failed or has lost its neighbors.
     async fn next_of(&self, node: &Contact) -> Option<Contact> {
         for nth in 0..TRIES {
             if nth > 0 {
@@ -183,7 +184,7 @@ impl Peer {
         None
     }
 
-    /// Whether a node has the keys of this place, or will in a moment.
+    /// Whether a node claims to own an identifier, within a few attempts.
     async fn has(&self, node: &Contact, place: Id) -> bool {
         for nth in 0..TRIES {
             if nth > 0 {
@@ -196,7 +197,7 @@ impl Peer {
         false
     }
 
-    /// Makes two nodes neighbors. The later one is told first: should it not hear, the next round finds the same gap.
+    /// Makes two nodes neighbors. `after` is updated first: if that fails, the next round finds the same gap.
     async fn link(&self, before: &Contact, after: &Contact) -> bool {
         self.set_pred_of(after, before).await && self.set_succ_of(before, after).await
     }
@@ -217,7 +218,7 @@ impl Peer {
         self.mend(|ring| ring.set_succ(succ.clone()))
     }
 
-    /// Changes this node's own place, unless it is just leaving it.
+    /// Changes this node's own neighbors, unless it is joining or leaving.
     fn mend(&self, change: impl FnOnce(&mut Ring)) -> bool {
         let is_in = self.ring().phase == Phase::In;
         if is_in {

@@ -7,30 +7,30 @@ use super::contact::Contact;
 use super::id::{Id, Key};
 use super::ring::{Phase, Ring};
 
-/// What a value costs beside its bytes and those of its key, roughly.
+/// The approximate overhead of an entry in bytes.
 const ENTRY_BYTES: usize = 128;
 
-/// There is no room for a value.
+/// The storage limit has been reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Full;
 
-/// A node's place and its values.
+/// A node's routing state and values.
 ///
-/// Each value lies with the node that owns its key, and a copy with the next node. Whenever the ring changes, keys of
-/// which that is no longer so are owed: the node brings them to where they belong.
+/// Each value is stored on its key's owner and on the owner's successor. When a change of the ring breaks this, the
+/// key is marked as `owed` until the node has replicated it.
 #[derive(Debug)]
 pub(super) struct State {
     ring: Ring,
     values: BTreeMap<Key, Arc<str>>,
     owed: BTreeSet<Key>,
-    /// Keys that had nothing to do here any more when the last round ended.
+    /// The keys that this node was no longer responsible for at the end of the last round.
     spare: BTreeSet<Key>,
     bytes: usize,
     bytes_max: usize,
 }
 
 impl State {
-    /// A node by itself, which keeps values of about this many bytes.
+    /// Creates a lone node that stores about `bytes_max` bytes.
     pub fn new(me: Contact, bytes_max: usize) -> Self {
         let (owed, spare) = (BTreeSet::new(), BTreeSet::new());
         Self { ring: Ring::new(me), values: BTreeMap::new(), owed, spare, bytes: 0, bytes_max }
@@ -40,7 +40,7 @@ impl State {
         &self.ring
     }
 
-    /// Changes the place, and finds out which values others should now have.
+    /// Changes the routing state, and marks the keys whose replicas have changed.
     pub fn change(&mut self, change: impl FnOnce(&mut Ring)) {
         let (me, pred, succ) = (self.ring.me.id, self.ring.pred().id, self.ring.succ().id);
         change(&mut self.ring);
@@ -59,12 +59,11 @@ impl State {
         self.owed.extend(moved.cloned());
     }
 
-    /// Another node does not answer.
     pub fn forget(&mut self, node: &Contact) {
         self.ring.forget(node);
     }
 
-    /// Keeps a value. The last one to be written under a key counts.
+    /// Stores a value. The last write wins.
     pub fn put(&mut self, key: Key, value: &str) -> Result<(), Full> {
         let cost = |key: &Key, value: &str| key.to_string().len() + value.len() + ENTRY_BYTES;
         let before = self.values.get(&key).map_or(0, |value| cost(&key, value));
@@ -78,48 +77,46 @@ impl State {
         Ok(())
     }
 
-    /// The value of a key.
     pub fn get(&self, key: &Key) -> Option<Arc<str>> {
         self.values.get(key).cloned()
     }
 
-    /// All values, in the order of their keys.
+    /// Returns all values in key order.
     pub fn values(&self) -> impl Iterator<Item = (&Key, &str)> {
         self.values.iter().map(|(key, value)| (key, &**value))
     }
 
-    /// Another node should have this value too.
+    /// Marks a key for replication.
     pub fn owe(&mut self, key: &Key) {
         if !self.ring.is_alone() && self.values.contains_key(key) {
             self.owed.insert(key.clone());
         }
     }
 
-    /// Another node has this value now, unless it has changed meanwhile.
+    /// Records that a value was replicated. If it has changed meanwhile, the key stays marked.
     pub fn brought(&mut self, key: &Key, value: &Arc<str>) {
         if self.values.get(key).is_some_and(|now| Arc::ptr_eq(now, value)) {
             self.owed.remove(key);
         }
     }
 
-    /// The keys that are owed.
+    /// Returns the keys that await replication.
     pub fn owed(&self) -> Vec<Key> {
         self.owed.iter().cloned().collect()
     }
 
-    /// How many keys are owed.
     pub fn owes(&self) -> usize {
         self.owed.len()
     }
 
-    /// The keys that a node will have which comes right before this one.
+    /// Returns the keys that a new predecessor will own.
     pub fn keys_of(&self, new: Id) -> Vec<Key> {
         let pred = self.ring.pred().id;
         self.values.keys().filter(|key| key.place().is_within(pred, new)).cloned().collect()
     }
 
-    /// Drops what is neither this node's nor a copy of its predecessor's, once others have it. A round may have met a
-    /// node that was just leaving, whose keys are copied to here: so each value stays for another round.
+    /// Drops the replicated values that neither this node nor its predecessor owns. Each is kept for one more round,
+    /// because the last round may have counted a leaving node whose keys are being copied here.
     pub fn tidy(&mut self) {
         let before = std::mem::take(&mut self.spare);
         let Some(second) = self.ring.second_pred().map(|node| node.id) else { return };
@@ -138,7 +135,7 @@ impl State {
         });
     }
 
-    /// Leaves: the node is by itself, and keeps nothing.
+    /// Resets to a lone node without values, outside any network.
     pub fn leave(&mut self) {
         let me = self.ring.me.clone();
         *self = Self::new(me, self.bytes_max);
@@ -150,7 +147,7 @@ impl State {
 mod tests {
     use super::*;
 
-    /// A node with a hundred values, all by itself.
+    /// Returns a lone node with a hundred values.
     fn state() -> State {
         let mut state = State::new(Contact::new("127.0.0.1", 1), 1 << 20);
         for nth in 0..100 {

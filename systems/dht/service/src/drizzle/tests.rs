@@ -10,11 +10,11 @@ use super::exchange::exchange;
 use super::ring::Ring;
 use super::{DrizzleError, Found, Key, Node, Settings, VALUE_BYTES_MAX};
 
-/// Values that break what is written carelessly.
+/// Values that would break a careless encoding.
 const VALUES: [&str; 9] =
     ["blue", "", "a|b|c", "::1:7", "one\ntwo\r\n", "0", "failed read", "héllo 🐝 日本", "x|127.0.0.1|0"];
 
-/// Runs a test on one thread, as nodes need it.
+/// Runs a test on one thread, as nodes require.
 fn run(scenario: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, scenario);
@@ -24,7 +24,7 @@ async fn node() -> Node {
     Node::start(Settings::new(([127, 0, 0, 1], 0).into())).await.unwrap()
 }
 
-/// A ring of this many nodes, each joined by the first one.
+/// Starts a ring of `count` nodes, which all join through the first.
 async fn ring(count: usize) -> Vec<Node> {
     let mut nodes = vec![node().await];
     for _ in 1..count {
@@ -35,7 +35,7 @@ async fn ring(count: usize) -> Vec<Node> {
     nodes
 }
 
-/// Whether each node has those beside it that it should have.
+/// Whether every node has the correct neighbors.
 fn is_whole(nodes: &[Node]) -> bool {
     let mut nodes: Vec<&Node> = nodes.iter().collect();
     nodes.sort_by_key(|node| node.me().id);
@@ -61,8 +61,8 @@ async fn write_all(node: &Node) -> Vec<(Key, String)> {
     written
 }
 
-/// Finds all values. On a busy machine, some may still be on their way to a newcomer, and then its next neighbor is another
-/// one than the node that has them.
+/// Reads all values, with retries. On a busy machine, some may still be in transit to a new node, from a node that is
+/// no longer its successor.
 async fn read_all(node: &Node, written: &[(Key, String)]) {
     for (key, value) in written {
         let (start, mut found) = (Instant::now(), node.read(key).await.unwrap());
@@ -74,7 +74,7 @@ async fn read_all(node: &Node, written: &[(Key, String)]) {
     }
 }
 
-/// What BitDrizzle's command line would print for this command.
+/// Sends a command to a node's local port, and returns the response.
 async fn tell(node: &Node, command: &str) -> String {
     exchange("127.0.0.1", node.local().port(), command, Duration::from_secs(20), |_| false).await.unwrap()
 }
@@ -164,7 +164,7 @@ fn the_ring_closes_around_the_dead_and_their_values_live() {
             drop(nodes.remove(1));
             becomes_whole(&nodes).await;
             read_all(&nodes[0], &written).await;
-            // The next one dies when there are two copies again.
+            // Wait until every value has two copies again before the next crash.
             while nodes.iter().any(|node| node.owes() > 0) {
                 sleep(Duration::from_millis(20)).await;
             }
@@ -181,7 +181,7 @@ fn who_was_taken_for_dead_is_found_again() {
     run(async {
         let nodes = ring(2).await;
         let alone = |ring: &mut Ring| *ring = Ring::new(ring.me.clone());
-        // The first one believes that the other is gone; that one still counts on it.
+        // The first node presumes the second dead, while the second still lists it.
         let mut lost = VecDeque::from([nodes[1].me()]);
         nodes[0].peer.change(alone);
         nodes[0].peer.look_for(&mut lost).await;

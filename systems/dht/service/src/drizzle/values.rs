@@ -14,29 +14,29 @@ use super::message::{DELETED, MISSING, Message, VALUE_BYTES_MAX, WRITTEN};
 use super::peer::{DONE_WITHIN, PAUSE, Peer};
 use super::state::Full;
 
-/// How long a write waits for the copy on the next node. Without one it is answered all the same; the copy follows.
+/// How long a write waits for its copy on the successor. After that it is acknowledged, and replicated later.
 const COPY_WITHIN: Duration = Duration::from_secs(1);
 
-/// Values that are on their way at once, at most: BitDrizzle lets no more than two connections wait, and for a further
-/// one the system tries again after a second.
+/// Maximum number of concurrent transfers. BitDrizzle's listen backlog holds two connections, and TCP retries a further
+/// one only after a second.
 const BRINGING_MAX: usize = 2;
 
-/// What lies under a key.
+/// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Found {
-    /// This value; it may be empty.
+    /// A value, which may be empty.
     Value(String),
-    /// Nothing any more.
+    /// The key was deleted.
     Deleted,
-    /// Nothing that anybody knows of.
+    /// The key has no value.
     Missing,
 }
 
 impl Found {
-    /// What a node's answer says.
+    /// Parses the response to a read.
     pub(super) fn answered(key: &Key, answer: String) -> Self {
         match &*answer {
-            // Each of these words can also be a value, under its own key.
+            // Under its own hash, each of these markers is an ordinary value.
             _ if key.is_of(&answer) => Self::Value(answer),
             MISSING => Self::Missing,
             DELETED => Self::Deleted,
@@ -44,7 +44,7 @@ impl Found {
         }
     }
 
-    /// How a node answers it.
+    /// Formats the response to a read.
     pub(super) fn answer(self) -> String {
         match self {
             Self::Value(value) => value,
@@ -80,13 +80,13 @@ impl Peer {
         timeout(DONE_WITHIN, written).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
     }
 
-    /// Deletes the value of a key, as this wire has it: by writing a word that says so. Returns the key's owner.
+    /// Deletes a key by writing the protocol's tombstone value, and returns the key's owner.
     pub async fn delete(&self, key: &Key) -> Result<Contact, DrizzleError> {
         self.write(key, DELETED).await?;
         self.owner(key).await
     }
 
-    /// Reads the value of a key. BitDrizzle moves nothing when nodes come: what the owner lacks may lie with the next.
+    /// Reads a key from its owner, or else from the owner's successor, since BitDrizzle moves no keys on a join.
     pub async fn read(&self, key: &Key) -> Result<Found, DrizzleError> {
         let read = async {
             loop {
@@ -114,7 +114,7 @@ impl Peer {
         timeout(DONE_WITHIN, read).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
     }
 
-    /// What this node answers when it is asked for a key. The owner of a key that lacks it asks the next node.
+    /// Serves a read. If this node owns the key but lacks it, it fetches it from its successor.
     pub async fn look(&self, key: &Key) -> Found {
         if let Some(found) = self.kept(key) {
             return found;
@@ -125,28 +125,28 @@ impl Peer {
         }
         let found = self.read_at(&succ, key).await.unwrap_or(Found::Missing);
         if let Found::Value(value) = &found {
-            // When there is no room, it stays where it is.
+            // If there is no room, the value stays on the successor.
             let _ = self.with(|state| state.put(key.clone(), value));
         }
         found
     }
 
-    /// What lies on this node itself.
+    /// Returns the locally stored value.
     fn kept(&self, key: &Key) -> Option<Found> {
         self.with(|state| state.get(key)).map(|value| Found::answered(key, value.to_string()))
     }
 
-    /// What another node has under a key; nothing when it does not answer.
+    /// Reads a key from another node. Returns `None` if it does not respond.
     async fn read_at(&self, node: &Contact, key: &Key) -> Option<Found> {
         match self.ask(node, &Message::Read(key.clone())).await {
             Ok(answer) => Some(Found::answered(key, answer)),
-            // An empty value looks like no answer; that a node has none, it says in words.
+            // An empty value looks like no response, whereas a missing key has an explicit one.
             Err(super::exchange::ExchangeError::Silent) if key.is_of("") => Some(Found::Value(String::new())),
             Err(_) => None,
         }
     }
 
-    /// Keeps a value that somebody writes, and brings a copy to the next node; or to the owner, when that is another.
+    /// Stores a written value, and replicates it to the successor, or to the owner if that is another node.
     pub async fn keep(&self, key: &Key, value: &str) -> Result<(), Full> {
         let owes = self.with(|state| -> Result<usize, Full> {
             state.put(key.clone(), value)?;
@@ -159,13 +159,13 @@ impl Peer {
         Ok(())
     }
 
-    /// Brings a value that is owed to where it belongs. Returns whether it is there.
+    /// Replicates a marked key to the successor or the owner, and returns whether that succeeded.
     async fn bring(&self, key: &Key) -> bool {
         let (me, succ) = (self.me(), self.ring().succ().clone());
         let to = if self.ring().owns(key.place()) { Ok(succ) } else { self.owner_from(me.clone(), key).await };
         let Ok(to) = to else { return false };
         if to == me {
-            // The ring is just changing.
+            // The ring is changing.
             return false;
         }
         let given = self.give(&to, key).await;
@@ -175,7 +175,7 @@ impl Peer {
         given.is_some()
     }
 
-    /// Brings all that is owed, once.
+    /// Makes one attempt to replicate each marked key.
     pub async fn bring_all(&self) {
         let keys = self.with(|state| state.owed());
         let bring = async |key| {
@@ -184,7 +184,7 @@ impl Peer {
         stream::iter(&keys).for_each_concurrent(BRINGING_MAX, bring).await;
     }
 
-    /// Gives another node a value to keep; returns what it was given.
+    /// Sends a key's value to another node, and returns the value if it was acknowledged.
     async fn give(&self, to: &Contact, key: &Key) -> Option<Arc<str>> {
         let value = self.with(|state| state.get(key))?;
         if self.lacks_bars(to, &value) {
@@ -194,7 +194,7 @@ impl Peer {
         (self.ask(to, &message).await.as_deref() == Ok(WRITTEN)).then_some(value)
     }
 
-    /// Gives another node values to keep, for so long; returns those that it has.
+    /// Sends values to another node for at most `within`, and returns those that were acknowledged.
     pub async fn give_all(&self, to: &Contact, keys: Vec<Key>, within: Duration) -> Vec<(Key, Arc<str>)> {
         let mut given = Vec::new();
         let mut all = stream::iter(keys)

@@ -13,46 +13,46 @@ use serde::{Deserialize, Serialize};
 
 use super::{Contact, RingError};
 
-/// The file in a node's folder with its pass: whoever has one is on a closed ring, from then on.
+/// The file with a node's capability chain. A node whose folder has it stays on a closed ring.
 const FILE: &str = "pass";
 
-/// What an invitation begins with, so that a person can tell what it is.
+/// The prefix that makes an invitation recognizable.
 const PREFIX: &str = "rmi1.";
 
-/// Bytes of an invitation, at most.
+/// Maximum length of an encoded invitation.
 const INVITATION_MAX: usize = 4_096;
 
-/// Who may be on a node's ring.
+/// Which nodes may join a ring.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Access {
-    /// Whoever reaches a node; or, in a folder with a pass, as before.
+    /// Any node. If the folder has a capability chain, the ring stays closed.
     #[default]
     Open,
-    /// Whoever this node invites, and those whom they do.
+    /// The nodes that this one invites, directly or indirectly.
     Closed,
-    /// As on the ring to which somebody has invited this node.
+    /// The members of the closed ring to which this node was invited.
     Invited(Box<Invitation>),
-    /// The owners of these keys.
+    /// Allow list: the nodes with these keys.
     Listed(Vec<PeerKey>),
 }
 
-/// An invitation to a ring: the right to come, and whom to ask for the way. Whoever has it can come.
+/// An invitation to a ring: a bearer capability, and the contacts to join through.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
-    /// The right.
+    /// The capability.
     pub right: rumormill_net::Invitation,
     /// Members of the ring.
     pub contacts: Vec<Contact>,
 }
 
-/// Text is no invitation.
+/// The error for text that is not a valid invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid invitation; an invitation begins with {PREFIX}, and `rumormill ring invite` creates one")]
 pub struct InvitationError;
 
 impl Invitation {
-    /// Does a text claim to be one?
+    /// Returns whether a text has the prefix of an invitation.
     #[must_use]
     pub fn is_meant(text: &str) -> bool {
         text.trim().starts_with(PREFIX)
@@ -153,7 +153,7 @@ mod tests {
         let invited = Access::Invited(Box::new(invitation));
         let own = admission(&invited, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(own.own().network(), founder.key());
-        // Next time nobody needs to invite it.
+        // The next start needs no invitation.
         let again = admission(&Access::Open, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(again.own(), own.own());
         assert!(admission(&Access::Listed(Vec::new()), folder.path(), &guest).unwrap().is_none());

@@ -7,18 +7,16 @@ use rumormill_dht_protocol::dht::{Indication, Status};
 use rumormill_service::pending::PendingRequests;
 use tokio::sync::{oneshot, watch};
 
-/// What a node is to its ring.
+/// A node's membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// It looks for its place.
     Joining,
-    /// It is a member.
     Member,
-    /// It has left, and could not hand over so many keys.
+    /// The node has left, and could not hand off this many keys.
     Left(usize),
 }
 
-/// Calls that wait for their answers.
+/// The calls that await a response.
 pub(super) struct Calls {
     pub requests: PendingRequests<Indication>,
     /// Status requests have no ids: the node answers them in order.
@@ -39,20 +37,19 @@ impl Calls {
         self.statuses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where the node's next status comes.
+    /// Registers a waiter for the node's next status.
     pub fn ask_status(&self) -> oneshot::Receiver<Box<Status>> {
         let (answer, answered) = oneshot::channel();
         self.statuses().push_back(answer);
         answered
     }
 
-    /// What the node is to its ring, now and from now on.
+    /// Subscribes to the membership state.
     pub fn phase(&self) -> watch::Receiver<Phase> {
         self.phase.subscribe()
     }
 
-    /// The node reports something, which is for this layer unless it comes back. Whoever no longer waits for an answer
-    /// does not mind.
+    /// Delivers an indication to its waiter, if that still waits. Returns the indications that it does not handle.
     pub fn hear(&self, indication: Indication) -> Option<Indication> {
         match indication {
             Indication::Got { call, .. }

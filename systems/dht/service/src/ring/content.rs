@@ -11,33 +11,33 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use super::{Node, RingError, Upload};
 
-/// Blocks of one content that are on their way at once, in either direction.
+/// The number of a content's blocks that are written or read concurrently.
 const AT_ONCE: usize = 16;
 
-/// Content that is kept on the ring.
+/// The result of writing a content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stored {
-    /// The hash that leads to all of it, and verifies it.
+    /// The root hash, which addresses and verifies the whole content.
     pub root: Id,
-    /// How many bytes there are.
+    /// The length in bytes.
     pub length: u64,
-    /// In how many blocks.
+    /// The number of blocks.
     pub blocks: u64,
-    /// How many of those were there already.
+    /// The number of those blocks that were already stored.
     pub found: u64,
 }
 
-/// Content on its way to the ring. The blocks of unfinished content stay until garbage is collected.
+/// A content that is being written. The blocks of an unfinished one stay until garbage is collected.
 pub struct Writing {
     node: Node,
     builder: Builder,
     under_way: JoinSet<Result<(), RingError>>,
     blocks: u64,
-    /// Of content for the ring; without this, it stays on the node.
+    /// Set for content that goes to the ring; other content stays on this node.
     resumes: Option<Arc<Resumes>>,
 }
 
-/// Is content sent that was sent before? Until the first block that nobody has.
+/// Counts the blocks that an earlier upload stored, up to the first one that the ring lacks.
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,
@@ -55,10 +55,10 @@ impl Node {
         Writing { resumes: Some(resumes), ..Writing::here(self.clone(), kind) }
     }
 
-    /// Begins to read the content with this root, from this byte on; none when nobody has its first block.
+    /// Starts to read a content at the byte offset `from`. Returns `None` if no node has its root block.
     ///
     /// # Errors
-    /// When the ring does not answer, or there is something else.
+    /// If the ring does not respond, or the root block is invalid.
     pub async fn reading(&self, root: Id, from: u64) -> Result<Option<Reading>, RingError> {
         let Some(first) = self.block(root).await? else { return Ok(None) };
         let mut reader = Reader::new(root).skip(from);
@@ -69,24 +69,24 @@ impl Node {
 }
 
 impl Writing {
-    /// Of content that stays on this node.
+    /// Starts a content that stays on this node.
     pub(super) fn here(node: Node, kind: Kind) -> Self {
         Self { node, builder: Builder::new(kind), under_way: JoinSet::new(), blocks: 0, resumes: None }
     }
 
-    /// Goes on with these bytes; waits while much is on its way.
+    /// Appends bytes. Waits while the maximum number of blocks is in flight.
     ///
     /// # Errors
-    /// When a block cannot be kept.
+    /// If a block cannot be stored.
     pub async fn push(&mut self, bytes: &[u8]) -> Result<(), RingError> {
         let blocks = self.builder.push(bytes);
         self.send(blocks).await
     }
 
-    /// Ends the content, and waits until all of it is kept.
+    /// Ends the content, and waits until all its blocks are stored.
     ///
     /// # Errors
-    /// When a block cannot be kept.
+    /// If a block cannot be stored.
     pub async fn finish(mut self) -> Result<Stored, RingError> {
         let length = self.builder.length();
         let (root, blocks) = std::mem::replace(&mut self.builder, Builder::new(Kind::File)).finish();
@@ -118,7 +118,7 @@ impl Writing {
     }
 }
 
-/// Writes a block, also one that the ring has: that copy may be the only one, or about to be collected.
+/// Writes a block even if the ring has it: that copy may be the only one, or about to be collected.
 async fn keep(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
     if resumes.yes.load(Ordering::Relaxed) {
         if let Ok(Some(_)) = node.block(block.hash).await {
@@ -130,33 +130,33 @@ async fn keep(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), Rin
     node.put_block(block.bytes).await
 }
 
-/// Content on its way from the ring. Every block is verified.
+/// A content that is being read. Every block is verified.
 pub struct Reading {
     node: Node,
     reader: Reader,
-    /// What the first block brought.
+    /// The data of the root block.
     data: Option<Vec<u8>>,
-    /// Blocks that were asked for before it was their turn.
+    /// The prefetched blocks.
     ahead: BTreeMap<Id, JoinHandle<Result<Option<Bytes>, RingError>>>,
 }
 
 impl Reading {
-    /// Is it a file or a directory?
+    /// Returns whether the content is a file or a directory.
     #[must_use]
     pub fn kind(&self) -> Kind {
         self.reader.kind().unwrap_or(Kind::File)
     }
 
-    /// The length of the whole content in bytes.
+    /// Returns the length of the whole content in bytes.
     #[must_use]
     pub fn length(&self) -> u64 {
         self.reader.length().unwrap_or_default()
     }
 
-    /// The next bytes; none at the end.
+    /// Returns the next bytes, or `None` at the end.
     ///
     /// # Errors
-    /// When a block is at no node that answers, or is not what belongs there.
+    /// If no reachable node has a block, or a block is invalid.
     pub async fn next(&mut self) -> Result<Option<Vec<u8>>, RingError> {
         if let Some(data) = self.data.take() {
             return Ok(Some(data));

@@ -9,29 +9,29 @@ use rumormill_dht_protocol::dht::Failure;
 use rumormill_dht_protocol::ring::Id;
 use rumormill_net::{NodeError, Refusal, Stopped};
 
-/// Why a node does not do what it was asked.
+/// Why a node's operation failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RingError {
-    /// The settings make no node.
+    /// The settings are invalid.
     #[error(transparent)]
     Settings(#[from] ParameterError),
     /// The node cannot be started.
     #[error(transparent)]
     Node(#[from] NodeError),
-    /// None of the nodes by which it was to join took it in.
+    /// None of the known nodes admitted this one in time.
     #[error(
         "none of the {known} known nodes admitted this node within {} s; is one of them up? A closed ring needs an \
          invitation",
         within.as_secs()
     )]
     NoRing {
-        /// How many it asked.
+        /// The number of nodes that it tried.
         known: usize,
-        /// For how long.
+        /// The timeout.
         within: Duration,
     },
-    /// A node by which it was to join refused it.
+    /// A node through which it tried to join refused it.
     #[error("cannot join through {by}: {why}")]
     JoinRefused {
         /// That node's address.
@@ -42,31 +42,31 @@ pub enum RingError {
     /// The node is no longer admitted to its closed ring.
     #[error("this node is no longer part of its ring, and serves no requests: {0}")]
     Expelled(Refusal),
-    /// The ring could not do it.
+    /// The hash table's operation failed.
     #[error(transparent)]
     Failed(#[from] Failure),
-    /// The ring did not answer in time.
+    /// Timeout: the ring did not respond in time.
     #[error("timed out after {} s; the node is overloaded, or much of the ring is down", .0.as_secs())]
     Late(Duration),
-    /// Nobody is let in, or the node itself is not.
+    /// Capability error: the node's capability chain is unusable, or does not permit the operation.
     #[error("{0}")]
     Pass(String),
-    /// There is nobody to invite or to keep out.
+    /// The ring is open, so it has no invitations or revocations.
     #[error("this ring is open to any peer; only a ring that was started with --closed uses invitations")]
     IsOpen,
-    /// Part of some content is at no node that answers.
+    /// No reachable node has this block.
     #[error("no reachable node has the block {0}, so the content is incomplete")]
     Lost(Id),
-    /// A block leads to what cannot be.
+    /// A block of the content is invalid.
     #[error("invalid content: {0}")]
     Refused(#[from] Refused),
-    /// The ring has more nodes than are counted.
+    /// The ring has too many nodes to list.
     #[error("the ring has more than {0} nodes, which is too many to list")]
     Large(usize),
     /// Garbage collection is not safe now, or was interrupted.
     #[error("cannot collect garbage: {0}")]
     Collection(String),
-    /// The node could not go on.
+    /// The node has failed.
     #[error("{0}")]
     Ended(Arc<NodeError>),
     /// The node has stopped.

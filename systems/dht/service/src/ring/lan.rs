@@ -6,21 +6,21 @@ use rumormill_net::lan::{self, NoMulticast, Presence};
 
 use super::Contact;
 
-/// The kind of service.
+/// The mDNS service type.
 const SERVICE: &str = "_rumormill._udp.local.";
 
-/// Says that a node is there, for as long as what it returns lives.
+/// Announces a node until the result is dropped.
 ///
 /// # Errors
-/// When the network takes no multicast.
+/// If the network does not support multicast.
 pub fn announce(contact: &Contact) -> Result<Presence, NoMulticast> {
     Presence::announce(SERVICE, contact)
 }
 
-/// Nodes on the network of an address that say that they are there. It takes a second or two.
+/// Discovers the nodes that announce themselves on the network of `at`. This takes a second or two.
 ///
 /// # Errors
-/// When the network takes no multicast.
+/// If the network does not support multicast.
 pub async fn find(at: IpAddr) -> Result<Vec<Contact>, NoMulticast> {
     lan::nodes(SERVICE, at).await
 }

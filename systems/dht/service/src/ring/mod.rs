@@ -66,7 +66,7 @@ pub type Wanted = InvitationRequest;
 #[deprecated(note = "renamed to `Revocation`")]
 pub type Unwanted = Revocation;
 
-/// The place of a key on the ring: 64 hexadecimal digits are one, and any other text has that of its hash.
+/// Returns a key's identifier: 64 hexadecimal digits are parsed as one, and any other text is hashed.
 #[must_use]
 pub fn key_of(text: &str) -> Id {
     text.parse().unwrap_or_else(|_| Id::of(text.as_bytes()))

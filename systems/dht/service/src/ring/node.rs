@@ -25,7 +25,7 @@ use super::uploads::Uploads;
 use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, revoked, rpc};
 use rumormill_service::{known, node};
 
-/// The name by which nodes know each other's protocol. The number is of the wire.
+/// The protocol name by which nodes recognize each other. The number is the wire version.
 const PROTOCOL: &str = "ring 2";
 
 /// The version of the messages. Version 1 did not pass on which ranges a node has completely.
@@ -37,25 +37,25 @@ pub(crate) const FORMAT: u32 = 1;
 /// The member number of the first contact that [`Node::add_contact`] adds.
 const ADDED: u32 = 1_000;
 
-/// Where a node writes down who is next to it.
+/// The name under which a node records its neighbors.
 pub(crate) const KNOWN: &str = "ring";
 
-/// Nodes of a ring that are listed, at most.
+/// Maximum number of nodes in a listing of the ring.
 pub const PEERS_MAX: usize = 10_000;
 
-/// Members of a ring that an invitation names, at most, beside who invites.
+/// Maximum number of contacts in an invitation, besides its issuer.
 const CONTACTS_MAX: usize = 3;
 
-/// How long a node may look for its place on the ring.
+/// The timeout for joining the ring.
 const JOIN_WITHIN: Duration = Duration::from_secs(20);
 
 /// The protocol's own timeout is shorter, so that the ring can say why it failed.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 
-/// How long it may take to list the ring.
+/// The timeout for listing the ring.
 const LIST_WITHIN: Duration = Duration::from_secs(60);
 
-/// How long a node that leaves may take to hand over its keys: somewhat longer than it tries to.
+/// The timeout for a leave, slightly longer than the protocol's own handoff deadline.
 const LEAVE_WITHIN: Duration = Duration::from_secs(35);
 
 /// Live successors are rediscovered within a few stabilization rounds, even on a busy machine.
@@ -67,18 +67,18 @@ const LEAVE_GRACE: Duration = Duration::from_millis(200);
 /// The delay between a change of neighbors and an extra stabilization round.
 const STABILIZE_AFTER: Duration = Duration::from_millis(20);
 
-/// A node of a ring, and where it is on it.
+/// A member of a ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// Its place on the ring: it owns the keys from the node before it up to here.
+    /// Its identifier. It owns the keys after its predecessor's, up to and including this one.
     pub id: Id,
-    /// Its name, which follows from its key.
+    /// Its peer id, which derives from its public key.
     pub peer: PeerId,
-    /// Where it can be reached, if that is known.
+    /// Its key and address, if known.
     pub contact: Option<Contact>,
 }
 
-/// A node of the hash table. It stops when its last clone is dropped, and keeps what it holds on its disk.
+/// A node of the hash table. It stops when its last clone is dropped, and its data stays on disk.
 #[derive(Clone)]
 pub struct Node(Arc<Inner>);
 
@@ -90,20 +90,20 @@ struct Inner {
     folder: PathBuf,
     copies: usize,
     advertise: Option<SocketAddr>,
-    /// Of a closed ring.
+    /// Set on a closed ring.
     admission: Option<AdmissionPolicy>,
     /// Whether the ring is closed or has an allow list.
     is_restricted: bool,
-    /// Whom it has written down.
+    /// The present and former neighbors, as recorded on disk.
     known: Mutex<Vec<Contact>>,
 }
 
 impl Node {
-    /// Starts a node on a thread of its own, and returns when it is a member of a ring. A former member that reaches no
-    /// ring founds one, takes no calls until it has met a read quorum, and merges with the others as they return.
+    /// Starts a node on its own thread, and returns when it is a member of a ring. A former member that reaches no ring
+    /// bootstraps one, takes no calls until it has met a read quorum, and merges with the others as they return.
     ///
     /// # Errors
-    /// When it cannot be started, or none of those whom it is to join by answers.
+    /// If the node cannot be started, or no contact admits it.
     pub async fn start(settings: Settings) -> Result<Self, RingError> {
         let config = settings.config()?;
         let mut contacts = settings.join.clone();
@@ -173,7 +173,7 @@ impl Node {
             let _ = node.0.net.stop().await;
             return Err(refused.unwrap_or(error));
         }
-        // Killed before this, it would found a ring of its own at its next start.
+        // If the node were killed before this, it would bootstrap a new ring at its next start.
         node.remember().await;
         if node.admission().is_some() {
             tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
@@ -189,8 +189,8 @@ impl Node {
         Ok(())
     }
 
-    /// Protects the blocks that are written through this node from garbage collection, until the result is dropped. Hold it
-    /// from the first block of some content until a key refers to that.
+    /// Protects the blocks that are written through this node from garbage collection, until the result is dropped.
+    /// Hold it from a content's first block until a key refers to the content.
     #[must_use]
     pub fn begin_upload(&self) -> Upload {
         self.0.uploads.begin()
@@ -221,7 +221,7 @@ impl Node {
         Ok(self.0.net.disk().await?)
     }
 
-    /// Does its ring let in only who was invited?
+    /// Returns whether the ring admits only invited nodes.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         self.admission().is_some()
@@ -240,31 +240,31 @@ impl Node {
         self.0.admission.as_ref()
     }
 
-    /// What is known of what it shares.
+    /// Returns the state of the shared contents.
     pub(super) fn shares(&self) -> &Shares {
         &self.0.shares
     }
 
-    /// Asks the protocol for something.
+    /// Sends a request to the storage node.
     pub(super) async fn tell(&self, request: storage_node::Request) -> Result<(), RingError> {
         Ok(self.0.net.request(request).await?)
     }
 
-    /// Asks the hash table for something.
+    /// Sends a request to the hash table.
     async fn tell_table(&self, request: Request) -> Result<(), RingError> {
         self.tell(storage_node::Request::Table(request)).await
     }
 
-    /// Ends the connection to a node.
+    /// Closes the connection to a node.
     pub(super) async fn expel(&self, key: PeerKey) -> Result<(), RingError> {
         self.0.net.expel(key).await?;
         Ok(())
     }
 
-    /// Invites whoever gets this to a closed ring: to do this much, for so long.
+    /// Creates a bearer invitation to a closed ring, which grants `right` for the duration `keep_for`.
     ///
     /// # Errors
-    /// When the ring is open, or this node may not invite others.
+    /// If the ring is open, or this node may not invite others.
     pub fn invite(&self, right: Right, keep_for: Duration) -> Result<Invitation, RingError> {
         let admission = self.admission().ok_or(RingError::IsOpen)?;
         let identity = Identity::load_or_create(&self.0.folder).map_err(NodeError::from)?;
@@ -275,38 +275,38 @@ impl Node {
         Ok(Invitation { right: rumormill_net::Invitation::new(admission.own(), &identity, given, now)?, contacts })
     }
 
-    /// What others need to join by this node.
+    /// Returns the contact through which others can join.
     #[must_use]
     pub fn contact(&self) -> Contact {
         Contact { key: self.0.net.key(), address: self.address() }
     }
 
-    /// Where other nodes reach it.
+    /// Returns the address that it advertises to other nodes.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.advertise.unwrap_or_else(|| self.0.net.address())
     }
 
-    /// So many nodes hold each key.
+    /// Returns the replication factor.
     #[must_use]
     pub fn copies(&self) -> usize {
         self.0.copies
     }
 
-    /// What is there under a key.
+    /// Reads a key.
     ///
     /// # Errors
-    /// When too few of its holders answer.
+    /// If too few of its replicas respond.
     pub async fn get(&self, key: Id) -> Result<Content, RingError> {
         let request = |call| Request::Get { call, key, options: Options::default() };
         self.ask(request, |answer| if let Indication::Got { result, .. } = answer { Some(result) } else { None }).await
     }
 
-    /// Writes a value in place of whatever is there. What is longer than 4,096 bytes is written as
-    /// [content](Node::writing), and put here as [`Value::Content`].
+    /// Writes a value, which replaces all current ones. Write anything longer than 4,096 bytes as
+    /// [content](Node::writing), and put it here as [`Value::Content`].
     ///
     /// # Errors
-    /// When too few nodes have it on disk in time; some may.
+    /// If too few replicas store it in time. Some of them may have stored it.
     pub async fn put(&self, key: Id, value: Value) -> Result<(), RingError> {
         self.put_after(key, value, None).await
     }
@@ -316,7 +316,7 @@ impl Node {
         self.ask(|call| Request::Put { call, key, value, options: Options { seen, ..Options::default() } }, done).await
     }
 
-    /// Deletes what is there.
+    /// Deletes a key.
     ///
     /// # Errors
     /// As [`Node::put`].
@@ -324,8 +324,8 @@ impl Node {
         self.ask(|call| Request::Delete { call, key, options: Options::default() }, done).await
     }
 
-    /// Writes a value where nobody else can, or deletes it; returns the key, which follows from this node's own and the name
-    /// of which this is the hash. Whoever reads there knows that this node has written it.
+    /// Writes or deletes a signed value, and returns its key, which derives from this node's public key and the hash
+    /// `name`. No other node can write that key, so a reader knows the value's author.
     ///
     /// # Errors
     /// As [`Node::put`].
@@ -334,13 +334,13 @@ impl Node {
         Ok(signed_key(&self.contact().key.0, name))
     }
 
-    /// Keeps a block under its hash.
+    /// Stores a block under its hash.
     pub(super) async fn put_block(&self, block: Vec<u8>) -> Result<(), RingError> {
         let request = |call| Request::PutBlock { call, block: block.into(), options: Options::default() };
         self.ask(request, done).await
     }
 
-    /// The block with this hash, if this node shares it or the ring keeps it.
+    /// Returns a block from this node's shared content, or else from the ring.
     pub(super) async fn block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         if let Some(block) = self.own_block(hash).await? {
             return Ok(Some(block));
@@ -348,33 +348,33 @@ impl Node {
         self.ring_block(hash).await
     }
 
-    /// The block with this hash, if the ring keeps it.
+    /// Returns a block from the ring.
     pub(super) async fn ring_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         let request = |call| Request::GetBlock { call, hash, options: Options::default() };
         self.ask(request, |answer| if let Indication::Block { result, .. } = answer { Some(result) } else { None })
             .await
     }
 
-    /// Who has a key: its owner first, and then those after it, of which the first ones keep copies.
+    /// Returns a key's preference list: its owner, then the successors, of which the first ones are replicas.
     ///
     /// # Errors
-    /// When nobody can tell.
+    /// If the lookup fails.
     pub async fn lookup(&self, key: Id) -> Result<Vec<Place>, RingError> {
         let owners = self.locate(key).await?;
         self.places(&owners).await
     }
 
-    /// All nodes of the ring, in the order of the circle, from this one on.
+    /// Returns all nodes in ring order, starting with this one.
     ///
     /// # Errors
-    /// When somebody on the way does not answer, or there are more than [`PEERS_MAX`].
+    /// If a node on the way does not respond, or there are more than [`PEERS_MAX`].
     pub async fn peers(&self) -> Result<Vec<Place>, RingError> {
         let me = self.status().await?.node;
         let walk = async {
             let mut nodes = vec![me];
             let mut last = me;
             while nodes.len() <= PEERS_MAX {
-                // Who owns the place right after a node comes next: that node itself says so.
+                // The owner of the identifier right after a node is its successor, as the node itself reports.
                 let next = self.locate(last.id().plus_power(0)).await?.first().copied();
                 match next.filter(|next| next.id().is_between(last.id(), me.id())) {
                     Some(next) => nodes.push(next),
@@ -388,10 +388,10 @@ impl Node {
         self.places(&nodes).await
     }
 
-    /// How it is, and who is next to it.
+    /// Returns the node's status and neighbors.
     ///
     /// # Errors
-    /// When the node has stopped, or has too much to do.
+    /// If the node has stopped, or is overloaded.
     pub async fn status(&self) -> Result<Status, RingError> {
         let answered = self.0.calls.ask_status();
         self.tell_table(Request::Status).await?;
@@ -399,7 +399,7 @@ impl Node {
         status.map(|status| *status).map_err(|_| RingError::Stopped)
     }
 
-    /// Where these nodes are.
+    /// Looks up the contacts of these nodes.
     pub(super) async fn places(&self, nodes: &[ring::Node]) -> Result<Vec<Place>, RingError> {
         let contacts = self.0.net.contacts(nodes.iter().map(|node| node.peer()).collect()).await?;
         let place =
@@ -407,11 +407,11 @@ impl Node {
         Ok(nodes.iter().zip(contacts).map(place).collect())
     }
 
-    /// Hands over all that it holds, leaves the ring for good and stops. It deletes only keys that a staying node has on
-    /// its disk, and returns the number of the others.
+    /// Hands off all keys, leaves the ring permanently and stops. It deletes only keys that a remaining node has on disk,
+    /// and returns the number of the others.
     ///
     /// # Errors
-    /// When it has stopped already, or does not come to an end.
+    /// If the node has already stopped, or the handoff times out.
     pub async fn leave(self) -> Result<usize, RingError> {
         self.await_successors().await?;
         let mut phase = self.0.calls.phase();
@@ -421,7 +421,7 @@ impl Node {
         if let Err(error) = known::save(&self.0.folder, KNOWN, &[]) {
             tracing::warn!(%error, "the node will try to rejoin the ring that it has left");
         }
-        // Its last words are on their way: a socket that is closed says nothing more.
+        // Let the leave announcements go out before the socket is closed.
         sleep(LEAVE_GRACE).await;
         self.0.net.stop().await.map_err(RingError::Ended)?;
         match left {
@@ -442,24 +442,24 @@ impl Node {
         Ok(())
     }
 
-    /// Stops without leaving: it can come back with what it has. Others take it for dead.
+    /// Stops without leaving, so that the node can restart with its data. The others treat this as a crash.
     ///
     /// # Errors
-    /// When it had failed before.
+    /// If the node had already failed.
     pub async fn stop(self) -> Result<(), RingError> {
         self.remember().await;
         self.0.net.stop().await.map_err(RingError::Ended)
     }
 
-    /// Waits until the node has stopped, whyever.
+    /// Waits until the node has stopped, for any reason.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// The failure that stopped it, unless it was asked to stop.
     pub async fn ended(&self) -> Result<(), RingError> {
         self.0.net.ended().await.map_err(RingError::Ended)
     }
 
-    /// Writes down who is next to it, for its next life.
+    /// Records the neighbors on disk, for the next start.
     async fn remember(&self) {
         let Ok(status) = self.status().await else { return };
         let neighbors: Vec<ring::Node> = status.successors.iter().copied().chain(status.predecessor).collect();
@@ -485,17 +485,17 @@ impl Node {
         self.ask(|call| Request::Locate { call, key }, read).await
     }
 
-    /// What this node itself holds after a key, at most [`HELD_MAX`](rumormill_dht_protocol::dht::HELD_MAX) keys; none:
-    /// from the first one on.
+    /// Returns up to [`HELD_MAX`](rumormill_dht_protocol::dht::HELD_MAX) of this node's stored keys after `after`, or
+    /// from the first for `None`.
     ///
     /// # Errors
-    /// When the node has stopped, or has too much to do.
+    /// If the node has stopped, or is overloaded.
     pub async fn held(&self, after: Option<Id>) -> Result<Vec<Held>, RingError> {
         let read = |answer| if let Indication::Held { held, .. } = answer { Some(Ok(held)) } else { None };
         self.ask(|call| Request::Held { call, after }, read).await
     }
 
-    /// Makes a call, and waits for its answer.
+    /// Makes a call, and waits for its response.
     async fn ask<T>(
         &self,
         request: impl FnOnce(u64) -> Request,
@@ -514,7 +514,7 @@ impl Node {
 pub(super) struct WeakNode(Weak<Inner>);
 
 impl WeakNode {
-    /// The node, while it lives.
+    /// Returns the node, unless it has been dropped.
     pub(super) fn get(&self) -> Option<Node> {
         self.0.upgrade().map(Node)
     }
@@ -524,7 +524,7 @@ fn done(answer: Indication) -> Option<Result<(), Failure>> {
     if let Indication::Done { result, .. } = answer { Some(result.map(drop)) } else { None }
 }
 
-/// Hears what a node reports, for as long as it lives.
+/// Dispatches a node's indications until it stops.
 async fn hear(
     node: Weak<Inner>,
     (calls, shares): (Arc<Calls>, Arc<Shares>),
@@ -539,14 +539,14 @@ async fn hear(
             }
         };
         match calls.hear(indication) {
-            // Where one has joined there may be more, and whoever is before this node wants to know: in a ring that many
-            // join at once, all know their places within a second or two, and not after a round for each.
+            // More nodes may have joined, and the predecessor needs to learn of them. With this extra round, many
+            // concurrent joins converge within a second or two, instead of taking one round each.
             Some(Indication::Moved) => {
                 let node = Weak::clone(&node);
                 tokio::spawn(async move {
                     sleep(STABILIZE_AFTER).await;
                     if let Some(node) = node.upgrade().map(Node) {
-                        // A node with too much to do does so in the next round.
+                        // An overloaded node skips this, and stabilizes in its next round.
                         let _ = node.0.net.try_request(storage_node::Request::Table(Request::Stabilize));
                         node.remember().await;
                     }

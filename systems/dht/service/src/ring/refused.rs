@@ -15,7 +15,7 @@ impl Node {
     /// The numbers of connection attempts that this node has refused since it started, by reason.
     ///
     /// # Errors
-    /// When the node has stopped.
+    /// If the node has stopped.
     pub async fn refusals(&self) -> Result<BTreeMap<Refusal, u64>, RingError> {
         Ok(self.net().status().await?.refused)
     }
@@ -38,8 +38,8 @@ impl Node {
         }
     }
 
-    /// Fails if this node is no longer admitted to its closed ring. It would otherwise take the others for dead, and
-    /// acknowledge writes that nobody else gets.
+    /// Fails if this node is no longer admitted to its closed ring. It would otherwise presume the others dead, and
+    /// acknowledge writes that no other node receives.
     ///
     /// A revoked node may be unable to read the signed list that names it, so it relies on its peers' refusals. It
     /// believes an issuer of its own capability chain, or at least half of the peers that answer.

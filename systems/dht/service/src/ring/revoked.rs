@@ -13,26 +13,26 @@ use tokio::time::sleep;
 
 use super::{Node, RingError};
 
-/// The name under which each who invites signs the list.
+/// The name under which each inviter signs its list.
 const NAME: &[u8] = b"revoked";
 
-/// How often the lists are read.
+/// The interval at which the lists are read.
 const EVERY: Duration = Duration::from_secs(10);
 
-/// Keys on one list, at most.
+/// Maximum number of keys on one list.
 const KEYS_MAX: usize = VALUE_MAX / 32;
 
 impl Node {
-    /// Takes back an invitation, or what came of it: the owner of this key is let in nowhere any more, nor is anybody whom it
-    /// has invited. Other nodes know within ten seconds or so.
+    /// Revokes an invitation or a node: no node admits this key any more, nor any key that it has invited. Other nodes
+    /// learn of it within about ten seconds.
     ///
     /// # Errors
-    /// When this node invites nobody, or as [`Node::put`].
+    /// If this node may not invite others, or as [`Node::put`].
     pub async fn revoke(&self, key: PeerKey) -> Result<(), RingError> {
         let admission = self.admission().ok_or(RingError::IsOpen)?;
         let me = self.contact().key;
         admission.check(admission.own(), &me, Right::Admin)?;
-        // The list may have been lost, or be hidden by who is on it: what this node remembers stays.
+        // The stored list may have been lost, or withheld by a revoked node, so merge it with the local one.
         let mut revocation = admission.revoke(me, self.revoked_by(me).await?);
         let mut keys = admission.revoked_by(me);
         if !keys.contains(&key) {
@@ -47,7 +47,7 @@ impl Node {
         self.disconnect(revocation).await
     }
 
-    /// Whom somebody has revoked.
+    /// Reads an inviter's revocation list.
     async fn revoked_by(&self, who: PeerKey) -> Result<Vec<PeerKey>, RingError> {
         let Content::Values { values, .. } = self.get(signed_key(&who.0, Id::of(NAME))).await? else {
             return Ok(Vec::new());
@@ -66,7 +66,7 @@ impl Node {
     }
 }
 
-/// Reads the lists again and again, for as long as the node lives.
+/// Polls the revocation lists for as long as the node runs.
 pub(super) async fn watch(node: super::node::WeakNode) {
     let mut was_admitted = true;
     while let Some(node) = node.get() {

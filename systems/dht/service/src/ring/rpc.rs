@@ -58,7 +58,7 @@ pub(super) async fn serve(node: WeakNode, mut calls: mpsc::Receiver<Call>, allow
                 () if request == quota::REQUEST => quota::respond(&node).await,
                 () => gc::respond(&node, &garbage, &request).await,
             };
-            // A caller that is gone has given up.
+            // An error means that the caller has given up.
             _ = response.write_all(&bytes).await;
         });
     }

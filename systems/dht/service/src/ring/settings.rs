@@ -14,35 +14,35 @@ use super::{Access, Contact};
 /// The default replication factor.
 const REPLICATION_FACTOR: usize = 3;
 
-/// Bytes a second that a node keeps for each other one, when nothing else is said: more than a disk takes in the long run.
+/// The write rate limit per peer in bytes per second, which exceeds a disk's sustained throughput.
 const INTAKE: usize = 64 << 20;
 
 /// The bytes of the hash table's cache, of the database's cache, and of its write buffer.
 pub(super) const CACHE_BYTES: usize = 8 << 20;
 
-/// What a node is started with.
+/// A node's settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// Its folder: its key, and what it holds. Made if need be, and used by one node at a time.
+    /// The folder for its key and data. It is created if necessary, and only one node can use it at a time.
     pub folder: PathBuf,
-    /// Where other nodes reach it; port 0 for any.
+    /// The address for other nodes. Port 0 selects a free port.
     pub listen: SocketAddr,
-    /// Where others are told to reach it; none: where it listens. For whoever stands behind a router that passes things on.
+    /// The address advertised to other nodes, for use behind port forwarding. `None` advertises the listen address.
     pub advertise: Option<SocketAddr>,
-    /// Members of the ring to join; one that answers is enough. Without any, and in a folder that knows none from before,
-    /// the node begins a ring.
+    /// Members of the ring to join, of which one must respond. Without any, and with no known peers in the folder, the
+    /// node bootstraps a ring.
     pub join: Vec<Contact>,
     /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers.
     #[doc(alias = "bootstrap")]
     pub found: bool,
-    /// Who may be on the ring.
+    /// Which nodes may join the ring.
     pub access: Access,
     /// Replication factor, 1 to 16; it must be the same on all nodes of a ring. A write is acknowledged once every
     /// replica has it on disk, so it survives the simultaneous loss of all but one of them.
     #[doc(alias = "replication_factor")]
     pub copies: usize,
-    /// The most bytes a second that it sends of what it shares; none: as fast as it can.
+    /// The upload limit for shared content in bytes per second. `None` is unlimited.
     pub upload_limit: Option<NonZeroU64>,
     /// The bytes of values beyond which the node refuses writes. Shared content does not count.
     pub quota: Option<NonZeroU64>,
@@ -51,7 +51,7 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// A node with three copies of each key, and a ring of its own.
+    /// Returns the settings of a node that bootstraps an open ring with a replication factor of three.
     #[must_use]
     pub fn new(folder: impl Into<PathBuf>, listen: SocketAddr) -> Self {
         Self {
@@ -68,10 +68,9 @@ impl Settings {
         }
     }
 
-    /// The protocol's configuration.
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
         check_count("copies", self.copies, REPLICATION_FACTOR_MAX)?;
-        // Each node stands for itself: it knows no others by number.
+        // Real nodes have no seat numbers, so each one is configured as the only peer.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
         let copies = self.copies;
         let intake = count("rate_limit", INTAKE);

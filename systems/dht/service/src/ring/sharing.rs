@@ -14,22 +14,22 @@ use tokio::time::timeout;
 use super::node::ANSWER_WITHIN;
 use super::{Node, RingError, Writing};
 
-/// How far a content is that a node shares.
+/// The download progress of a shared content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shared {
-    /// The hash that verifies all of it.
+    /// The content's root hash.
     pub root: Id,
-    /// Files and directories that are here.
+    /// The number of completed files and directories.
     pub contents: u32,
-    /// Of so many that are known.
+    /// The number of known files and directories.
     pub of: u32,
-    /// Bytes that are here, about.
+    /// The approximate number of bytes stored.
     pub here: u64,
-    /// Of so many; 0 as long as that is not known.
+    /// The total number of bytes; 0 while it is unknown.
     pub length: u64,
-    /// Nodes from which more is coming.
+    /// The number of nodes that it is downloading from.
     pub from: u32,
-    /// Is all of it here?
+    /// Whether the node has all of it.
     pub is_complete: bool,
     /// Error: why the content cannot be downloaded.
     #[doc(alias = "error")]
@@ -42,16 +42,16 @@ impl Shared {
     }
 }
 
-/// What is known of the contents that a node shares, and who waits for its blocks.
+/// The progress of a node's shared contents, and the callers that wait for block reads and writes.
 #[derive(Default)]
 pub(super) struct Shares(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     shared: BTreeMap<Id, Shared>,
-    /// What was shared before: late news of it does not count.
+    /// The contents that are no longer shared, whose late indications are ignored.
     over: BTreeSet<Id>,
-    /// Does it keep any blocks?
+    /// Whether the swarm may have any blocks.
     keeps: bool,
     stored: BTreeMap<Id, Vec<oneshot::Sender<()>>>,
     read: BTreeMap<Id, Vec<oneshot::Sender<Option<Vec<u8>>>>>,
@@ -62,7 +62,7 @@ impl Shares {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The node reports something of what it shares.
+    /// Handles an indication of the swarm.
     pub(super) fn hear(&self, indication: Indication) {
         let mut state = self.state();
         let (root, news) = match indication {
@@ -96,17 +96,17 @@ impl Shares {
 }
 
 impl Node {
-    /// Begins to write content that stays on this node. Others can get it when it is [shared](Node::share).
+    /// Starts to write content that stays on this node. Others can download it once it is [shared](Node::share).
     #[must_use]
     pub fn keeping(&self, kind: Kind) -> Writing {
         Writing::here(self.clone(), kind)
     }
 
-    /// Shares the content with this root, and all that is in it: gets what is missing from others who share it, and offers
-    /// what is here. Goes on after a restart, until told [otherwise](Node::unshare).
+    /// Shares a content recursively: downloads the missing blocks from other nodes, and seeds the stored ones. This
+    /// continues after a restart, until the content is [unshared](Node::unshare).
     ///
     /// # Errors
-    /// When the node has stopped.
+    /// If the node has stopped.
     pub async fn share(&self, root: Id) -> Result<Shared, RingError> {
         let shared = {
             let mut state = self.shares().state();
@@ -117,10 +117,10 @@ impl Node {
         Ok(shared)
     }
 
-    /// Shares a content no longer, and removes what no other content has of it.
+    /// Stops sharing a content, and removes the blocks that no other content uses.
     ///
     /// # Errors
-    /// When the node has stopped.
+    /// If the node has stopped.
     pub async fn unshare(&self, root: Id) -> Result<(), RingError> {
         {
             let mut state = self.shares().state();
@@ -130,13 +130,13 @@ impl Node {
         self.tell(Request::Unshare { root }).await
     }
 
-    /// All that it shares.
+    /// Returns the progress of all shared contents.
     #[must_use]
     pub fn shared(&self) -> Vec<Shared> {
         self.shares().state().shared.values().copied().collect()
     }
 
-    /// Puts a block on this node's own disk.
+    /// Stores a block on this node's own disk.
     pub(super) async fn keep_block(&self, block: Built) -> Result<(), RingError> {
         let (told, stored) = oneshot::channel();
         self.shares().state().stored.entry(block.hash).or_default().push(told);
@@ -145,7 +145,7 @@ impl Node {
         stored.map_err(|_| RingError::Stopped)
     }
 
-    /// A block of what this node itself keeps or shares.
+    /// Reads a block of this node's local or shared content.
     pub(super) async fn own_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         let (told, read) = oneshot::channel();
         {

@@ -13,24 +13,24 @@ use crate::commands::client::{Client, Under};
 use crate::commands::files;
 use rumormill_cli::output;
 
-/// Pieces of a file, at most.
+/// Maximum number of pieces in a file.
 const PIECES_MAX: usize = 4_096;
 
-/// Pieces on their way at once.
+/// The number of pieces transferred concurrently.
 const AT_ONCE: usize = 8;
 
-/// The most bytes that a prompt keeps, or reads without a file to put them into.
+/// Maximum number of bytes that the prompt stores locally, or reads into memory for one value.
 const BYTES_MAX: u64 = 256 << 20;
 
-/// What the names of pieces begin with, in the list that holds them together.
+/// The prefix of the pieces' names in the directory that lists them.
 const PIECE: &str = "piece-";
 
 /// Content-addressed storage for values.
 pub(super) trait BlockStore: Sync {
-    /// Keeps a value.
+    /// Stores a value, and returns its hash.
     fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
 
-    /// Gives a value back, and says what it is.
+    /// Returns a value with its kind.
     fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)>;
 }
 
@@ -59,7 +59,7 @@ impl BlockStore for Client {
     }
 }
 
-/// Values that stay in this prompt, and go with it.
+/// Values in the prompt's memory, which are lost when it exits.
 #[derive(Default)]
 pub(super) struct Here(Mutex<BTreeMap<String, (Kind, Vec<u8>)>>);
 
@@ -68,12 +68,12 @@ impl Here {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Deletes a value. Of one in pieces, the pieces stay: others may have them in common.
+    /// Deletes a value. Its pieces remain, because other values may share them.
     pub(super) fn delete(&self, key: &str) -> anyhow::Result<()> {
         self.all().remove(&key.to_ascii_lowercase()).map(drop).with_context(|| missing(key))
     }
 
-    /// The hashes of all values, and how long they are.
+    /// Returns the hash and length of each value.
     pub(super) fn list(&self) -> Vec<(String, usize)> {
         self.all().iter().map(|(key, (_, bytes))| (key.clone(), bytes.len())).collect()
     }
@@ -105,8 +105,8 @@ fn hash(kind: Kind, bytes: &[u8]) -> Id {
     builder.finish().0
 }
 
-/// Writes a value in pieces of so many bytes, each of which can be read by itself, and a list of them. Says under which
-/// hash they are together, and how many they are.
+/// Stores a value as separately readable pieces of `size` bytes, and a directory that lists them. Returns the
+/// directory's hash and the number of pieces.
 pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
     let pieces: Vec<&[u8]> = bytes.chunks(size).collect();
     if pieces.len() > PIECES_MAX {
@@ -125,7 +125,7 @@ pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> an
     Ok((block_store.keep(Kind::Directory, &entries)?, pieces.len()))
 }
 
-/// Reads a value, and puts it together when it was written in pieces.
+/// Reads a value, and reassembles it if it was stored in pieces.
 pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<Vec<u8>> {
     let (kind, bytes) = block_store.fetch(key)?;
     if kind == Kind::File {
@@ -139,7 +139,7 @@ pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<V
     Ok(pieces.concat())
 }
 
-/// Is this what [`cut`] has written?
+/// Returns whether the key holds a value that [`cut`] stored.
 pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
     let incoming = client.read(key, 0)?;
     if incoming.kind == Kind::File {
@@ -150,7 +150,7 @@ pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
     Ok(!entries.is_empty() && entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())))
 }
 
-/// Does something with all of these, several at a time; the results are in their order.
+/// Applies `act` to all items in parallel, and returns the results in order.
 fn each<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Sync) -> anyhow::Result<Vec<R>> {
     let next = AtomicUsize::new(0);
     let work = || {

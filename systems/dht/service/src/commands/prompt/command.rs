@@ -7,7 +7,6 @@ use anyhow::{Context as _, anyhow, bail};
 
 use crate::commands::args::{JoinTarget, join_target};
 
-/// What can be typed.
 pub(super) const HELP: &str = "\
 MM [n]                  start nodes until this prompt has n (24), each in its own process
 FN [HOST:PORT]          find a ring on this machine, or at an address
@@ -32,38 +31,37 @@ H, help                 show this help
 
 A missing key defaults to the last one used. Quote names that contain spaces.";
 
-/// The words that can be typed, for completion.
+/// The words offered for completion.
 pub(super) const WORDS: [&str; 32] = [
     "H", "MM", "FN", "JN", "LN", "LL", "SZ", "RI", "LH", "W", "WN", "WL", "R", "RN", "RL", "D", "DN", "DL", "LD", "PD",
     "X", "put", "get", "lookup", "peers", "watch", "help", "exit", "quit", "FULL", "CSV", "find",
 ];
 
-/// The file that is written when none is named, as with BitDrizzle.
+/// The default file to write, as in BitDrizzle.
 const USUAL_FILE: &str = "test_file.txt";
 
-/// Nodes that one prompt starts, at most.
+/// Maximum number of nodes that one prompt starts.
 const NODES_MAX: usize = 1_000;
 
-/// How long a ring is watched, at most.
+/// Maximum duration of `watch`, in seconds.
 const WATCH_MAX: u64 = 86_400;
 
-/// Where values are.
+/// The store that a command addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Where {
-    /// On the ring.
     Ring,
-    /// In this prompt.
+    /// The prompt's memory.
     Here,
 }
 
-/// How a node is told of.
+/// The output format of `RI`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// It and those next to it.
+    /// The node and its neighbors.
     Short,
-    /// All that it says.
+    /// The node's whole status.
     Full,
-    /// Itself, the one before and the one after, each as port, hash, host and port.
+    /// The node's port, then the hash, host and port of the node, its predecessor and its successor.
     Csv,
 }
 
@@ -90,7 +88,7 @@ pub(super) enum Command {
 }
 
 impl Command {
-    /// What a line means, in upper or lower case.
+    /// Parses a line. Command words are case-insensitive.
     pub(super) fn of(line: &str) -> anyhow::Result<Self> {
         let words = words(line)?;
         let mut words = words.into_iter();
@@ -146,7 +144,7 @@ fn number(text: Option<String>, usual: u64, range: std::ops::RangeInclusive<u64>
     }
 }
 
-/// The words of a line; what stands in quotes is one.
+/// Splits a line into words. Quoted text is one word.
 fn words(line: &str) -> anyhow::Result<Vec<String>> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for letter in line.chars() {

@@ -22,7 +22,7 @@ use rumormill_cli::interrupt::Interrupt;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use session::Session;
 
-/// Does what is typed, or what comes from standard input, until there is no more.
+/// Executes commands from the terminal or standard input until it ends.
 pub(super) fn prompt() -> CommandResult {
     let mut session = Session::new().map_err(Failure::Run)?;
     let interrupt = Interrupt::listen();
@@ -37,11 +37,11 @@ pub(super) fn prompt() -> CommandResult {
     }
     let failed = converse(&mut session).map_err(Failure::Run)?;
     session.nodes.close().map_err(Failure::from)?;
-    // A script wants to know whether all went well; a person has seen it.
+    // Only a script needs a failing exit code: an interactive user has seen the errors.
     Ok(if failed && !is_person { Exit::Failed } else { Exit::Success })
 }
 
-/// Says whether something went wrong.
+/// Runs the read-eval-print loop, and returns whether any command failed.
 fn converse(session: &mut Session) -> anyhow::Result<bool> {
     let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
     let mut editor = Editor::with_history(config.build(), MemHistory::new()).context("cannot open the prompt")?;
@@ -50,7 +50,7 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
     loop {
         let line = match editor.readline("ring> ") {
             Ok(line) => line,
-            // One Ctrl-C drops what was typed; nodes do not end by mistake.
+            // The first Ctrl-C only discards the line, so that the nodes are not stopped by accident.
             Err(ReadlineError::Interrupted) if !std::mem::replace(&mut was_dropped, true) => {
                 output::line(&output::quiet("X or another Ctrl-C exits"));
                 continue;
@@ -59,7 +59,7 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
             Err(error) => return Err(error).context("cannot read the input"),
         };
         was_dropped = false;
-        // What begins with # is for whoever reads a script.
+        // Scripts may contain comments.
         if line.trim().is_empty() || line.trim_start().starts_with('#') {
             continue;
         }
@@ -82,14 +82,14 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
     }
 }
 
-/// Why something failed, wherever the mistake lies.
+/// Unwraps the error of either kind of failure.
 fn why(failure: Failure) -> anyhow::Error {
     match failure {
         Failure::Input(error) | Failure::Run(error) => error,
     }
 }
 
-/// Completes commands, and after them the names of files.
+/// Completes command words, and file names after them.
 struct Completion(FilenameCompleter);
 
 impl Completer for Completion {

@@ -18,50 +18,49 @@ use crate::commands::client::{Client, ClientError};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::temp_dir;
 
-/// Nodes that join at the same time.
+/// The number of nodes that join concurrently.
 const AT_ONCE: usize = 4;
 
-/// How long a node may take until it is on the ring.
+/// The timeout for one node to join the ring.
 const READY_WITHIN: Duration = Duration::from_secs(40);
 
-/// How long all of them may take to know of each other.
+/// The timeout for all nodes to appear in the ring's member list.
 const WHOLE_WITHIN: Duration = Duration::from_secs(60);
 
-/// How long a node may take to hand over what it has.
+/// The timeout for a leaving node to hand off its keys.
 const LEAVE_WITHIN: Duration = Duration::from_secs(45);
 
-/// The longest line that a node says when it is ready.
+/// Maximum length of a node's ready line.
 const LINE_BYTES_MAX: u64 = 4 << 10;
 
-/// The nodes of a prompt.
 pub(super) struct Nodes {
     program: PathBuf,
     running: Vec<Running>,
-    /// Their processes, for whoever ends them when a person stops the prompt.
+    /// The process ids, shared with the interrupt handler.
     pids: Pids,
-    /// How many were ever started.
+    /// The number of nodes ever started.
     started: usize,
-    /// Where they keep what they have: removed after they have ended.
+    /// The nodes' data folder, which is removed after they have exited.
     folder: TempDir,
 }
 
 type Pids = Arc<Mutex<Vec<u32>>>;
 
-/// What a node says when it is ready.
+/// The line that a node prints when it is ready.
 #[derive(Deserialize)]
 struct Ready {
     contact: Contact,
     http: String,
 }
 
-/// A process that has a node.
+/// A node process that has joined the ring.
 struct Running {
     child: Child,
     contact: Contact,
     client: Client,
 }
 
-/// A process that will have one.
+/// A node process that is not ready yet.
 struct Starting {
     child: Option<Child>,
     line: mpsc::Receiver<String>,
@@ -74,12 +73,12 @@ impl Nodes {
         Ok(Self { folder, program, running: Vec::new(), pids: Pids::default(), started: 0 })
     }
 
-    /// Ends all processes at once and removes what they have: for whoever has no time.
+    /// Returns an interrupt handler that kills all node processes and removes their data.
     pub(super) fn emergency(&self) -> impl Fn() + Send + 'static {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
         move || {
             pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| signal(pid, Signal::KILL));
-            // A process that is just dying may still write.
+            // A dying process may still be writing.
             for _ in 0..20 {
                 if std::fs::remove_dir_all(&folder).is_ok() {
                     return;
@@ -89,31 +88,31 @@ impl Nodes {
         }
     }
 
-    /// How many there are. Those that have died are forgotten.
+    /// Drops the nodes that have exited, and returns the number left.
     pub(super) fn count(&mut self) -> usize {
         self.running.retain_mut(|node| matches!(node.child.try_wait(), Ok(None)));
         self.note();
         self.running.len()
     }
 
-    /// The first one that lives.
+    /// Returns a client of the first live node.
     pub(super) fn first(&mut self) -> Option<&Client> {
         self.count();
         self.running.first().map(|node| &node.client)
     }
 
-    /// The one that was started last.
+    /// Returns a client of the node that was started last.
     pub(super) fn newest(&self) -> Option<&Client> {
         self.running.last().map(|node| &node.client)
     }
 
-    /// Whether each of them answers, with its process.
+    /// Returns each node's contact, its process id, and whether it responds.
     pub(super) fn answers(&mut self) -> Vec<(Contact, u32, bool)> {
         self.count();
         self.running.iter().map(|node| (node.contact, node.child.id(), node.client.about().is_ok())).collect()
     }
 
-    /// Starts nodes until there are so many, and waits until all are on the ring: that of `entry`, if there are none yet.
+    /// Starts nodes until there are `count`, and waits until all are on the ring. The first one joins through `entry`.
     pub(super) fn grow(&mut self, count: usize, entry: Option<Contact>) -> anyhow::Result<()> {
         let bar = Bar::new();
         while self.count() < count {
@@ -130,7 +129,7 @@ impl Nodes {
         self.is_whole(Instant::now() + WHOLE_WITHIN)
     }
 
-    /// Waits until the ring has all of them.
+    /// Waits until the ring lists all nodes.
     fn is_whole(&mut self, until: Instant) -> anyhow::Result<()> {
         loop {
             let Some(client) = self.first().cloned() else { bail!("all nodes have died") };
@@ -155,14 +154,14 @@ impl Nodes {
         let mut command = Command::new(&self.program);
         command.args(["ring", "node", "--json", "--parent", &std::process::id().to_string(), "--dir"]);
         command.arg(self.folder.path().join(self.started.to_string()));
-        // The first one is where others look for a ring.
+        // Only the first node takes a default port, where clients look for a ring.
         if !self.running.is_empty() {
             command.args(["--listen", "127.0.0.1:0"]);
         }
         if let Some(join) = join {
             command.args(["--join", &join.to_string()]);
         }
-        // A group of its own: Ctrl-C in a terminal is for the prompt alone.
+        // In its own process group, the node does not receive the terminal's Ctrl-C.
         command.process_group(0);
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().context("cannot start a node")?;
         self.pids.lock().unwrap_or_else(PoisonError::into_inner).push(child.id());
@@ -177,7 +176,7 @@ impl Nodes {
         Ok(Starting { child: Some(child), line })
     }
 
-    /// The last one leaves the ring, and hands over what it has.
+    /// Makes the last node hand off its keys and leave the ring.
     pub(super) fn leave(&mut self) -> anyhow::Result<Contact> {
         self.count();
         let Some(mut node) = self.running.pop() else { bail!("no node of this prompt is on a ring; JN starts one") };
@@ -192,7 +191,7 @@ impl Nodes {
         Ok(node.contact)
     }
 
-    /// Ends all of them. When others are on their ring, these get what lies here.
+    /// Stops all nodes. If the ring has other members, the nodes hand off their keys first.
     pub(super) fn close(mut self) -> Result<(), ClientError> {
         let Some(client) = self.first().cloned() else { return Ok(()) };
         let peers = client.peers()?;
@@ -213,10 +212,10 @@ impl Nodes {
 }
 
 impl Starting {
-    /// Waits until it is on the ring.
+    /// Waits until the node has joined the ring.
     fn ready(mut self) -> anyhow::Result<Running> {
         let line = self.line.recv_timeout(READY_WITHIN).context("a node did not join the ring in time")?;
-        // Why it did not start, it has said itself.
+        // A node that fails to start prints the reason itself.
         let ready: Ready = serde_json::from_str(&line).context("a node did not start")?;
         let client = Client::at(&ready.http).map_err(super::why)?;
         let child = self.child.take().context("a node did not start")?;
@@ -236,7 +235,7 @@ impl Drop for Running {
     }
 }
 
-/// Both fail when it has ended already.
+/// Kills and reaps a child. Errors are ignored, since it may have exited already.
 fn end(child: &mut Child) {
     let _ = child.kill();
     let _ = child.wait();

@@ -22,16 +22,16 @@ use rumormill_cli::output;
 /// How long a killed process may still appear to be alive.
 const EXIT_GRACE: Duration = Duration::from_millis(200);
 
-/// The longest text that is printed.
+/// Maximum length of a value that is printed.
 const PRINTED_MAX: usize = 64 << 10;
 
-/// What there is to say when a command is done, beside how long it took.
+/// An optional summary, which is printed with the command's duration.
 type CommandResult = anyhow::Result<Option<String>>;
 
-/// A prompt's nodes, and what it remembers.
+/// The state of a prompt.
 pub(super) struct Session {
     pub(super) nodes: Nodes,
-    /// A node of a ring that was found.
+    /// A node of the ring that `FN` found.
     entry: Option<Client>,
     here: Here,
     /// The key that was last written, read or looked up.
@@ -51,7 +51,7 @@ impl Session {
         if !is_question || !done.as_ref().is_err_and(is_silent) {
             return done;
         }
-        // Until the system tells that a process has ended.
+        // Give the operating system time to report that the process has exited.
         thread::sleep(EXIT_GRACE);
         self.act(command.clone())
     }
@@ -94,7 +94,7 @@ impl Session {
         Ok(None)
     }
 
-    /// The node that is asked: the first one of this prompt that lives, or one that was found.
+    /// Returns a client of this prompt's first live node, or else of the node that `FN` found.
     fn client(&mut self) -> anyhow::Result<Client> {
         let client = self.nodes.first().or(self.entry.as_ref()).cloned();
         client
@@ -118,7 +118,7 @@ impl Session {
         Ok(None)
     }
 
-    /// By whom the first node of this prompt joins, if a ring was found.
+    /// Returns the contact through which this prompt's first node joins, if `FN` found a ring.
     fn entry_contact(&mut self) -> anyhow::Result<Option<Contact>> {
         let entry = self.entry.as_ref().filter(|_| self.nodes.count() == 0);
         Ok(entry.map(Client::about).transpose()?.map(|about| about.contact))
@@ -233,7 +233,7 @@ impl Session {
     }
 }
 
-/// Can a terminal show this as it is?
+/// Returns whether a terminal can print this text safely.
 fn is_plain(text: &str) -> bool {
     !text.chars().any(|letter| letter.is_control() && !matches!(letter, '\n' | '\t' | '\r'))
 }
@@ -247,7 +247,7 @@ fn dump<'a>(values: impl ExactSizeIterator<Item = (&'a str, &'a usize)>) {
 
 fn info(about: &About, form: Form) {
     let own = Member { id: about.id, contact: Some(about.contact) };
-    // Who is alone comes before and after itself.
+    // A lone node is its own predecessor and successor.
     let before = about.predecessor.as_ref().unwrap_or(&own);
     let after = about.successors.first().unwrap_or(&own);
     if form == Form::Csv {

@@ -14,7 +14,6 @@ use rumormill_cli::reproduce::{Halt, Session};
 use setting::Setting;
 use tally::Tally;
 
-/// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "attacks",
     title: "Attacks on a hash table, and defences",
@@ -25,13 +24,12 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-/// The experiment that is run with many values.
 const EXPERIMENT: &str = include_str!("../../../experiments/reproduce/attacks.star");
 
-/// Which part of all nodes attacks.
+/// The fractions of nodes that attack.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// A run with nothing but attackers in it, and each defence added to the one before.
+/// The name, attack, use of signatures and replication factor of each run. Each defence adds to the one before.
 const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("forged: unsigned", "forge", false, 3),
     ("forged: signed", "forge", true, 3),
@@ -40,10 +38,10 @@ const DEFENCES: [(&str, &str, bool, u64); 5] = [
     ("dropped: signed, 9 replicas", "drop", true, 9),
 ];
 
-/// What honest nodes do about neighbors that hide others from them: do they doubt?
+/// The name of each eclipse run, and whether nodes verify omitted successors.
 const ECLIPSES: [(&str, bool); 2] = [("no defence", false), ("successors verified", true)];
 
-/// Bytes a second that a node keeps for each other one, where that is limited.
+/// The rate limit per peer in bytes per second, in the run that has one.
 const INTAKE: u64 = 1_000;
 
 const NOTES: [&str; 5] = [
@@ -80,7 +78,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// Right answers among those who forge and drop.
+/// Tabulates the correct reads under forging and dropping attacks.
 fn answered(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(DEFENCES.map(|(name, ..)| (name, Unit::Number)));
@@ -88,7 +86,7 @@ fn answered(tallies: &[Tally]) -> Table {
     let (mut signed, mut copies) = (true, true);
     for (share, runs) in SHARES.iter().zip(tallies.chunks(DEFENCES.len())) {
         let rights: Vec<f64> = runs.iter().map(Tally::right).collect();
-        // Where half of them attack, no majority helps.
+        // With half of the nodes attacking, majority quorums do not help.
         signed &= rights[1] > rights[0] && (rights[3] >= rights[2] || *share >= 0.5);
         copies &= rights[4] >= rights[3] || *share >= 0.5;
         table.row([*share].into_iter().chain(rights).map(Cell::from));
@@ -98,7 +96,7 @@ fn answered(tallies: &[Tally]) -> Table {
     table
 }
 
-/// Whom honest nodes take for those that follow them, when some neighbors hide others from them.
+/// Tabulates the correct successors of honest nodes under an eclipse attack.
 fn eclipsed(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(ECLIPSES.map(|(name, ..)| (name, Unit::Number)));
@@ -113,7 +111,7 @@ fn eclipsed(tallies: &[Tally]) -> Table {
     table
 }
 
-/// What flooding peers have others keep.
+/// Tabulates the data that honest nodes store under a write flood.
 fn kept(tallies: &[Tally]) -> Table {
     let columns =
         [("limit per peer", Unit::Plain), ("MiB at an honest node", Unit::Number), ("correct reads", Unit::Number)];

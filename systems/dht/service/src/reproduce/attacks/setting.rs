@@ -5,32 +5,32 @@ use serde_json::Value;
 
 use super::tally::Tally;
 
-/// A hash table, and who attacks it.
+/// The parameters of a hash table under attack.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Setting {
     pub(super) peers: u32,
-    /// What attackers do, and which part of all nodes they are.
+    /// The kind of attack; `share` is the fraction of nodes that attack.
     pub(super) attack: &'static str,
     pub(super) share: f64,
-    /// Do attackers tell their neighbors only of each other?
+    /// Whether the attackers mount an eclipse attack.
     pub(super) eclipse: bool,
-    /// Do nodes ask successors that their neighbors do not name any more?
+    /// Whether nodes verify the successors that a neighbor's list omits.
     pub(super) doubt: bool,
-    /// Do nodes sign what they write?
+    /// Whether values are signed.
     pub(super) signed: bool,
-    /// Copies of each key: more than half of them must answer.
+    /// The replication factor. Quorums are majorities.
     pub(super) copies: u64,
-    /// Bytes a second that a node keeps for each other one; 0: no limit.
+    /// The rate limit per peer in bytes per second; 0 is unlimited.
     pub(super) intake: u64,
 }
 
 impl Setting {
-    /// Nobody attacks.
+    /// Returns a run without attackers.
     pub(super) const fn new(peers: u32) -> Self {
         Self { peers, attack: "none", share: 0.0, eclipse: false, doubt: false, signed: false, copies: 3, intake: 0 }
     }
 
-    /// The run, and what counts in it.
+    /// Returns the run request and its tally.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let mut order = Order::new("attacks");
         let quorum = self.copies / 2 + 1;

@@ -6,31 +6,30 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink, related_peers};
 use rumormill_dht_protocol::ring::Node;
 
-/// What was counted in a run.
+/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
-    /// Peers up to this number are honest, of so many.
+    /// The peers up to this number are honest.
     honest: u32,
     peers: u32,
-    /// Reads that were answered, and how many of them rightly.
+    /// The number of successful reads; `right` counts the correct ones.
     answered: u64,
     right: u64,
-    /// Reads without an answer.
+    /// The number of failed reads.
     failed: u64,
-    /// Bytes that each node keeps, as last said.
+    /// The bytes that each node last reported as stored.
     kept: BTreeMap<u64, u64>,
-    /// Whom each node takes for its successors, as last said.
+    /// The successor list that each node last reported.
     successors: BTreeMap<PeerId, Vec<PeerId>>,
 }
 
 impl Tally {
-    /// Counts in a run with so many peers, of which those up to a number are honest.
     pub(super) const fn new(peers: u32, honest: u32) -> Self {
         let successors = BTreeMap::new();
         Self { honest, peers, answered: 0, right: 0, failed: 0, kept: BTreeMap::new(), successors }
     }
 
-    /// The share of their successors that honest nodes know rightly: those that follow them on the circle, in their order.
+    /// Returns the fraction of correct entries in the honest nodes' successor lists.
     pub(super) fn right_successors(&self) -> f64 {
         let mut circle: Vec<Node> = (1..=self.peers).map(|number| Node::new(PeerId(number.into()), 0)).collect();
         circle.sort_unstable();
@@ -44,12 +43,12 @@ impl Tally {
         right as f64 / known.max(1) as f64
     }
 
-    /// The share of reads that were answered rightly.
+    /// Returns the fraction of reads that were correct.
     pub(super) fn right(&self) -> f64 {
         self.right as f64 / (self.answered + self.failed).max(1) as f64
     }
 
-    /// What an honest node keeps on average.
+    /// Returns the mean data stored at an honest node, in MiB.
     pub(super) fn kept_mib(&self) -> f64 {
         self.kept.values().sum::<u64>() as f64 / f64::from(self.honest) / f64::from(1 << 20)
     }

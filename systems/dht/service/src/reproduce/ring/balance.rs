@@ -7,17 +7,15 @@ use rumormill_cli::reproduce::{Cell, Table, Unit};
 const PAPER: [(u64, Option<(f64, &str)>); 5] =
     [(1, Some((4.6, "Figure 8"))), (2, None), (5, None), (10, None), (20, Some((1.6, "remembered")))];
 
-/// Further from the paper's is another one.
+/// The tolerated deviation from the paper's value.
 const NEAR: f64 = 0.3;
 
-/// The runs.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let peers = if quick { 2_000 } else { 10_000 };
     let of = |places| Setting::new(peers, 0).with("virtual_nodes", places).with("lookups", 0).lasting(1);
     PAPER.iter().map(|&(places, _)| of(places)).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("virtual nodes", Unit::Plain),

@@ -1,11 +1,10 @@
-//! `rumormill reproduce chord`.
+//! `rumormill reproduce chord`: path length, failures, churn, load balance and latency.
 
 use super::{Part, balance, churn, failures, latency, paths, tables};
 use rumormill_cli::reproduce::Findings;
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Halt, Session};
 
-/// The reproduction.
 pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "chord",
     title: "Lookups in Chord",

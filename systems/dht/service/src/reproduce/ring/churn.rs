@@ -3,23 +3,23 @@
 use super::{Lookup, Run, Setting, lookups, mean, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Nodes that fail in a second, and as many that join: the ends and some between of figure 12 of SIGCOMM 2001.
+/// Failures per second, and as many joins: a sample of the range of figure 12 of SIGCOMM 2001, including its ends.
 const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 
-/// What failed there of a hundred lookups at the highest rate, as it is remembered.
+/// The paper's percentage of failed lookups at the highest rate, from memory.
 const PAPER: f64 = 6.0;
 
-/// Nodes, and seconds between two lookups of each, on average: five lookups a second in all, where the paper has one.
+/// The number of nodes, and each one's mean think time: five lookups per second in total, where the paper has one.
 const PEERS: u32 = 500;
 const THINK: &str = "100s";
 
-/// Seconds between two rounds of a node, on average.
+/// The mean stabilization interval in seconds.
 const ROUND: f64 = 30.0;
 
-/// Nodes on a path: by this the paper explains what it sees.
+/// The path length that the paper's estimate assumes.
 const PATH: f64 = 5.0;
 
-/// The runs: each rate several times. Lookups begin when there have been some rounds.
+/// Returns the runs for each rate and seed. Lookups begin after a warm-up of several rounds.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let (seeds, seconds) = if quick { (1, 800) } else { (2, 2_000) };
     let of = |rate: f64, run| {
@@ -35,7 +35,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     RATES.iter().flat_map(|&rate| (0..seeds).map(move |run| of(rate, run))).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("rate /s", Unit::Number),

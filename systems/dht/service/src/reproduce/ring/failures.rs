@@ -3,15 +3,15 @@
 use super::{Run, Setting, lookups, mean, percentile, spread, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Table II of ToN 2003, as it is remembered: the share that failed, the mean path length, and the mean number of timeouts.
-/// No lookup failed there.
+/// Table II of ToN 2003, from memory: the fraction of failed nodes, the mean path length and the mean number of
+/// timeouts. No lookup failed there.
 const PAPER: [(f64, f64, f64); 6] =
     [(0.0, 3.84, 0.0), (0.1, 4.03, 0.60), (0.2, 4.22, 1.17), (0.3, 4.44, 2.02), (0.4, 4.69, 3.23), (0.5, 5.09, 5.10)];
 
-/// A mean path further from the paper's, in hundredths, is another one.
+/// The tolerated deviation from the paper's mean path length, in percent.
 const NEAR: f64 = 5.0;
 
-/// The runs: each share several times.
+/// Returns the runs for each fraction and seed.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let seeds = if quick { 2 } else { 10 };
     let of =
@@ -19,7 +19,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     PAPER.iter().flat_map(|&(fail, ..)| (0..seeds).map(move |run| of(fail, run))).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("failed", Unit::Number),

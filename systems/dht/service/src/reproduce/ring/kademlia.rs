@@ -1,11 +1,10 @@
-//! `rumormill reproduce kademlia`.
+//! `rumormill reproduce kademlia`: hop counts, and disjoint-path lookups among liars and failed nodes.
 
 use super::{Part, Run, Setting, liars, lookups, mean, tables};
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
 use rumormill_cli::reproduce::{Halt, Session};
 
-/// The reproduction.
 pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "kademlia",
     title: "Lookups in Kademlia",
@@ -40,7 +39,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
-/// Both overlays, on the same load.
+/// Returns the runs of both overlays under the same load.
 fn runs(quick: bool) -> Vec<Setting> {
     let powers = if quick { 6..=8 } else { 6..=13 };
     let of = |power: u32, overlay: &'static str| {

@@ -3,7 +3,7 @@
 use super::{Run, Setting, lookups, mean, spread};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// How a lookup goes on, and how many nodes are measured for a finger.
+/// The name, lookup style and number of proximity candidates of each variant.
 const VARIANTS: [(&str, &str, u64); 4] = [
     ("iterative", "iterative", 0),
     ("the same, with proximity", "iterative", 16),
@@ -11,7 +11,6 @@ const VARIANTS: [(&str, &str, u64); 4] = [
     ("the same, with proximity", "recursive", 16),
 ];
 
-/// The runs.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let (peers, seeds) = if quick { (256, 2) } else { (1_024, 3) };
     let of = |(_, routing, proximity): (&str, &'static str, u64), run| {
@@ -28,7 +27,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     VARIANTS.iter().flat_map(|&variant| (0..seeds).map(move |run| of(variant, run))).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("", Unit::Plain),

@@ -3,13 +3,13 @@
 use super::{Run, Setting, lookups, mean, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Paths of a lookup.
+/// The numbers of disjoint paths.
 const PATHS: [u64; 4] = [1, 2, 4, 8];
 
-/// Which part of all nodes it is.
+/// The fractions of faulty nodes.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// The runs; `fault` is the parameter that says how many nodes are of no use.
+/// Returns the runs. `fault` names the parameter that sets the fraction of faulty nodes.
 pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> Vec<Setting> {
     let (peers, lookups) = if quick { (256, 1) } else { (1_024, 1) };
     let of = |share: f64, paths| {
@@ -23,7 +23,7 @@ pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> V
     SHARES.iter().flat_map(|&share| PATHS.map(|paths| of(share, paths))).collect()
 }
 
-/// The table. With eight paths and 20 % faulty nodes, at least so large a part of the lookups is to find the right one.
+/// Returns the table. `least` is the required fraction of correct lookups with eight paths and 20 % faulty nodes.
 pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
     let (title, named) = match fault {
         "liars" => ("Correct lookups among colluding liars, by number of disjoint paths", "liars"),

@@ -23,13 +23,12 @@ use tally::{Lookup, Tally};
 pub(super) use chord::REPRODUCTION as CHORD;
 pub(super) use kademlia::REPRODUCTION as KADEMLIA;
 
-/// The experiment that is run with many values.
 const EXPERIMENT: &str = include_str!("../../../experiments/reproduce/ring.star");
 
-/// A run, and what was counted in it.
+/// A run's parameters and measurements.
 type Run = (Setting, Tally);
 
-/// Runs what several tables need, all at once; what was measured comes back table for table.
+/// Executes the runs of several tables in one batch, and returns their results by table.
 fn measure<const TABLES: usize>(
     session: &Session<'_>,
     tables: [Vec<Setting>; TABLES],
@@ -49,23 +48,21 @@ fn tables(session: &Session<'_>, names: &[&str], parts: &[Part]) -> Result<Vec<T
     wanted.map(|(_, (runs, table))| measure(session, [runs(session.quick)]).map(|[runs]| table(&runs))).collect()
 }
 
-/// Lookups in Chord among nodes that lead them astray.
+/// Measures Chord's lookups under a misrouting attack.
 pub(super) fn among_liars(session: &Session<'_>) -> Result<Table, Halt> {
     let [measured] = measure(session, [liars::runs("chord", "liars", session.quick)])?;
     Ok(liars::table("liars", 0.9, &measured))
 }
 
-/// All lookups of some runs.
 fn lookups(runs: &[Run]) -> Vec<Lookup> {
     runs.iter().flat_map(|(_, tally)| tally.lookups.iter().copied()).collect()
 }
 
-/// The mean of something.
 fn mean<T>(of: &[T], what: impl Fn(&T) -> f64) -> f64 {
     of.iter().map(what).sum::<f64>() / of.len().max(1) as f64
 }
 
-/// The standard error of a mean, from the means of several runs.
+/// Returns the standard error of the mean, from the means of several runs.
 fn spread(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
     let means: Vec<f64> = runs.iter().map(|(_, tally)| mean(&tally.lookups, &what)).collect();
     let middle = mean(&means, |mean| *mean);
@@ -73,14 +70,14 @@ fn spread(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
     (squares / (means.len().max(2) - 1) as f64).sqrt()
 }
 
-/// The value below which so large a part of the values lies, 0 to 1.
+/// Returns the quantile `part`, 0 to 1.
 fn percentile(values: &mut [f64], part: f64) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     let place = (values.len() as f64 * part) as usize;
     values.get(place.min(values.len().saturating_sub(1))).copied().unwrap_or_default()
 }
 
-/// The share of lookups that did not find the right one, of all that ended.
+/// Returns the fraction of finished lookups that failed or found the wrong owner.
 fn wrong(runs: &[Run]) -> f64 {
     let over: u64 = runs.iter().map(|(_, tally)| tally.over()).sum();
     let right = lookups(runs).iter().filter(|lookup| lookup.is_right).count();

@@ -3,15 +3,15 @@
 use super::{Run, Setting, lookups, mean, percentile, spread};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Further from ½·log2 N, in hundredths, is another length. In a small ring a fifth of a hop is more than that.
+/// The tolerated deviation from ½·log2 N in percent. It is doubled for a small ring, where a fifth of a hop exceeds it.
 const NEAR: f64 = 5.0;
 const SMALL: u32 = 256;
 
-/// Runs for each number of nodes, and lookups in all of them.
+/// The runs for each ring size, and their total number of lookups.
 const RUNS: u64 = 4;
 const LOOKUPS: u32 = 16_384;
 
-/// The runs: 2^6 to 2^14 nodes, each number several times.
+/// Returns several runs for each size from 2^6 to 2^14 nodes.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let powers = if quick { 6..=10 } else { 6..=14 };
     let of = |power: u32, run| {
@@ -22,7 +22,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     powers.flat_map(|power| (0..RUNS).map(move |run| of(power, run))).collect()
 }
 
-/// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("nodes", Unit::Plain),

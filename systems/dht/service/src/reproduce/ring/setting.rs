@@ -7,35 +7,34 @@ use serde_json::Value;
 
 use super::tally::Tally;
 
-/// A ring, and what happens to it: the values of the experiment's parameters that are not the usual ones.
+/// The parameters of a run that differ from the experiment's defaults.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
     pub(super) peers: u32,
     values: Vec<(&'static str, Value)>,
-    /// Which of the runs that differ in nothing else.
+    /// The seed offset, which distinguishes otherwise equal runs.
     run: u64,
     seconds: u64,
 }
 
 impl Setting {
-    /// Chord's, as it was published, in which nothing happens for a minute but lookups.
+    /// Returns a one-minute run of plain Chord, with lookups and no faults.
     pub(super) fn new(peers: u32, run: u64) -> Self {
         Self { peers, values: Vec::new(), run, seconds: 60 }
     }
 
-    /// With this value of a parameter.
     pub(super) fn with(mut self, name: &'static str, value: impl Into<Value>) -> Self {
         self.values.push((name, value.into()));
         self
     }
 
-    /// For so long.
+    /// Sets the duration.
     pub(super) fn lasting(mut self, seconds: u64) -> Self {
         self.seconds = seconds;
         self
     }
 
-    /// The run, and what counts in it.
+    /// Returns the run request and its tally.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let mut order = Order::new("ring");
         order.values.insert("peers".into(), self.peers.into());

@@ -6,47 +6,46 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_dht_protocol::ring::{BITS, Id, Node};
 
-/// What was counted in a run.
+/// The measurements of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
     is_kademlia: bool,
-    /// Is it enough that the right one is among those found? The first may be a liar that is there.
+    /// Whether the correct owner may be anywhere in the result, since a live liar may come first.
     is_any: bool,
-    /// Peers up to this number are honest; what the others look up does not count.
+    /// The peers up to this number are honest. Only their lookups count.
     honest: u32,
-    /// The honest members, in the order of the circle.
+    /// The honest members, in ring order.
     members: BTreeMap<Id, u64>,
-    /// The lookups that are over, in their order.
+    /// The lookups that returned a result, in order of completion.
     pub(super) lookups: Vec<Lookup>,
-    /// Lookups that found nobody.
+    /// The number of lookups that returned none.
     pub(super) missed: u64,
-    /// Messages sent.
+    /// The number of messages sent.
     pub(super) sent: u64,
-    /// Which part of the circle each peer answers for, in billionths, as last reported.
+    /// The share of the circle that each peer last reported as owned, in billionths.
     pub(super) shares: BTreeMap<u64, u64>,
 }
 
-/// A lookup that is over.
+/// A finished lookup.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Lookup {
     pub(super) hops: u64,
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Did it find the member that is first after the key; or, with Kademlia and among liars, is the nearest honest one among
-    /// those that it found?
+    /// Whether it found the key's successor. With Kademlia or liars, whether its result includes the nearest honest node.
     pub(super) is_right: bool,
 }
 
 impl Tally {
-    /// Counts in a run in which peers up to a number are honest, and may be that there are others.
+    /// Creates a tally for a run in which the peers up to `honest` are honest.
     pub(super) fn new(is_kademlia: bool, honest: u32, has_liars: bool) -> Self {
         let (members, lookups, shares) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
         let is_any = is_kademlia || has_liars;
         Self { is_kademlia, is_any, honest, members, lookups, missed: 0, sent: 0, shares }
     }
 
-    /// Lookups that ended, one way or the other.
+    /// Returns the number of finished lookups, including failed ones.
     pub(super) fn over(&self) -> u64 {
         self.lookups.len() as u64 + self.missed
     }
@@ -55,8 +54,8 @@ impl Tally {
         Node::new(PeerId(peer), 0).id()
     }
 
-    /// Who may be the right one for a key, of which the first 32 bits are told: whoever has the same bits may be before the
-    /// key or after it.
+    /// Returns the possible owners of a key. The trace has only its first 32 bits, so a node with the same prefix may be
+    /// on either side of it.
     fn owners(&self, key: u32) -> Vec<u64> {
         let mut bytes = [0; 32];
         bytes[..4].copy_from_slice(&key.to_be_bytes());
@@ -69,7 +68,7 @@ impl Tally {
         after().take(same + 1).map(|(_, peer)| *peer).collect()
     }
 
-    /// Is the right one among those that were found? The text is that of an indication.
+    /// Returns whether the text of a `Found` indication names the correct owner.
     fn is_right(&self, text: &str) -> bool {
         let after = |words| text.split_once(words).map(|(_, rest)| rest);
         let key = after("key: ").and_then(|rest| u32::from_str_radix(rest.get(..8)?, 16).ok());
@@ -92,7 +91,7 @@ impl Sink for Tally {
             (Kind::Indicated, "Joined") if is_honest => _ = self.members.insert(Self::member(peer), peer),
             (Kind::Measured, "share_ppb") => _ = self.shares.insert(peer, event.value),
             (Kind::Indicated, "NotFound") if is_honest => self.missed += 1,
-            // One activation tells all of a lookup, what it measured first.
+            // One activation emits all events of a lookup, starting with this one.
             (Kind::Measured, "hops") if is_honest => {
                 self.lookups.push(Lookup { hops: event.value, ..Lookup::default() });
             }

@@ -14,7 +14,6 @@ use rumormill_cli::reproduce::{Halt, Session};
 use setting::Setting;
 use tally::Tally;
 
-/// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "swarm",
     title: "File distribution time in a swarm",
@@ -25,10 +24,9 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-/// The experiment that is run with many values.
 const EXPERIMENT: &str = include_str!("../../../experiments/swarm.star");
 
-/// So many times the bound is allowed.
+/// The tolerated ratio of the distribution time to its lower bound.
 const NEAR: f64 = 1.3;
 
 const NOTES: [&str; 3] = [

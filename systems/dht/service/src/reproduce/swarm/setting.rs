@@ -4,20 +4,19 @@ use rumormill_run::Order;
 
 use super::tally::Tally;
 
-/// A file, who wants it, and their lines.
+/// The file size, number of downloaders and upload rates of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
-    /// Peers that want the file; one more has it.
+    /// The number of downloaders, besides the one seed.
     pub(super) wanting: u32,
     pub(super) mib: u64,
-    /// What the one who has it uploads, and what each other one does, in Mbit/s.
+    /// The seed's upload rate in Mbit/s; `upload` is each downloader's.
     pub(super) source: u64,
     pub(super) upload: u64,
 }
 
-/// All runs.
 pub(super) fn all(quick: bool) -> Vec<Setting> {
-    // Of a shorter file, the beginning would be too large a part.
+    // With a smaller file, the startup phase would dominate.
     let of = |(wanting, source, upload)| Setting { wanting, mib: 64, source, upload };
     let crowds = [2, 4, 8, 16, 32].map(|wanting| (wanting, 20, 20));
     let lines = [(8, 5, 20), (8, 100, 20), (8, 20, 5)];
@@ -25,7 +24,7 @@ pub(super) fn all(quick: bool) -> Vec<Setting> {
 }
 
 impl Setting {
-    /// The run, and what counts in it.
+    /// Returns the run request and its tally.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let mut order = Order::new("swarm");
         let mut set = |name: &str, value: u64| _ = order.values.insert(name.into(), value.into());
@@ -36,12 +35,12 @@ impl Setting {
         (order, Tally::default())
     }
 
-    /// How many bytes all who want the file get together.
+    /// Returns the total bytes that the downloaders receive.
     pub(super) fn wanted_bytes(&self) -> f64 {
         (self.mib << 20) as f64 * f64::from(self.wanting)
     }
 
-    /// The least time in seconds: the source sends everything once, and all together send it as often as it is wanted.
+    /// Returns the lower bound in seconds: the seed sends each byte once, and all peers send one copy per downloader.
     pub(super) fn bound(&self) -> f64 {
         let all = self.source + u64::from(self.wanting) * self.upload;
         let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;

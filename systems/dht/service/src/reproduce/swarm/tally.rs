@@ -5,26 +5,26 @@ use std::collections::BTreeMap;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-/// What was counted in a run.
+/// The measurements of one run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tally {
     done: BTreeMap<PeerId, Instant>,
-    /// Bytes of all messages.
+    /// The total size of all messages.
     pub(super) bytes: u64,
 }
 
 impl Tally {
-    /// Seconds until the last peer had the file; 0 when none had.
+    /// Returns when the last downloader completed, in seconds; 0 if none did.
     pub(super) fn last(&self) -> f64 {
         self.wanting().fold(0.0, f64::max)
     }
 
-    /// Seconds until the first peer had it that wanted it.
+    /// Returns when the first downloader completed, in seconds.
     pub(super) fn first(&self) -> f64 {
         self.wanting().reduce(f64::min).unwrap_or_default()
     }
 
-    /// The times of those who did not have it from the beginning: all but peer 1.
+    /// Returns the completion times of the downloaders, which are all peers but the first.
     fn wanting(&self) -> impl Iterator<Item = f64> {
         self.done.iter().filter(|(peer, _)| peer.0 != 1).map(|(_, time)| time.as_secs_f64())
     }

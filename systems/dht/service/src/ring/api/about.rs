@@ -18,7 +18,7 @@ use rumormill_service::problem::Problem;
 
 type Reply<T> = Result<Json<T>, Problem>;
 
-/// An identifier as its 64 hexadecimal digits.
+/// Serializes an identifier as 64 hexadecimal digits.
 pub(super) mod digits {
     use rumormill_dht_protocol::ring::Id;
     use serde::{Deserialize, Deserializer, Serializer, de::Error};

@@ -33,7 +33,7 @@ pub(crate) struct Left {
     responses((status = 200, description = "The node has left.", body = Left), Unavailable),
 )]
 pub(super) async fn leave(State(ApiState { node, .. }): State<ApiState>) -> Result<Json<Left>, Problem> {
-    // A task of its own, which continues if the client disconnects.
+    // A separate task, which continues if the client disconnects.
     let kept = tokio::spawn(node.leave()).await.map_err(|_| RingError::Stopped)??;
     Ok(Json(Left { kept }))
 }
@@ -70,7 +70,7 @@ fn write(disk: &DiskReader, output: impl Write) -> io::Result<()> {
     writer.finish().map(drop)
 }
 
-/// Sends what is written to a response body.
+/// A writer that feeds a response body.
 struct Chunks(mpsc::Sender<Bytes>);
 
 impl Write for Chunks {

@@ -14,7 +14,7 @@ use super::errors::{BadBatch, Unavailable};
 use super::keys::{Binary, whole};
 use crate::ring::Id;
 
-/// The most blocks of one request.
+/// Maximum number of blocks in one request.
 pub(crate) const BATCH_BLOCKS: usize = 1024;
 /// The blocks of a request that are in flight at once.
 const CONCURRENCY: usize = 64;

@@ -39,7 +39,7 @@ pub(super) async fn collect(
     options: Result<Query<Options>, QueryRejection>,
 ) -> Result<Json<Collected>, Problem> {
     let Query(Options { forget_absent }) = options.map_err(|error| Problem::address(&error))?;
-    // A task of its own, which continues if the client disconnects.
+    // A separate task, which continues if the client disconnects.
     let collection = tokio::spawn(async move { node.collect_garbage(forget_absent).await });
     Ok(Json(collection.await.map_err(|_| RingError::Stopped)??))
 }

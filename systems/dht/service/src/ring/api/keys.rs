@@ -24,13 +24,13 @@ use crate::ring::{Node, Reading, RingError, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
 
-/// The header with the hash that verifies a value.
+/// The header with a value's root hash.
 pub const HASH: &str = "rumormill-hash";
 
 /// The header that says whether a value is a `file` or a `directory`.
 pub const KIND: &str = "rumormill-kind";
 
-/// The header with the number of values that stand beside each other, written by some who did not know of each other's.
+/// The header with the number of a key's concurrent values.
 pub(crate) const VALUES: &str = "rumormill-values";
 
 /// Describes the path parameter `key`.
@@ -66,7 +66,7 @@ pub struct Written {
 }
 
 impl Written {
-    /// Content under its own hash.
+    /// Describes content that is stored under its own hash.
     pub(super) fn of(stored: Stored) -> Self {
         let Stored { root, length: bytes, blocks: pieces, found } = stored;
         Self { key: root, hash: root, bytes, pieces, found }
@@ -105,7 +105,6 @@ pub(super) struct UploadOptions {
 }
 
 impl UploadOptions {
-    /// What the bytes are.
     pub(super) fn kind(&self) -> Kind {
         if self.kind == ValueKind::Directory { Kind::Directory } else { Kind::File }
     }
@@ -142,7 +141,7 @@ pub(super) async fn read(
             return Err(Problem::bad("nth", format!("the key has {} values, numbered from 0", values.len())));
         }
         Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
-        // Whoever names the hash of some content means that.
+        // A key without a value may be the hash of some content.
         Content::Missing => (Value::Content { root: key, length: 0 }, 1),
     };
     let mut response = match (respond(&node, &value, from).await?, value) {
@@ -208,7 +207,7 @@ fn headers(hash: Id, kind: Kind, length: u64) -> HeaderMap {
     let kind = if kind == Kind::Directory { "directory" } else { "file" };
     let hash = HeaderValue::from_str(&hash.to_string()).unwrap_or(HeaderValue::from_static(""));
     [
-        // Whatever it is, it is no page of this server.
+        // Browsers must never render a value as a page of this origin.
         (CONTENT_TYPE, HeaderValue::from_static("application/octet-stream")),
         (X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
         (CONTENT_LENGTH, length.into()),
@@ -219,7 +218,7 @@ fn headers(hash: Id, kind: Kind, length: u64) -> HeaderMap {
     .collect()
 }
 
-/// The bytes of some content. When a block is missing the answer breaks off, which its length tells.
+/// Streams a content. A missing block aborts the response, which the client detects from Content-Length.
 fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     stream::try_unfold(reading, |mut reading| async move {
         let data = reading.next().await.map_err(io::Error::other)?;
@@ -345,15 +344,15 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Under which key a value is written.
+/// Where a value is written.
 enum Under {
-    /// This one.
+    /// Under this key.
     Key { key: Id, may_be_hash: bool },
-    /// Its own hash.
+    /// Under its own hash.
     Hash,
-    /// The node's own of a name with this hash, where nobody else can write.
+    /// Under the node's signed key for the name with this hash.
     Name(Id),
-    /// No key.
+    /// Under no key.
     Nothing,
 }
 
@@ -414,7 +413,7 @@ async fn is_hash(node: &Node, key: Id) -> Result<bool, RingError> {
     Ok(addressed_by(key, node.get(key).await?).is_some() || node.block(key).await?.is_some())
 }
 
-/// The next bytes of a body, which must not be long in coming.
+/// Returns the next chunk of a body, and fails if the body stalls.
 pub(super) async fn next(
     body: &mut (impl Stream<Item = Result<Bytes, axum::Error>> + Unpin),
 ) -> Result<Option<Bytes>, Problem> {
@@ -424,7 +423,7 @@ pub(super) async fn next(
     }
 }
 
-/// A whole body of at most `limit` bytes.
+/// Reads a whole body of at most `limit` bytes.
 pub(super) async fn whole(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
     let mut whole = Vec::with_capacity(limit.min(axum::body::HttpBody::size_hint(&body).lower() as usize));
     let mut body = body.into_data_stream();

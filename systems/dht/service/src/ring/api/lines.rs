@@ -14,7 +14,7 @@ use super::errors::{BadBatch, Immutable, Unavailable};
 use super::keys::{KEY_PARAMETER, whole};
 use crate::ring::{Id, Node, RingError, key_of};
 
-/// The most bytes of a set.
+/// Maximum size of a set in bytes.
 const BYTES_MAX: usize = 64 << 10;
 /// How often a write is tried while the key has too many concurrent values.
 const ATTEMPTS: usize = 20;

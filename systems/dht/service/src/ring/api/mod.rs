@@ -34,7 +34,7 @@ pub(crate) use keys::VALUES;
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
 
-/// A node that other programs can use over HTTP, for as long as this lives.
+/// A node's HTTP server, which runs until it is dropped.
 pub struct Api(http::Server);
 
 /// The state of the handlers.
@@ -50,7 +50,7 @@ impl Api {
     /// beyond loopback.
     ///
     /// # Errors
-    /// When the listener has no address, or the token cannot be read.
+    /// If the listener has no address, or the token cannot be read.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
         let token = AccessToken::load(node.folder())?;
         http::Server::spawn(listener, |address| {
@@ -61,7 +61,7 @@ impl Api {
         .map(Self)
     }
 
-    /// Where it speaks HTTP.
+    /// Returns the address of the HTTP server.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.0.address()

@@ -46,7 +46,7 @@ pub(super) async fn unreachable(
 /// The blocks that a block refers to, and whether each is a root: a branch's children, and a directory's entries.
 async fn references(node: &Node, hash: Id, is_root: bool) -> Result<Vec<(Expected, bool)>, RingError> {
     let bytes = node.block(hash).await?.ok_or(RingError::Lost(hash))?;
-    // No reader gets past what is malformed, so that refers to nothing.
+    // No reader can follow a malformed block, so it refers to nothing.
     let Ok(block) = Expected::from(hash).open(&bytes) else { return Ok(Vec::new()) };
     let mut references = Vec::new();
     if let Block::Branch(branch) = block {

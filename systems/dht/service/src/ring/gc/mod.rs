@@ -27,7 +27,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
-/// The most bytes of one node's roots: four million keys with large values.
+/// Maximum size of one node's roots: four million keys with large values.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The blocks that are removed in one activation.
@@ -68,11 +68,11 @@ struct Response {
 pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {
-    /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that are not
-    /// on the ring now count as gone for good, with their keys.
+    /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that are
+    /// not on the ring count as permanently lost, with their keys.
     ///
     /// # Errors
-    /// When some keys or content cannot be read, so that it is unknown what they refer to.
+    /// If some keys or content cannot be read, so that their references are unknown.
     pub async fn collect_garbage(&self, forgets_absent: bool) -> Result<Collected, RingError> {
         let peers = peers(self).await?;
         let id = self.net().activate(|_, cx| cx.rng.next_u64()).await?;
@@ -124,7 +124,7 @@ async fn peers(node: &Node) -> Result<Vec<PeerId>, RingError> {
     Ok(node.peers().await?.iter().map(|place| place.peer).collect())
 }
 
-/// Has all peers perform a step, and combines their responses.
+/// Makes all peers perform a step, and combines their responses.
 async fn call_all(node: &Node, peers: &[PeerId], id: u64, step: Step) -> Result<Response, RingError> {
     let request = postcard::to_stdvec(&(id, step)).unwrap_or_default();
     let mut all = Response::default();

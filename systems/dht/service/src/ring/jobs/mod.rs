@@ -18,7 +18,7 @@ pub(super) use worker::Worker;
 
 use super::Id;
 
-/// What a task's request begins with. It is no valid request of a garbage collection.
+/// The prefix of a task's request, which no request of a garbage collection has.
 pub(super) const PREFIX: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xfftask 1";
 
 /// Where a job's input may be divided.

@@ -16,7 +16,7 @@ const MEMORY_BYTES_MAX: usize = 64 << 20;
 const TABLE_ELEMENTS_MAX: usize = 100_000;
 const CALL_DEPTH_MAX: usize = 100_000;
 const STACK_BYTES_MAX: usize = 32 << 20;
-/// The most that one call of `map` emits, and the most of a job's result. A pair counts as its key and [`PAIR_BYTES`].
+/// The limits on the output of one call of `map` and on a job's result. A pair counts as its key and [`PAIR_BYTES`].
 const EMITTED_BYTES_MAX: usize = 16 << 20;
 const RESULT_BYTES_MAX: usize = 1 << 30;
 const PAIR_BYTES: usize = 24;
