@@ -73,8 +73,8 @@ impl Dht {
         self.is_collecting(id).then(|| Roots { ranges, keys: self.key_store.roots().collect() })
     }
 
-    /// Removes those of the blocks that were not written during this collection. Returns their number and bytes, unless the
-    /// node is not in this collection.
+    /// Removes those of the blocks that were not written during this collection. Returns their number and bytes, unless
+    /// the node is not in this collection.
     pub fn sweep_blocks(&mut self, cx: &mut Context<'_, Self>, id: u64, blocks: &[Id]) -> Option<(u64, u64)> {
         let collection = self.collection.as_mut().filter(|collection| collection.id == id)?;
         let (mut count, before) = (0, self.key_store.bytes());

@@ -155,8 +155,8 @@ impl KeyStore {
         keys.filter(|(_, summary)| summary.print != HIDDEN).map(|(key, summary)| (*key, summary.print))
     }
 
-    /// Whether `bytes` in place of the key's values stay within the quota. What needs no more room always does, and so does
-    /// a value that becomes a block, which adds a byte.
+    /// Whether `bytes` in place of the key's values stay within the quota. What needs no more room always does, and so
+    /// does a value that becomes a block, which adds a byte.
     pub(super) fn has_room(&self, quota: Option<u64>, key: Id, bytes: u64) -> bool {
         quota.is_none_or(|quota| {
             let before = self.index.get(&key).map_or(0, |summary| summary.bytes.into());
@@ -210,8 +210,8 @@ impl KeyStore {
         record.is_some() && self.change(cx, hash, record, |versions, _| Ok(versions.remove_block())) == Ok(true)
     }
 
-    /// Removes expired values, and tombstones after twice their retention. During the second half a tombstone is left out of
-    /// anti-entropy, so that it does not return to a node that has already removed it.
+    /// Removes expired values, and tombstones after twice their retention. During the second half a tombstone is left
+    /// out of anti-entropy, so that it does not return to a node that has already removed it.
     pub(super) fn sweep(&mut self, cx: &mut Context<'_, Dht>, remember: Duration) {
         let now = cx.now;
         let due = |(key, summary): (&Id, &Summary)| (summary.expires <= now).then_some(*key);
@@ -232,7 +232,8 @@ impl KeyStore {
         self.evict(cx);
     }
 
-    /// Changes a key's record and writes it if it differs. `change` returns whether the replicas must learn of the change.
+    /// Changes a key's record and writes it if it differs. `change` returns whether the replicas must learn of the
+    /// change.
     fn change(
         &mut self,
         cx: &mut Context<'_, Dht>,
@@ -283,8 +284,8 @@ impl KeyStore {
         record.is_some()
     }
 
-    /// Evicts the oldest records while the cache is too large. Reads see only durable writes, so it stops at a record that
-    /// the disk does not yet return.
+    /// Evicts the oldest records while the cache is too large. Reads see only durable writes, so it stops at a record
+    /// that the disk does not yet return.
     fn evict(&mut self, cx: &Context<'_, Dht>) {
         let Some(limit) = cx.config.cache_bytes else { return };
         while let Some(&key) = self.eviction_order.front() {

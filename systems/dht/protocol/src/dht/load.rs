@@ -34,7 +34,8 @@ pub struct Config {
     peers: u32,
     /// Only the nodes up to this number make calls.
     writers: usize,
-    /// Whether an old value may remain beside one whose writer did not see it, as sloppy quorums allow after a partition.
+    /// Whether an old value may remain beside one whose writer did not see it, as sloppy quorums allow after a
+    /// partition.
     pub(super) stale_siblings: bool,
 }
 

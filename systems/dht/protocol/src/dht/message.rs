@@ -12,7 +12,8 @@ use crate::ring::{self, Id};
 /// Marks the ticket of a [`Message::Crowded`] that is about the quota. A new variant would break exhaustive matches.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
-/// Marks the ticket of a [`Message::Have`] from a node that lacks keys because it is new, and not because others are down.
+/// Marks the ticket of a [`Message::Have`] from a node that lacks keys because it is new, and not because others are
+/// down.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and

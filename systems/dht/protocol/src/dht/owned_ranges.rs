@@ -170,7 +170,8 @@ impl Dht {
         self.update_coverage(cx, vouched);
     }
 
-    /// Extends the coverage by these ranges and the complete replicated ones, and cuts off what is no longer replicated.
+    /// Extends the coverage by these ranges and the complete replicated ones, and cuts off what is no longer
+    /// replicated.
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
         let owners = &self.charges.owners;
         ranges.extend(owners.values().filter_map(|replicated| replicated.whole));

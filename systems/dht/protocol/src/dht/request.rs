@@ -41,8 +41,8 @@ pub enum Request {
         /// The options of the call.
         options: Options,
     },
-    /// Writes or deletes a value under a key that only this node can write: the [`signed_key`](super::signed_key) of its
-    /// public key and the name. The response is [`Indication::Done`], with that key.
+    /// Writes or deletes a value under a key that only this node can write: the [`signed_key`](super::signed_key) of
+    /// its public key and the name. The response is [`Indication::Done`], with that key.
     Sign {
         /// An id that the response repeats.
         call: u64,
@@ -53,9 +53,10 @@ pub enum Request {
         /// The options of the call. The causal context is ignored, because the last value replaces all earlier ones.
         options: Options,
     },
-    /// Stores a block under its hash, [`Id::of`] its bytes. The response is [`Indication::Done`], with that key. To store
-    /// more than [`VALUE_MAX`](super::VALUE_MAX) bytes, split them with [`content::Builder`](crate::content::Builder),
-    /// put the blocks a few at a time, and then put a [`Value::Content`] under the key.
+    /// Stores a block under its hash, [`Id::of`] its bytes. The response is [`Indication::Done`], with that key. To
+    /// store more than [`VALUE_MAX`](super::VALUE_MAX) bytes, split them with
+    /// [`content::Builder`](crate::content::Builder), put the blocks a few at a time, and then put a [`Value::Content`]
+    /// under the key.
     PutBlock {
         /// An id that the response repeats.
         call: u64,
@@ -102,8 +103,8 @@ pub enum Request {
 pub struct Options {
     /// The read or write quorum. `None` uses the configured one.
     pub quorum: Option<usize>,
-    /// Causal context, from [`Content`] or [`Indication::Done`]. A write replaces the values in it, and becomes a sibling
-    /// of concurrent writes. With `None`, it replaces all current values.
+    /// Causal context, from [`Content`] or [`Indication::Done`]. A write replaces the values in it, and becomes a
+    /// sibling of concurrent writes. With `None`, it replaces all current values.
     pub seen: Option<VersionVector>,
     /// Time to live of the value. `None` never expires.
     #[doc(alias = "ttl")]
@@ -149,7 +150,8 @@ pub enum Indication {
         call: u64,
         /// The key.
         key: Id,
-        /// The preference list (the owner and its successors, each peer once, replicas first), or why the lookup failed.
+        /// The preference list (the owner and its successors, each peer once, replicas first), or why the lookup
+        /// failed.
         result: Result<Vec<Node>, Failure>,
     },
     /// The response to [`Request::Held`].

@@ -332,8 +332,8 @@ impl Versions {
         if value.is_some() && unseen >= SIBLINGS_MAX {
             return Err(Crowded);
         }
-        // A repeated write keeps the sibling that it already has. Merging prefers the lowest dot, so if a new dot replaced
-        // it here, three copies of one write could each replace another and none would remain.
+        // A repeated write keeps the sibling that it already has. Merging prefers the lowest dot, so if a new dot
+        // replaced it here, three copies of one write could each replace another and none would remain.
         let is_repeat = value.is_some() && self.again.contains(&call);
         self.siblings.retain(|sibling| !seen.has(sibling.dot) && (is_repeat || sibling.call != call));
         self.seen.join(&seen);

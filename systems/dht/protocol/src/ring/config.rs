@@ -24,8 +24,8 @@ pub struct Config {
     pub overlay: Overlay,
     /// The lookup style. Kademlia's lookups are always iterative.
     pub routing: Routing,
-    /// The length of a successor list, 1 to [`SUCCESSORS_MAX`]. One fewer consecutive nodes may fail at once, and a ring
-    /// with more permanent members than this stays connected. A peer's virtual nodes all fail together.
+    /// The length of a successor list, 1 to [`SUCCESSORS_MAX`]. One fewer consecutive nodes may fail at once, and a
+    /// ring with more permanent members than this stays connected. A peer's virtual nodes all fail together.
     pub successors: usize,
     /// Proximity neighbor selection: the candidates measured in each refresh of a finger. With 0, a finger is the first
     /// node in its interval.
@@ -54,8 +54,8 @@ pub struct Config {
     /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
     #[doc(alias = "eclipse")]
     pub doubt: bool,
-    /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring founds one, and such
-    /// rings merge.
+    /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring founds one, and
+    /// such rings merge.
     pub reforms: bool,
     /// The delay between a node's join and its synthetic lookups.
     pub load_after: Duration,

@@ -88,8 +88,8 @@ impl Peer {
         matches!(self.ring().phase, Phase::In | Phase::Leaving)
     }
 
-    /// Whether this node may contact `node`. A node on loopback contacts only others on loopback, so that no message can
-    /// make it connect to another host.
+    /// Whether this node may contact `node`. A node on loopback contacts only others on loopback, so that no message
+    /// can make it connect to another host.
     pub fn trusts(&self, node: &Contact) -> bool {
         node.is_loopback() || !self.ring().me.is_loopback()
     }

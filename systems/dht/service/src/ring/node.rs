@@ -407,8 +407,8 @@ impl Node {
         Ok(nodes.iter().zip(contacts).map(place).collect())
     }
 
-    /// Hands off all keys, leaves the ring permanently and stops. It deletes only keys that a remaining node has on disk,
-    /// and returns the number of the others.
+    /// Hands off all keys, leaves the ring permanently and stops. It deletes only keys that a remaining node has on
+    /// disk, and returns the number of the others.
     ///
     /// # Errors
     /// If the node has already stopped, or the handoff times out.

@@ -46,7 +46,7 @@ struct Bundle {
 }
 
 impl Downloads {
-    /// Adds a peer that has part of `content` to the holders of the enclosing downloads, as it may have their rest too.
+    /// Adds a peer that has part of `content` to the holders of the enclosing downloads, as it may have the rest too.
     pub(super) fn met(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {

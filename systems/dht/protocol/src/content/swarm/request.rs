@@ -8,8 +8,8 @@ use crate::ring::Id;
 /// A request from the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Stores a block of at most [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes, as produced by [`Builder`]. The response
-    /// is [`Indication::Stored`]; keep only a few of these requests in flight.
+    /// Stores a block of at most [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes, as produced by [`Builder`]. The
+    /// response is [`Indication::Stored`]; keep only a few of these requests in flight.
     ///
     /// [`Builder`]: crate::content::Builder
     Store(Bytes),

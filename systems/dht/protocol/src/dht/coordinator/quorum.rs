@@ -282,8 +282,8 @@ impl Call {
         quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would not
-    /// replace the key's value, but it does not wait for new replicas: a growing ring must take writes.
+    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would
+    /// not replace the key's value, but it does not wait for new replicas: a growing ring must take writes.
     fn proves_nothing(&self) -> bool {
         let is_blind_write = matches!(self.deed, Operation::Write(_, None)) && !self.has_new_replica;
         (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()

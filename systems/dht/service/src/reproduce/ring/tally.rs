@@ -33,7 +33,8 @@ pub(super) struct Lookup {
     pub(super) timeouts: u64,
     /// Milliseconds until the owner was known.
     pub(super) took: f64,
-    /// Whether it found the key's successor. With Kademlia or liars, whether its result includes the nearest honest node.
+    /// Whether it found the key's successor. With Kademlia or liars, whether its result includes the nearest honest
+    /// node.
     pub(super) is_right: bool,
 }
 
@@ -54,8 +55,8 @@ impl Tally {
         Node::new(PeerId(peer), 0).id()
     }
 
-    /// Returns the possible owners of a key. The trace has only its first 32 bits, so a node with the same prefix may be
-    /// on either side of it.
+    /// Returns the possible owners of a key. The trace has only its first 32 bits, so a node with the same prefix may
+    /// be on either side of it.
     fn owners(&self, key: u32) -> Vec<u64> {
         let mut bytes = [0; 32];
         bytes[..4].copy_from_slice(&key.to_be_bytes());

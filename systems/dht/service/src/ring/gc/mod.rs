@@ -68,8 +68,8 @@ struct Response {
 pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {
-    /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that are
-    /// not on the ring count as permanently lost, with their keys.
+    /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that
+    /// are not on the ring count as permanently lost, with their keys.
     ///
     /// # Errors
     /// If some keys or content cannot be read, so that their references are unknown.
