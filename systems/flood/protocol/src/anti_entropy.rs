@@ -72,17 +72,17 @@ impl Summary {
     /// Returns whether the buckets are sorted and within the range, as those of a correct peer are.
     fn is_well_formed(&self) -> bool {
         let ordered = self.shelves.windows(2).all(|pair| pair[0].author < pair[1].author);
-        let in_range = self.shelves.iter().all(|shelf| (self.low..=self.high).contains(&shelf.author));
-        let ahead = self.shelves.iter().all(|shelf| {
-            shelf.ahead.first().is_none_or(|&first| first > shelf.prefix)
-                && shelf.ahead.windows(2).all(|pair| pair[0] < pair[1])
+        let in_range = self.shelves.iter().all(|bucket| (self.low..=self.high).contains(&bucket.author));
+        let ahead = self.shelves.iter().all(|bucket| {
+            bucket.ahead.first().is_none_or(|&first| first > bucket.prefix)
+                && bucket.ahead.windows(2).all(|pair| pair[0] < pair[1])
         });
         ordered && in_range && ahead && self.low <= self.high
     }
 
     fn bucket(&self, author: PeerId) -> Option<&DigestBucket> {
-        let place = self.shelves.binary_search_by_key(&author, |shelf| shelf.author).ok()?;
-        self.shelves.get(place)
+        let index = self.shelves.binary_search_by_key(&author, |bucket| bucket.author).ok()?;
+        self.shelves.get(index)
     }
 }
 
@@ -114,8 +114,9 @@ impl Flood {
         within(&self.held, theirs.low, theirs.high)
             .iter()
             .flat_map(|held| {
-                let shelf = theirs.bucket(held.author);
-                let numbers = held.numbers().filter(move |&number| !shelf.is_some_and(|shelf| shelf.contains(number)));
+                let bucket = theirs.bucket(held.author);
+                let numbers =
+                    held.numbers().filter(move |&number| !bucket.is_some_and(|bucket| bucket.contains(number)));
                 numbers.map(|number| ItemId { author: held.author, number })
             })
             .take(BATCH_MAX * BATCHES_MAX)
@@ -123,9 +124,9 @@ impl Flood {
 
     /// Returns whether `theirs` includes a message that this peer lacks.
     fn lacks(&self, theirs: &Summary) -> bool {
-        theirs.shelves.iter().any(|shelf| {
-            let held = |number| self.held.contains(ItemId { author: shelf.author, number });
-            self.held.prefix(shelf.author) < shelf.prefix || shelf.ahead.iter().any(|&number| !held(number))
+        theirs.shelves.iter().any(|bucket| {
+            let held = |number| self.held.contains(ItemId { author: bucket.author, number });
+            self.held.prefix(bucket.author) < bucket.prefix || bucket.ahead.iter().any(|&number| !held(number))
         })
     }
 

@@ -74,11 +74,11 @@ impl Held {
             let only = std::mem::take(only);
             Box::new(Many { len: only.len(), authors: vec![only] })
         });
-        let place = many.authors.binary_search_by_key(&id.author, |held| held.author).unwrap_or_else(|place| {
-            many.authors.insert(place, Author { author: id.author, ..Author::default() });
-            place
+        let index = many.authors.binary_search_by_key(&id.author, |held| held.author).unwrap_or_else(|index| {
+            many.authors.insert(index, Author { author: id.author, ..Author::default() });
+            index
         });
-        let fresh = many.authors[place].insert(id.number);
+        let fresh = many.authors[index].insert(id.number);
         many.len += u64::from(fresh);
         fresh
     }
@@ -96,8 +96,8 @@ impl Held {
         match &self.many {
             None => (self.only.author == author).then_some(&self.only),
             Some(many) => {
-                let place = many.authors.binary_search_by_key(&author, |held| held.author).ok()?;
-                many.authors.get(place)
+                let index = many.authors.binary_search_by_key(&author, |held| held.author).ok()?;
+                many.authors.get(index)
             }
         }
     }

@@ -117,11 +117,11 @@ impl Protocol for Flood {
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         match message {
-            Message::Push { author, number } => self.learn_bare(cx, from, &[ItemId { author, number }]),
-            Message::PushSigned(item) => self.learn_signed(cx, from, &[item]),
+            Message::Push { author, number } => self.receive_bare(cx, from, &[ItemId { author, number }]),
+            Message::PushSigned(item) => self.receive_signed(cx, from, &[item]),
             Message::Compare(summary) => self.compare(cx, from, &summary),
-            Message::Bare(ids) => self.learn_bare(cx, from, &ids),
-            Message::Signed(items) => self.learn_signed(cx, from, &items),
+            Message::Bare(ids) => self.receive_bare(cx, from, &ids),
+            Message::Signed(items) => self.receive_signed(cx, from, &items),
         }
     }
 
@@ -171,9 +171,9 @@ impl Flood {
         if cx.config.signed {
             let body = format!("message {} of peer {}", id.number, self.peerid).into_bytes();
             let signature = cx.sign(&Item::signed_bytes(id, &body));
-            self.keep_signed(cx, &Arc::new(Item { id, body, signature }));
+            self.store_signed(cx, &Arc::new(Item { id, body, signature }));
         } else {
-            self.keep_bare(cx, id);
+            self.store_bare(cx, id);
         }
         self.push(cx, None, SmallVec::from_slice(&[id]));
         self.report(cx);
@@ -183,7 +183,7 @@ impl Flood {
     }
 
     /// Receives messages without content, as large simulations use them.
-    fn learn_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
+    fn receive_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
         if cx.config.signed {
             cx.indicate(Indication::Misbehaved {
                 peer: from,
@@ -194,7 +194,7 @@ impl Flood {
         let mut fresh: SmallVec<[ItemId; 1]> = SmallVec::new();
         for &id in ids {
             if self.in_range(cx, from, id) && !self.held.contains(id) {
-                self.keep_bare(cx, id);
+                self.store_bare(cx, id);
                 fresh.push(id);
             }
         }
@@ -202,7 +202,7 @@ impl Flood {
     }
 
     /// Receives signed messages, and verifies each signature.
-    fn learn_signed(&mut self, cx: &mut Context<'_, Self>, from: PeerId, items: &[Arc<Item>]) {
+    fn receive_signed(&mut self, cx: &mut Context<'_, Self>, from: PeerId, items: &[Arc<Item>]) {
         if !cx.config.signed {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a signed message, although signatures are off" });
             return;
@@ -213,7 +213,7 @@ impl Flood {
                 continue;
             }
             if cx.verify(item.id.author, &Item::signed_bytes(item.id, &item.body), &item.signature) {
-                self.keep_signed(cx, item);
+                self.store_signed(cx, item);
                 fresh.push(item.id);
             } else {
                 cx.indicate(Indication::Misbehaved { peer: from, why: "a message with an invalid signature" });
@@ -230,14 +230,14 @@ impl Flood {
         allowed
     }
 
-    fn keep_bare(&mut self, cx: &mut Context<'_, Self>, id: ItemId) {
+    fn store_bare(&mut self, cx: &mut Context<'_, Self>, id: ItemId) {
         self.held.insert(id);
         if cx.config.durable {
             cx.persist(&id.to_key(), &[]);
         }
     }
 
-    fn keep_signed(&mut self, cx: &mut Context<'_, Self>, item: &Arc<Item>) {
+    fn store_signed(&mut self, cx: &mut Context<'_, Self>, item: &Arc<Item>) {
         self.held.insert(item.id);
         self.items.get_or_insert_default().insert(item.id, Arc::clone(item));
         if cx.config.durable {

@@ -139,7 +139,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn messages_survive_the_wire(items in proptest::collection::vec(any_item(), 0..5)) {
+        fn messages_round_trip_through_the_wire_format(items in proptest::collection::vec(any_item(), 0..5)) {
             let ids = Arc::new(items.iter().map(|item| item.id).collect());
             for message in [Message::Signed(Arc::new(items)), Message::Bare(ids)] {
                 let mut bytes = Vec::new();
@@ -155,7 +155,7 @@ mod tests {
         }
 
         #[test]
-        fn items_survive_the_disk(item in any_item()) {
+        fn items_round_trip_through_the_disk_format(item in any_item()) {
             prop_assert_eq!(ItemId::from_key(&item.id.to_key()), Some(item.id));
             prop_assert_eq!(Item::from_value(item.id, &item.to_value()), Some((*item).clone()));
         }

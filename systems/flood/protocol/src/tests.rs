@@ -29,12 +29,13 @@ fn sends(effects: &[EffectOf<Flood>]) -> Vec<(u64, Message)> {
 }
 
 /// Delivers messages between two members until none are left.
-fn talk(members: &mut [TestPeer<Flood>; 2], effects: Vec<EffectOf<Flood>>, speaker: usize) {
-    let mut open: Vec<(usize, Message)> = sends(&effects).into_iter().map(|(_, message)| (speaker, message)).collect();
+fn deliver_all(members: &mut [TestPeer<Flood>; 2], effects: Vec<EffectOf<Flood>>, first_sender: usize) {
+    let mut open: Vec<(usize, Message)> =
+        sends(&effects).into_iter().map(|(_, message)| (first_sender, message)).collect();
     let mut steps = 0;
     while let Some((from, message)) = open.pop() {
         steps += 1;
-        assert!(steps < 1_000, "two members never fall silent");
+        assert!(steps < 1_000, "the exchange does not terminate");
         let sender = members[from].me;
         let effects = members[1 - from].message(sender, message);
         open.extend(sends(&effects).into_iter().filter(|(to, _)| *to == sender.0).map(|(_, m)| (1 - from, m)));
@@ -67,7 +68,7 @@ fn a_member_creates_its_share_then_is_done() {
 }
 
 #[test]
-fn after_a_comparison_both_have_all() {
+fn anti_entropy_gives_both_members_all_messages() {
     for signed in ["yes", "no"] {
         let mut members = [member(&[7, 5], signed, 1, &[2]), member(&[7, 5], signed, 2, &[1])];
         for member in &mut members {
@@ -75,13 +76,13 @@ fn after_a_comparison_both_have_all() {
             (0..7).for_each(|_| drop(member.timer(Timer::Create)));
         }
         let effects = members[0].timer(Timer::Sync);
-        talk(&mut members, effects, 0);
+        deliver_all(&mut members, effects, 0);
         assert!(members.iter().all(|member| member.state.held().len() == 12), "signed: {signed}");
     }
 }
 
 #[test]
-fn a_member_that_is_asked_to_compares_with_all_neighbors() {
+fn a_sync_request_sends_a_digest_to_all_neighbors() {
     assert_eq!(Flood::request("flood more"), None);
     let mut member = member(&[3, 0, 0, 0], "yes", 1, &[2, 3, 4]);
     member.start();
@@ -91,7 +92,7 @@ fn a_member_that_is_asked_to_compares_with_all_neighbors() {
 }
 
 #[test]
-fn a_reboot_finds_what_was_on_disk_and_creates_only_the_rest() {
+fn a_restarted_member_recovers_its_messages_and_creates_only_the_rest() {
     let mut member = member(&[3], "yes", 1, &[]);
     member.start();
     member.timer(Timer::Create);
@@ -104,7 +105,7 @@ fn a_reboot_finds_what_was_on_disk_and_creates_only_the_rest() {
 }
 
 #[test]
-fn what_its_author_did_not_sign_is_refused_and_reported() {
+fn a_forged_message_is_rejected_and_reported() {
     let mut member = member(&[1, 1], "yes", 1, &[2]);
     member.start();
     let id = ItemId { author: PeerId(2), number: 1 };
@@ -115,22 +116,22 @@ fn what_its_author_did_not_sign_is_refused_and_reported() {
 }
 
 #[test]
-fn impossible_numbers_and_summaries_are_reported_not_believed() {
+fn invalid_sequence_numbers_and_summaries_are_reported() {
     let mut member = member(&[1, 1], "no", 1, &[2]);
     member.start();
     for number in [0, 2, u32::MAX] {
         let effects = member.message(PeerId(2), Message::Push { author: PeerId(2), number });
         assert!(matches!(effects.as_slice(), [Effect::Indicate(Indication::Misbehaved { .. })]), "{number}");
     }
-    let shelf = |author| DigestBucket { author: PeerId(author), prefix: 1, ahead: vec![] };
+    let bucket = |author| DigestBucket { author: PeerId(author), prefix: 1, ahead: vec![] };
     let (low, high) = (PeerId(0), PeerId(u64::MAX));
-    let summary = Summary { low, high, shelves: vec![shelf(2), shelf(1)], answer: true };
+    let summary = Summary { low, high, shelves: vec![bucket(2), bucket(1)], answer: true };
     let effects = member.message(PeerId(2), Message::Compare(Arc::new(summary)));
     assert!(matches!(effects.as_slice(), [Effect::Indicate(Indication::Misbehaved { .. })]));
 }
 
 #[test]
-fn a_community_without_messages_is_done_at_once() {
+fn a_flood_without_messages_is_done_immediately() {
     assert!(member(&[0, 0], "yes", 1, &[2]).start().contains(&Effect::Done));
 }
 
