@@ -16,10 +16,10 @@ pub const DATA_MAX: usize = 1 << 15;
 const CHILDREN_MAX: usize = 1 << 10;
 
 /// Size of a branch's header: its tag and its length.
-const BRANCH_HEAD: usize = 9;
+const BRANCH_HEADER_LEN: usize = 9;
 
 /// Maximum size of an encoded block in bytes.
-pub const BLOCK_MAX: usize = BRANCH_HEAD + 32 * CHILDREN_MAX;
+pub const BLOCK_MAX: usize = BRANCH_HEADER_LEN + 32 * CHILDREN_MAX;
 
 /// The type of a content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -183,10 +183,10 @@ impl<'a> Branch<'a> {
     pub fn children(self) -> impl DoubleEndedIterator<Item = Expected> + ExactSizeIterator + use<'a> {
         let Self { kind, length, hashes } = self;
         let span = child_span(length);
-        hashes.as_chunks().0.iter().enumerate().map(move |(place, hash)| Expected {
+        hashes.as_chunks().0.iter().enumerate().map(move |(index, hash)| Expected {
             hash: Id::from_bytes(*hash),
             kind: Some(kind),
-            length: Some(span.min(length - place as u64 * span)),
+            length: Some(span.min(length - index as u64 * span)),
         })
     }
 }
@@ -218,7 +218,7 @@ pub(super) fn empty_data(kind: Kind) -> Vec<u8> {
 
 /// Encodes a branch that covers `length` bytes.
 pub(super) fn branch(kind: Kind, length: u64, children: &[Id]) -> Vec<u8> {
-    let mut block = Vec::with_capacity(BRANCH_HEAD + 32 * children.len());
+    let mut block = Vec::with_capacity(BRANCH_HEADER_LEN + 32 * children.len());
     block.push(kind.branch_tag());
     block.extend(length.to_le_bytes());
     block.extend(children.iter().flat_map(|child| child.to_bytes()));

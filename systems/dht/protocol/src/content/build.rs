@@ -66,13 +66,13 @@ impl Builder {
         let mut done = Vec::new();
         let data = std::mem::take(&mut self.data);
         let mut length = data.len() as u64 - 1;
-        let mut top = keep(data, &mut done);
+        let mut top = emit(data, &mut done);
         for Level { mut children, length: before } in self.levels {
             // A branch never has a single child: the child takes its place.
             if !children.is_empty() {
                 children.push(top);
                 length += before;
-                top = keep(block::branch(self.kind, length, &children), &mut done);
+                top = emit(block::branch(self.kind, length, &children), &mut done);
             }
         }
         (top, done)
@@ -81,17 +81,17 @@ impl Builder {
     fn close_data(&mut self, done: &mut Vec<Built>) {
         let data = std::mem::replace(&mut self.data, block::empty_data(self.kind));
         let length = data.len() as u64 - 1;
-        let hash = keep(data, done);
+        let hash = emit(data, done);
         self.add(hash, length, done);
     }
 
     /// Adds a full child to the lowest level, and carries each branch that fills up to the next level.
     fn add(&mut self, mut child: Id, mut length: u64, done: &mut Vec<Built>) {
-        for place in 0.. {
-            if place == self.levels.len() {
+        for depth in 0.. {
+            if depth == self.levels.len() {
                 self.levels.push(Level::default());
             }
-            let level = &mut self.levels[place];
+            let level = &mut self.levels[depth];
             level.children.push(child);
             level.length += length;
             if !block::is_full(level.children.len()) {
@@ -99,12 +99,12 @@ impl Builder {
             }
             let full = std::mem::take(level);
             length = full.length;
-            child = keep(block::branch(self.kind, length, &full.children), done);
+            child = emit(block::branch(self.kind, length, &full.children), done);
         }
     }
 }
 
-fn keep(bytes: Vec<u8>, done: &mut Vec<Built>) -> Id {
+fn emit(bytes: Vec<u8>, done: &mut Vec<Built>) -> Id {
     let hash = Id::of(&bytes);
     done.push(Built { hash, bytes });
     hash

@@ -12,7 +12,7 @@ use crate::ring::Id;
 pub const NAME_MAX: usize = u8::MAX as usize;
 
 /// Size of an entry without its name.
-const HEAD: usize = 42;
+const ENTRY_HEADER_LEN: usize = 42;
 
 /// A directory entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub enum EntryKind {
 }
 
 impl Entry {
-    fn is_sound(name: &[u8]) -> bool {
+    fn is_valid_name(name: &[u8]) -> bool {
         !matches!(name, b"" | b"." | b"..")
             && name.len() <= NAME_MAX
             && !name.iter().any(|byte| matches!(byte, b'/' | 0))
@@ -48,7 +48,7 @@ impl Entry {
 
     /// Parses the first entry and returns it with its encoded size, or `None` if it is incomplete.
     fn read(bytes: &[u8]) -> Result<Option<(Self, usize)>, Refused> {
-        let Some((&[kind, name_length, ref rest @ ..], after)) = bytes.split_first_chunk::<HEAD>() else {
+        let Some((&[kind, name_length, ref rest @ ..], after)) = bytes.split_first_chunk::<ENTRY_HEADER_LEN>() else {
             return Ok(None);
         };
         let kind = match kind {
@@ -58,9 +58,9 @@ impl Entry {
             _ => return Err(Refused::Malformed),
         };
         let Some(name) = after.get(..name_length.into()) else { return Ok(None) };
-        let length = u64::from_le_bytes(std::array::from_fn(|place| rest[place]));
-        let root = Id::from_bytes(std::array::from_fn(|place| rest[8 + place]));
-        Ok(Some((Self { name: name.to_vec(), kind, length, root }, HEAD + name.len())))
+        let length = u64::from_le_bytes(std::array::from_fn(|index| rest[index]));
+        let root = Id::from_bytes(std::array::from_fn(|index| rest[8 + index]));
+        Ok(Some((Self { name: name.to_vec(), kind, length, root }, ENTRY_HEADER_LEN + name.len())))
     }
 }
 
@@ -78,8 +78,8 @@ impl From<&Entry> for Expected {
 /// If a name is invalid or occurs twice.
 pub fn list(mut entries: Vec<Entry>) -> Result<Vec<u8>, Refused> {
     entries.sort_by(|one, other| one.name.cmp(&other.name));
-    let is_twice = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
-    if is_twice || !entries.iter().all(|entry| Entry::is_sound(&entry.name)) {
+    let has_duplicate = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
+    if has_duplicate || !entries.iter().all(|entry| Entry::is_valid_name(&entry.name)) {
         return Err(Refused::Name);
     }
     let mut bytes = Vec::new();
@@ -112,7 +112,7 @@ impl Listing {
         self.rest.extend_from_slice(bytes);
         let (mut entries, mut read) = (Vec::new(), 0);
         while let Some((entry, length)) = Entry::read(&self.rest[read..])? {
-            if !Entry::is_sound(&entry.name) || entry.name <= self.last {
+            if !Entry::is_valid_name(&entry.name) || entry.name <= self.last {
                 return Err(Refused::Name);
             }
             read += length;

@@ -82,9 +82,9 @@ impl Reader {
             Block::Branch(branch) => {
                 let first = self.ahead.len();
                 self.ahead.extend(branch.children().skip_while(|child| {
-                    let left_out = child.length.filter(|&length| length <= self.skip);
-                    self.skip -= left_out.unwrap_or(0);
-                    left_out.is_some()
+                    let skipped = child.length.filter(|&length| length <= self.skip);
+                    self.skip -= skipped.unwrap_or(0);
+                    skipped.is_some()
                 }));
                 self.ahead[first..].reverse();
                 Ok(&[])

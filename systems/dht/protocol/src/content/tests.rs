@@ -45,7 +45,7 @@ fn forged(tag: u8, length: u64, children: &[Id]) -> (Id, Vec<u8>) {
 }
 
 #[test]
-fn content_of_any_length_comes_back() {
+fn content_of_any_length_round_trips() {
     const FULL: usize = 1024 * DATA_MAX;
     for length in
         [0, 1, DATA_MAX - 1, DATA_MAX, DATA_MAX + 1, 2 * DATA_MAX, FULL - 1, FULL, FULL + 1, FULL + DATA_MAX + 1]
@@ -61,7 +61,7 @@ fn content_of_any_length_comes_back() {
 }
 
 #[test]
-fn the_root_of_known_bytes_stays_what_it_is() {
+fn the_roots_of_known_contents_are_stable() {
     let root = |length| root_of(&vec![b'a'; length]).to_string();
     assert_eq!(root(0), "2d3adedff11b61f14c886e35afa036736dcd87a74d27b5c1510225d0f592e213");
     assert_eq!(root(3), "fc0bb52cf451edeb98a27d19ac940c93741975549a5da78c17cb366f9e97286e");
@@ -69,7 +69,7 @@ fn the_root_of_known_bytes_stays_what_it_is() {
 }
 
 #[test]
-fn a_root_that_lies_about_its_length_is_refused() {
+fn a_root_with_a_wrong_length_is_rejected() {
     let (data, leaf) = (bytes(DATA_MAX), bytes(10));
     let (full, mut blocks) = store(Kind::File, &data, DATA_MAX);
     let (short, more) = store(Kind::File, &leaf, DATA_MAX);
@@ -84,14 +84,14 @@ fn a_root_that_lies_about_its_length_is_refused() {
     assert_eq!(refused(1, length + 1, &[full, short]), Err(Refused::Length { is: 10, should: 11 }));
     assert_eq!(refused(1, length, &[short, full]), Err(Refused::Length { is: 10, should: DATA_MAX as u64 }));
     assert_eq!(refused(1, length, &[full, short, short]), Err(Refused::Malformed));
-    assert_eq!(refused(1, 10, &[short]), Err(Refused::Malformed), "the data alone is its tree");
+    assert_eq!(refused(1, 10, &[short]), Err(Refused::Malformed), "a single data block needs no branch");
     assert_eq!(refused(1, u64::MAX, &[full, short]), Err(Refused::Malformed));
     assert_eq!(refused(3, length, &[full, short]), Err(Refused::Kind));
     assert_eq!(refused(9, length, &[full, short]), Err(Refused::Malformed));
 }
 
 #[test]
-fn the_greatest_length_needs_no_more_than_a_few_blocks_at_a_time() {
+fn reading_the_largest_content_uses_bounded_memory() {
     // All children are equal, so a few blocks describe nearly 2^64 bytes.
     let (mut child, mut blocks) = store(Kind::File, &bytes(DATA_MAX), DATA_MAX);
     let mut length = DATA_MAX as u64;
@@ -114,7 +114,7 @@ fn the_greatest_length_needs_no_more_than_a_few_blocks_at_a_time() {
 }
 
 #[test]
-fn a_directory_knows_no_way_out() {
+fn a_directory_rejects_path_traversal_and_other_invalid_names() {
     let entry = |name: &[u8]| Entry { name: name.to_vec(), kind: EntryKind::File, length: 1, root: Id::of(b"") };
     for name in [&b""[..], b".", b"..", b"a/b", b"/", b"a\0", &[b'x'; 256]] {
         assert_eq!(list(vec![entry(name)]), Err(Refused::Name), "{name:?}");
@@ -122,7 +122,7 @@ fn a_directory_knows_no_way_out() {
     for name in [&b"..."[..], b".a", b"a b", b"\xff\n", &[b'x'; 255]] {
         list(vec![entry(name)]).unwrap();
     }
-    assert_eq!(list(vec![entry(b"a"), entry(b"b"), entry(b"a")]), Err(Refused::Name), "one name twice");
+    assert_eq!(list(vec![entry(b"a"), entry(b"b"), entry(b"a")]), Err(Refused::Name), "duplicate name");
     // The parser also rejects listings that `list` would not produce.
     let (a, b) = (list(vec![entry(b"a")]).unwrap(), list(vec![entry(b"b")]).unwrap());
     let up = [&a[..a.len() - 1], b"/"].concat();
@@ -136,7 +136,7 @@ fn a_directory_knows_no_way_out() {
 
 /// Generates entries with arbitrary valid names.
 fn entries() -> impl Strategy<Value = Vec<Entry>> {
-    let name = prop::collection::vec(any::<u8>(), 1..8).prop_filter("names that lead nowhere else", |name| {
+    let name = prop::collection::vec(any::<u8>(), 1..8).prop_filter("valid names", |name| {
         !matches!(name.as_slice(), b"." | b"..") && !name.contains(&b'/') && !name.contains(&0)
     });
     let kind = prop_oneof![Just(EntryKind::File), Just(EntryKind::Program), Just(EntryKind::Directory)];
@@ -150,7 +150,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn parts_do_not_matter_and_any_place_can_be_read(length in 0..5 * DATA_MAX, part in 1..2 * DATA_MAX, from: prop::sample::Index) {
+    fn the_root_is_independent_of_chunking_and_any_offset_is_readable(length in 0..5 * DATA_MAX, part in 1..2 * DATA_MAX, from: prop::sample::Index) {
         let bytes = bytes(length);
         let (root, blocks) = store(Kind::File, &bytes, part);
         prop_assert_eq!(root, root_of(&bytes));
@@ -159,7 +159,7 @@ proptest! {
     }
 
     #[test]
-    fn no_changed_block_is_taken(length in 0..3 * DATA_MAX, place: prop::sample::Index, bit in 0..8_u8) {
+    fn a_corrupt_block_is_rejected(length in 0..3 * DATA_MAX, place: prop::sample::Index, bit in 0..8_u8) {
         let (root, blocks) = store(Kind::File, &bytes(length), DATA_MAX);
         let mut reader = Reader::new(root);
         while let Some(next) = reader.next_hash() {
@@ -172,7 +172,7 @@ proptest! {
     }
 
     #[test]
-    fn entries_come_back_however_they_are_cut(entries in entries(), part in 1..200_usize) {
+    fn entries_round_trip_with_any_chunking(entries in entries(), part in 1..200_usize) {
         let mut shuffled = entries.clone();
         shuffled.reverse();
         let bytes = list(shuffled).unwrap();
@@ -183,7 +183,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(bytes: Vec<u8>) {
+    fn parsing_arbitrary_bytes_does_not_panic(bytes: Vec<u8>) {
         let _ = Listing::default().push(&bytes);
         let _ = Expected::from(Id::of(&bytes)).open(&bytes);
     }

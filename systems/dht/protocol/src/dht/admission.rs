@@ -9,15 +9,15 @@ use serde::Serialize;
 
 use super::config::REPLICATION_FACTOR_MAX;
 use super::message::Route;
-use super::range_digest::NAMED_MAX;
+use super::range_digest::LISTED_KEYS_MAX;
 use super::{Message, VALUE_MAX, Write};
 
 /// The burst size, in seconds of the rate limit.
-const SAVED_SECONDS: u64 = 10;
+const BURST_SECONDS: u64 = 10;
 
 /// Maximum number of peers tracked. At the limit, peers with no usage are evicted; if there are none, writes from
 /// untracked peers are dropped.
-const COUNTED_MAX: usize = 4096;
+const TRACKED_PEERS_MAX: usize = 4096;
 
 /// The write rate limit of each peer.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -31,29 +31,29 @@ struct RateLimit {
 }
 
 impl RateLimit {
-    /// Returns the usage at `now`, which drains by `each_second` bytes per second.
-    fn used_at(self, now: Instant, each_second: u64) -> u64 {
-        let back = now.since(self.at).as_micros().saturating_mul(each_second.into()) / 1_000_000;
+    /// Returns the usage at `now`, which drains by `bytes_per_second` bytes per second.
+    fn used_at(self, now: Instant, bytes_per_second: u64) -> u64 {
+        let back = now.since(self.at).as_micros().saturating_mul(bytes_per_second.into()) / 1_000_000;
         self.used.saturating_sub(u64::try_from(back).unwrap_or(u64::MAX))
     }
 }
 
 impl RateLimits {
     /// Charges a message to its sender's limit. Returns false if it exceeds the limit and must be dropped.
-    pub(super) fn permit(&mut self, from: PeerId, message: &Message, now: Instant, each_second: u64) -> bool {
-        let bytes = to_be_kept(message);
+    pub(super) fn permit(&mut self, from: PeerId, message: &Message, now: Instant, bytes_per_second: u64) -> bool {
+        let bytes = bytes_to_store(message);
         if bytes == 0 {
             return true;
         }
-        if self.0.len() >= COUNTED_MAX && !self.0.contains_key(&from) {
-            self.0.retain(|_, allowance| allowance.used_at(now, each_second) > 0);
-            if self.0.len() >= COUNTED_MAX {
+        if self.0.len() >= TRACKED_PEERS_MAX && !self.0.contains_key(&from) {
+            self.0.retain(|_, limit| limit.used_at(now, bytes_per_second) > 0);
+            if self.0.len() >= TRACKED_PEERS_MAX {
                 return false;
             }
         }
-        let used = self.0.get(&from).map_or(0, |allowance| allowance.used_at(now, each_second));
+        let used = self.0.get(&from).map_or(0, |limit| limit.used_at(now, bytes_per_second));
         // A peer with no usage may send one message of any size.
-        let is_permitted = used == 0 || used + bytes <= each_second.saturating_mul(SAVED_SECONDS);
+        let is_permitted = used == 0 || used + bytes <= bytes_per_second.saturating_mul(BURST_SECONDS);
         let used = if is_permitted { used + bytes } else { used };
         self.0.insert(from, RateLimit { used, at: now });
         is_permitted
@@ -61,7 +61,7 @@ impl RateLimits {
 }
 
 /// Returns the bytes that the message asks this node to store. Data that this node requested does not count.
-fn to_be_kept(message: &Message) -> u64 {
+fn bytes_to_store(message: &Message) -> u64 {
     let size = match message {
         Message::Write { write, .. } => 64 + write.value.as_ref().map_or(0, |(value, _)| value.len()),
         Message::Keep { copy, .. } => copy.versions.size(),
@@ -86,7 +86,7 @@ pub(super) fn refusal(message: &Message) -> Option<&'static str> {
         Message::Write { others: to, .. } | Message::Spread { to, .. } if to.len() > REPLICATION_FACTOR_MAX => {
             Some("more replicas than the maximum replication factor")
         }
-        Message::Have { route: Route::Changed(territory), .. } if !territory.is_sound() => {
+        Message::Have { route: Route::Changed(preference_list), .. } if !preference_list.is_sound() => {
             Some("a range that its owner does not own")
         }
         Message::Have { copy, .. } | Message::Keep { copy, .. } if !copy.versions.is_sound() => {
@@ -97,7 +97,7 @@ pub(super) fn refusal(message: &Message) -> Option<&'static str> {
         {
             Some("invalid versions")
         }
-        Message::Fetch { keys, .. } if keys.len() > NAMED_MAX => Some("too many keys in one request"),
+        Message::Fetch { keys, .. } if keys.len() > LISTED_KEYS_MAX => Some("too many keys in one request"),
         _ => None,
     }
 }
@@ -112,22 +112,22 @@ mod tests {
     use crate::ring::Id;
 
     #[test]
-    fn a_peer_that_wants_too_much_waits_and_others_do_not() {
-        let mut allowances = RateLimits::default();
+    fn a_peer_over_its_rate_limit_does_not_affect_others() {
+        let mut limits = RateLimits::default();
         let versions = Versions::of_block(vec![0; 1_000].into(), None);
         let size = versions.size() as u64;
         let copy = ReplicaState { versions, now: Instant::ZERO };
         let keep = Message::Keep { call: (PeerId(1), 0), key: Id::default(), copy };
-        let permits = |allowances: &mut RateLimits, peer, seconds| {
+        let permits = |limits: &mut RateLimits, peer, seconds| {
             let now = Instant::ZERO + Duration::from_secs(seconds);
-            (0..100).take_while(|_| allowances.permit(PeerId(peer), &keep, now, size)).count()
+            (0..100).take_while(|_| limits.permit(PeerId(peer), &keep, now, size)).count()
         };
-        assert_eq!([permits(&mut allowances, 1, 0), permits(&mut allowances, 2, 0)], [10, 10]);
-        assert_eq!([permits(&mut allowances, 1, 3), permits(&mut allowances, 1, 3)], [3, 0]);
+        assert_eq!([permits(&mut limits, 1, 0), permits(&mut limits, 2, 0)], [10, 10]);
+        assert_eq!([permits(&mut limits, 1, 3), permits(&mut limits, 1, 3)], [3, 0]);
         let kept = Message::Kept { ticket: 1, seen: Some(VersionVector::default()) };
-        assert!(allowances.permit(PeerId(1), &kept, Instant::ZERO + Duration::from_secs(3), size), "answers are free");
-        assert_eq!(permits(&mut allowances, 1, 1_000), 10);
-        let many = (0..9_000).filter(|&peer| permits(&mut allowances, peer, 1_000) > 0).count();
-        assert!(many <= COUNTED_MAX && allowances.0.len() <= COUNTED_MAX, "{many}");
+        assert!(limits.permit(PeerId(1), &kept, Instant::ZERO + Duration::from_secs(3), size), "answers are free");
+        assert_eq!(permits(&mut limits, 1, 1_000), 10);
+        let many = (0..9_000).filter(|&peer| permits(&mut limits, peer, 1_000) > 0).count();
+        assert!(many <= TRACKED_PEERS_MAX && limits.0.len() <= TRACKED_PEERS_MAX, "{many}");
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::message::ReplicaBatch;
 use super::range::Range;
-use super::range_digest::{Compared, NAMED_MAX};
+use super::range_digest::{Compared, LISTED_KEYS_MAX};
 use super::{Dht, Indication, Message, Timer, Versions};
 use crate::ring::Id;
 
@@ -21,7 +21,7 @@ const BATCH_BYTES: usize = 64 * 1024;
 const RANGES_MAX: usize = 1024;
 
 /// Number of attempts at a request before the session fails.
-const TRIES: u32 = 4;
+const ATTEMPTS_MAX: u32 = 4;
 
 /// The sessions that this node initiated, keyed by the ticket of their pending request.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -76,7 +76,7 @@ impl Sessions {
     }
 
     /// Sets the first ticket, so that the tickets of an earlier incarnation are not reused.
-    pub(super) fn begin_at(&mut self, number: u64) {
+    pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }
 }
@@ -94,15 +94,15 @@ impl Dht {
             tries: 0,
             news: false,
         };
-        self.ask_next(cx, session);
+        self.send_next_request(cx, session);
     }
 
     /// Sends the session's next request, or ends the session if nothing is left.
-    fn ask_next(&mut self, cx: &mut Context<'_, Self>, mut session: Session) {
+    fn send_next_request(&mut self, cx: &mut Context<'_, Self>, mut session: Session) {
         self.sessions.next = self.sessions.next.wrapping_add(1);
         let ticket = self.sessions.next;
         let message = if !session.fetch.is_empty() {
-            let keys = session.fetch.iter().take(NAMED_MAX).copied().collect();
+            let keys = session.fetch.iter().take(LISTED_KEYS_MAX).copied().collect();
             Message::Fetch { ticket, keys }
         } else if !session.give.is_empty() {
             let (given, copies) = self.copies(cx, session.give.iter().copied());
@@ -111,28 +111,28 @@ impl Dht {
         } else if let Some(&range) = session.ranges.last() {
             Message::Compare { ticket, range, sum: self.key_store.digest(range) }
         } else {
-            return self.session_over(cx, &session, End::Through { news: session.news });
+            return self.end_session(cx, &session, End::Through { news: session.news });
         };
         cx.send(session.with, message);
         cx.set_timer(cx.config.answer_within, Timer::Session(ticket));
         self.sessions.open.insert(ticket, session);
     }
 
-    fn session_over(&mut self, cx: &mut Context<'_, Self>, session: &Session, end: End) {
+    fn end_session(&mut self, cx: &mut Context<'_, Self>, session: &Session, end: End) {
         match session.purpose {
-            Purpose::Own => self.own_session_over(cx, end),
-            Purpose::HandOver => self.handoff_session_over(cx, session.with, end),
+            Purpose::Own => self.handle_owned_session_end(cx, end),
+            Purpose::HandOver => self.handle_handoff_session_end(cx, session.with, end),
         }
     }
 
     /// Retries a request that timed out, or fails the session after the last attempt.
-    pub(super) fn session_late(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+    pub(super) fn handle_session_timeout(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(mut session) = self.sessions.open.remove(&ticket) else { return };
         session.tries += 1;
-        if session.tries < TRIES {
-            self.ask_next(cx, session);
+        if session.tries < ATTEMPTS_MAX {
+            self.send_next_request(cx, session);
         } else {
-            self.session_over(cx, &session, End::Silent);
+            self.end_session(cx, &session, End::Silent);
         }
     }
 
@@ -150,14 +150,14 @@ impl Dht {
         let difference = session.ranges.pop().and_then(|range| self.key_store.differ(range, answer));
         let Some(difference) = difference.filter(|it| session.ranges.len() + it.ranges.len() <= RANGES_MAX) else {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a response that does not match the range digests" });
-            return self.session_over(cx, &session, End::Silent);
+            return self.end_session(cx, &session, End::Silent);
         };
         session.ranges.extend(difference.ranges.into_iter().rev());
         if session.purpose == Purpose::Own {
             session.fetch.extend(difference.theirs);
         }
         session.give.extend(difference.mine);
-        self.ask_next(cx, session);
+        self.send_next_request(cx, session);
     }
 
     /// Merges the versions that this node pulled.
@@ -177,7 +177,7 @@ impl Dht {
         for (key, versions) in asked_for.collect::<Vec<_>>() {
             session.news |= self.repair(cx, key, versions);
         }
-        self.ask_next(cx, session);
+        self.send_next_request(cx, session);
     }
 
     /// Handles the acknowledgement of a push.
@@ -185,7 +185,7 @@ impl Dht {
         let Some(mut session) = self.answered(from, ticket) else { return };
         let given = std::mem::take(&mut session.given).min(session.give.len());
         session.give.drain(..given);
-        self.ask_next(cx, session);
+        self.send_next_request(cx, session);
     }
 
     /// Responds to the initiator's pull.

@@ -57,8 +57,8 @@ impl Dht {
         let (values, pause) = FLOOD;
         for _ in 0..values {
             let value = Value::Bytes(vec![0; VALUE_MAX].into());
-            let (key, deed) = (Id::random(&mut cx.rng), Operation::Write(Some((value, None)), None));
-            self.call(cx, Caller::Above(0), key, deed, &Options::default());
+            let (key, operation) = (Id::random(&mut cx.rng), Operation::Write(Some((value, None)), None));
+            self.call(cx, Caller::Above(0), key, operation, &Options::default());
         }
         cx.set_timer(pause, Timer::Load);
     }

@@ -150,12 +150,12 @@ fn one_of<T: Copy>(parameters: &Parameters, name: &str, known: &[(&str, T)]) -> 
 pub(super) fn count(
     parameters: &Parameters,
     name: &str,
-    usual: usize,
+    default: usize,
     least: usize,
     most: usize,
 ) -> Result<usize, ParameterError> {
     let name = declared_name(parameters, name);
-    let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { usual as u64 };
+    let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { default as u64 };
     match usize::try_from(count) {
         Ok(count) if (least..=most).contains(&count) => Ok(count),
         _ => {
@@ -166,9 +166,9 @@ pub(super) fn count(
 }
 
 /// Parses an optional duration of at least 1 ms.
-pub(super) fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
+pub(super) fn span(parameters: &Parameters, name: &str, default: Duration) -> Result<Duration, ParameterError> {
     let name = declared_name(parameters, name);
-    let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };
+    let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { default };
     if span >= Duration::from_millis(1) {
         return Ok(span);
     }

@@ -113,7 +113,7 @@ impl Calls {
     }
 
     /// Sets the first ticket. Those of an earlier incarnation must not be reused, as responses may still be in flight.
-    pub(super) fn begin_at(&mut self, number: u64) {
+    pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }
 }

@@ -18,7 +18,7 @@ use super::{Dht, InjectedBug, Message, PreferenceList};
 use crate::ring::{self, Id, Node};
 
 /// Maximum number of keys examined in one scan for keys to hand off.
-const LOOK_AT: usize = 4096;
+const SCAN_KEYS_MAX: usize = 4096;
 
 /// The progress of hinted handoff, which transfers one range at a time.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -66,14 +66,14 @@ impl Dht {
     }
 
     /// The number of keys that await handoff.
-    pub(super) fn handoff_count(&self, now: Instant, patience: Duration) -> usize {
-        self.key_store.keys().filter(|key| !self.is_responsible(now, patience, *key)).count()
+    pub(super) fn handoff_count(&self, now: Instant, lease: Duration) -> usize {
+        self.key_store.keys().filter(|key| !self.is_responsible(now, lease, *key)).count()
     }
 
     /// Looks for keys to hand off, and looks up their preference list.
     pub(super) fn start_handoff(&mut self, cx: &mut Context<'_, Self>) {
-        let patience = cx.config.sync_every * LEASE_ROUNDS;
-        if self.strays.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < patience) {
+        let lease = cx.config.sync_every * LEASE_ROUNDS;
+        if self.strays.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < lease) {
             return;
         }
         self.strays.job = None;
@@ -86,12 +86,12 @@ impl Dht {
             }
             None if self.collection.is_some() => return,
             // A new member waits until the owners have announced the ranges that it replicates.
-            None if self.member_since.is_none_or(|since| cx.now.since(since) < patience) => return,
+            None if self.member_since.is_none_or(|since| cx.now.since(since) < lease) => return,
             None => {
                 let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
-                let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(LOOK_AT).collect();
+                let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(SCAN_KEYS_MAX).collect();
                 let Some(&last) = some.last() else { return };
-                let stray = some.into_iter().find(|&key| !self.is_responsible(cx.now, patience, key));
+                let stray = some.into_iter().find(|&key| !self.is_responsible(cx.now, lease, key));
                 self.strays.next = next(stray.unwrap_or(last));
                 let Some(key) = stray else { return };
                 key
@@ -132,7 +132,7 @@ impl Dht {
     }
 
     /// Handles the end of a handoff to one replica, which either has the keys or did not respond.
-    pub(super) fn handoff_session_over(&mut self, cx: &mut Context<'_, Self>, with: PeerId, end: End) {
+    pub(super) fn handle_handoff_session_end(&mut self, cx: &mut Context<'_, Self>, with: PeerId, end: End) {
         if self.is_leaving() && end == End::Silent {
             self.strays.skipped.push(with);
         }
@@ -150,9 +150,9 @@ impl Dht {
                 leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
             }
         } else if is_done && self.collection.is_none() {
-            let patience = cx.config.sync_every * LEASE_ROUNDS;
+            let lease = cx.config.sync_every * LEASE_ROUNDS;
             let strays = self.key_store.fingerprints(range).map(|(key, _)| key);
-            let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, patience, *key)).collect();
+            let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, lease, *key)).collect();
             if let Some(&last) = strays.last() {
                 self.uncover(cx, Some(last));
             }
@@ -183,10 +183,10 @@ impl Dht {
         };
         self.sessions.stop(Purpose::HandOver);
         let is_complete = left.is_none_or(|left| self.key_store.fingerprints(left).next().is_none());
-        let heir =
+        let successor =
             self.ring.neighbors().successors().iter().map(|node| node.peer()).find(|peer| !skipped.contains(peer));
-        if let (true, Some(heir), Some(range)) = (is_complete, heir, self.covered(cx)) {
-            cx.send(heir, Message::Charge { range, whole: true });
+        if let (true, Some(successor), Some(range)) = (is_complete, successor, self.covered(cx)) {
+            cx.send(successor, Message::Charge { range, whole: true });
         }
         let handed: Vec<Id> = self.key_store.keys().collect();
         for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::range::Range;
 use super::range_digest::fingerprint;
-use super::signed::may_lie;
+use super::signed::is_valid_under;
 use super::version_vector::{Actor, Crowded};
 use super::{Dht, Value, Versions, Write};
 use crate::ring::Id;
@@ -151,7 +151,7 @@ impl KeyStore {
 
     /// The keys of a range with their fingerprints, in ring order.
     pub(super) fn fingerprints(&self, range: Range) -> impl Iterator<Item = (Id, u128)> {
-        let keys = range.stretches().flat_map(|stretch| self.index.range(stretch));
+        let keys = range.intervals().flat_map(|interval| self.index.range(interval));
         keys.filter(|(_, summary)| summary.print != HIDDEN).map(|(key, summary)| (*key, summary.print))
     }
 
@@ -200,7 +200,7 @@ impl KeyStore {
     /// Merges another node's versions, if they are valid under this key. Returns whether they had anything new.
     pub(super) fn merge(&mut self, cx: &mut Context<'_, Dht>, key: Id, theirs: &Versions) -> bool {
         let (now, record) = (cx.now, self.record(cx, key));
-        may_lie(cx, key, theirs, record.as_ref().map(|record| &record.versions))
+        is_valid_under(cx, key, theirs, record.as_ref().map(|record| &record.versions))
             && self.change(cx, key, record, |versions, _| Ok(versions.merge(theirs, now))).unwrap_or_default()
     }
 
@@ -247,7 +247,7 @@ impl KeyStore {
             Record { versions: Versions::default(), actor, print: 0 }
         });
         let before = record.versions.clone();
-        let is_news = change(&mut record.versions, Actor::holder(record.actor.0 ^ self.epoch));
+        let changed = change(&mut record.versions, Actor::holder(record.actor.0 ^ self.epoch));
         if record.versions.is_empty() {
             self.drop(cx, key);
         } else if record.versions != before {
@@ -261,7 +261,7 @@ impl KeyStore {
             self.held.insert(key, record);
             self.evict(cx);
         }
-        is_news
+        changed
     }
 
     /// Updates the index.

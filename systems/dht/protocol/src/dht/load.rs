@@ -99,7 +99,7 @@ impl Load {
     }
 
     /// Returns whether `content` is a valid result for one of this node's keys, or `None` if it never wrote the key.
-    fn is_right(&self, key: Id, content: &Content) -> Option<bool> {
+    fn is_correct(&self, key: Id, content: &Content) -> Option<bool> {
         let Mine { acknowledged, tried, unknown } = self.mine.get(&key)?;
         let found = match content {
             Content::Values { values, .. } if values.len() > 1 => return Some(false),
@@ -167,25 +167,25 @@ impl Dht {
             return;
         }
         self.load.begun += 1;
-        let asker = Caller::Load(self.load.begun as u64);
+        let caller = Caller::Load(self.load.begun as u64);
         let number = cx.rng.below(config.keys as u64);
         let name = key(self.seat.peerid, number);
         let own = if config.signed { signed_key(&cx.public_key(), name) } else { name };
         if cx.rng.chance(0.5) {
             let of = |cx: &mut Context<'_, Self>| cx.rng.below(config.peers.into()) as u32 + 1;
             let key = if config.own { own } else { key(of(cx), number) };
-            return self.call(cx, asker, key, Operation::Get, &Options::default());
+            return self.call(cx, caller, key, Operation::Get, &Options::default());
         }
         let value = format!("{}.{}", self.seat.peerid, self.load.begun);
         let value = (!cx.rng.chance(0.1)).then(|| Value::from(value.as_str()));
         self.load.mine.entry(own).or_default().tried.push(value.clone());
         // Record the write durably before any other node sees it.
         self.load.store(cx);
-        let deed = match config.signed {
+        let operation = match config.signed {
             true => Operation::Sign { name, value, keep_for: None },
             false => Operation::Write(value.map(|value| (value, None)), None),
         };
-        self.call(cx, asker, own, deed, &Options::default());
+        self.call(cx, caller, own, operation, &Options::default());
     }
 
     /// Records the outcome of a call, and schedules the next.
@@ -201,8 +201,8 @@ impl Dht {
                 self.load.store(cx);
             }
             Outcome::Got(Ok(content)) if cx.config.load.own => {
-                if let Some(is_right) = self.load.is_right(key, content) {
-                    cx.measure("correct", u64::from(is_right));
+                if let Some(is_correct) = self.load.is_correct(key, content) {
+                    cx.measure("correct", u64::from(is_correct));
                 }
             }
             Outcome::Got(Ok(Content::Values { values, .. })) => cx.measure("values", values.len() as u64),

@@ -220,8 +220,8 @@ impl Wire for Message {
             Self::Ring(message) => message.mentions(visit),
             Self::Write { others, .. } | Self::Spread { to: others, .. } => others.iter().copied().for_each(visit),
             Self::Keep { call: (peer, _), .. } => visit(*peer),
-            Self::Have { route: Route::Changed(territory), .. } => {
-                territory.nodes.iter().for_each(|node| visit(node.peer()));
+            Self::Have { route: Route::Changed(list), .. } => {
+                list.nodes.iter().for_each(|node| visit(node.peer()));
             }
             _ => {}
         }

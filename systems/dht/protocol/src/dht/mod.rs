@@ -130,12 +130,12 @@ impl Dht {
     /// Returns a summary of the node's state.
     #[must_use]
     pub fn status(&self, config: &Config, now: Instant) -> Status {
-        let surroundings = self.ring.neighbors();
+        let neighbors = self.ring.neighbors();
         Status {
             node: self.ring.node(),
             is_member: self.is_member(),
-            predecessor: surroundings.predecessor(),
-            successors: surroundings.successors().to_vec(),
+            predecessor: neighbors.predecessor(),
+            successors: neighbors.successors().to_vec(),
             keys: self.key_store.len(),
             strays: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
             bytes: self.key_store.bytes(),
@@ -187,7 +187,7 @@ impl Dht {
 
     /// Dispatches an admitted message. A non-member ignores requests, as if it were down, because others must not count
     /// it as a replica.
-    fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
+    fn dispatch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         if (message.is_request() && !self.is_member()) || self.refuses_while_leaving(cx, &message) {
             return;
         }
@@ -202,13 +202,13 @@ impl Dht {
             Message::Read { ticket, key, view } => self.read(cx, (from, ticket), key, view),
             Message::Have { ticket, copy, whole, route } => {
                 let versions = copy.received(cx.now);
-                self.handle_have(cx, (from, ticket), &versions, whole, route);
+                self.handle_read_response(cx, (from, ticket), &versions, whole, route);
             }
             Message::Write { ticket, key, write, others } => self.write(cx, (from, ticket), key, write, &others),
             Message::Spread { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
             Message::Keep { call, key, copy } => self.keep(cx, call, key, copy),
-            Message::Kept { ticket, seen } => self.handle_kept(cx, from, ticket, seen),
-            Message::Crowded { ticket } => self.handle_crowded(cx, from, ticket),
+            Message::Kept { ticket, seen } => self.handle_write_ack(cx, from, ticket, seen),
+            Message::Crowded { ticket } => self.handle_write_refusal(cx, from, ticket),
             Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
                 cx.send(from, Message::Compared { ticket, answer: self.key_store.compare(range, sum) });
@@ -301,8 +301,8 @@ impl Protocol for Dht {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.key_store = KeyStore::load(cx);
         self.load = load::Load::restored(cx);
-        self.calls.begin_at(cx.rng.next_u64() >> 8);
-        self.sessions.begin_at(cx.rng.next_u64() >> 8);
+        self.calls.set_first_ticket(cx.rng.next_u64() >> 8);
+        self.sessions.set_first_ticket(cx.rng.next_u64() >> 8);
         let mut was_member = false;
         self.drive(cx, |ring, cx| {
             was_member = Ring::was_member(cx);
@@ -320,15 +320,15 @@ impl Protocol for Dht {
             Some(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             None if intake.is_some_and(|intake| !self.allowances.permit(from, &message, cx.now, intake)) => {}
             None if self.respond_as_attacker(cx, from, &message) => {}
-            None => self.hear(cx, from, message),
+            None => self.dispatch(cx, from, message),
         }
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Ring(timer) => self.drive(cx, |ring, cx| ring.on_timer(cx, timer)),
-            Timer::Late { ticket, round } => self.late(cx, ticket, round),
-            Timer::Session(ticket) => self.session_late(cx, ticket),
+            Timer::Late { ticket, round } => self.handle_replica_timeout(cx, ticket, round),
+            Timer::Session(ticket) => self.handle_session_timeout(cx, ticket),
             Timer::Sync(since) => self.sync(cx, since),
             Timer::Load => self.next_call(cx),
         }
@@ -338,8 +338,8 @@ impl Protocol for Dht {
         match request {
             Request::Get { call, key, options } => self.call(cx, Caller::Above(call), key, Operation::Get, &options),
             Request::Put { call, key, value, options } => {
-                let deed = Operation::Write(Some((value, options.keep_for)), options.seen.clone());
-                self.call(cx, Caller::Above(call), key, deed, &options);
+                let operation = Operation::Write(Some((value, options.keep_for)), options.seen.clone());
+                self.call(cx, Caller::Above(call), key, operation, &options);
             }
             Request::Delete { call, key, options } => {
                 self.call(cx, Caller::Above(call), key, Operation::Write(None, options.seen.clone()), &options);
@@ -377,7 +377,7 @@ impl Protocol for Dht {
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         if link == Link::Down {
-            self.routes.lose(peer);
+            self.routes.forget_peer(peer);
         }
         self.drive(cx, |ring, cx| ring.on_link(cx, peer, link));
     }

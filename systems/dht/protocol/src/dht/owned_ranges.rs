@@ -61,17 +61,18 @@ struct ReplicatedRange {
 
 impl Dht {
     /// Whether this node owns or replicates a key.
-    pub(super) fn is_responsible(&self, now: Instant, patience: std::time::Duration, key: Id) -> bool {
-        let is_kept = |charge: &ReplicatedRange| charge.range.has(key) && now.since(charge.heard) < patience;
+    pub(super) fn is_responsible(&self, now: Instant, lease: std::time::Duration, key: Id) -> bool {
+        let is_kept = |replicated: &ReplicatedRange| replicated.range.has(key) && now.since(replicated.heard) < lease;
         self.ring.owns(key) || self.charges.owners.values().any(is_kept)
     }
 
     /// Whether this node's data for a key is complete, as far as it can know.
     pub(super) fn is_whole(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         let has = |range: &Range| range.has(key);
-        let is_fresh = |charge: &&ReplicatedRange| cx.now.since(charge.heard) < cx.config.sync_every * LEASE_ROUNDS;
+        let is_fresh =
+            |replicated: &&ReplicatedRange| cx.now.since(replicated.heard) < cx.config.sync_every * LEASE_ROUNDS;
         let mut kept = self.charges.owners.values().filter(is_fresh);
-        let is_synced = self.charges.whole.iter().any(has) || kept.any(|charge| charge.whole.iter().any(has));
+        let is_synced = self.charges.whole.iter().any(has) || kept.any(|replicated| replicated.whole.iter().any(has));
         let lease = cx.config.sync_every * LEASE_ROUNDS;
         let is_synced = is_synced || (self.was_synchronized(cx, key) && self.is_responsible(cx.now, lease, key));
         is_synced && self.covered(cx).is_some_and(|arc| arc.has(key)) && !self.is_leaving()
@@ -85,7 +86,7 @@ impl Dht {
         let every = cx.config.sync_every;
         let pause = cx.rng.between(every / 2, every * 3 / 2);
         cx.set_timer(pause, Timer::Sync(since));
-        self.charges.owners.retain(|_, charge| cx.now.since(charge.heard) < every * LEASE_ROUNDS);
+        self.charges.owners.retain(|_, replicated| cx.now.since(replicated.heard) < every * LEASE_ROUNDS);
         self.update_coverage(cx, Vec::new());
         self.expire_collection(cx.now);
         self.key_store.sweep(cx, cx.config.remember_deleted);
@@ -137,7 +138,7 @@ impl Dht {
     }
 
     /// Handles the end of a session over an owned range, and completes the round after the last one.
-    pub(super) fn own_session_over(&mut self, cx: &mut Context<'_, Self>, end: End) {
+    pub(super) fn handle_owned_session_end(&mut self, cx: &mut Context<'_, Self>, end: End) {
         let Some(round) = &mut self.charges.round else { return };
         round.open = round.open.saturating_sub(1);
         match end {
@@ -193,7 +194,7 @@ impl Dht {
         range: Range,
         whole: bool,
     ) {
-        if self.ring.virtual_nodes().any(|place| place.me().id() == range.upto) {
+        if self.ring.virtual_nodes().any(|virtual_node| virtual_node.me().id() == range.upto) {
             if let Some(round) = &mut self.charges.round
                 && round.with.iter().any(|&(peer, own)| peer == from && own.contains(range))
                 && round.vouched.len() < round.with.len()

@@ -36,33 +36,33 @@ pub(super) struct Routes(BTreeMap<Id, PreferenceList>);
 impl Routes {
     pub(super) fn find(&self, key: Id) -> Option<&PreferenceList> {
         let next = self.0.range(key..).next().or_else(|| self.0.first_key_value());
-        next.map(|(_, territory)| territory).filter(|territory| territory.range.has(key))
+        next.map(|(_, list)| list).filter(|list| list.range.has(key))
     }
 
     /// Caches an owner's preference list, and evicts the routes that end within its range.
-    pub(super) fn learn(&mut self, territory: PreferenceList) {
-        let upto = territory.range.upto;
+    pub(super) fn learn(&mut self, list: PreferenceList) {
+        let upto = list.range.upto;
         let inside: Vec<Id> =
-            territory.range.stretches().flat_map(|stretch| self.0.range(stretch)).map(|(upto, _)| *upto).collect();
+            list.range.intervals().flat_map(|interval| self.0.range(interval)).map(|(upto, _)| *upto).collect();
         inside.iter().for_each(|upto| drop(self.0.remove(upto)));
         if self.0.len() >= ROUTES_MAX
             && let Some(near) = self.0.range(upto..).next().or_else(|| self.0.first_key_value()).map(|(upto, _)| *upto)
         {
             self.0.remove(&near);
         }
-        self.0.insert(upto, territory);
+        self.0.insert(upto, list);
     }
 
     /// Evicts the route for a key, whose owner is wrong or unresponsive.
     pub(super) fn forget(&mut self, key: Id) {
-        if let Some(upto) = self.find(key).map(|territory| territory.range.upto) {
+        if let Some(upto) = self.find(key).map(|list| list.range.upto) {
             self.0.remove(&upto);
         }
     }
 
     /// Evicts all routes that include an unreachable peer.
-    pub(super) fn lose(&mut self, peer: PeerId) {
-        self.0.retain(|_, territory| territory.nodes.iter().all(|node| node.peer() != peer));
+    pub(super) fn forget_peer(&mut self, peer: PeerId) {
+        self.0.retain(|_, list| list.nodes.iter().all(|node| node.peer() != peer));
     }
 }
 
@@ -110,35 +110,35 @@ mod tests {
     use super::*;
 
     /// Partitions the circle among these peers.
-    fn territories(peers: &[u64]) -> Vec<PreferenceList> {
+    fn preference_lists(peers: &[u64]) -> Vec<PreferenceList> {
         let mut nodes: Vec<Node> = peers.iter().map(|&peer| Node::new(PeerId(peer), 0)).collect();
         nodes.sort_unstable();
-        let territory = |place: usize| {
+        let list = |place: usize| {
             let after = nodes[(place + nodes.len() - 1) % nodes.len()].id();
             PreferenceList { range: Range { after, upto: nodes[place].id() }, nodes: vec![nodes[place]] }
         };
-        (0..nodes.len()).map(territory).collect()
+        (0..nodes.len()).map(list).collect()
     }
 
     fn owners(routes: &Routes) -> Vec<Option<Node>> {
         let keys = (0..99_u8).map(|number| Id::of(&[number]));
-        keys.map(|key| routes.find(key).map(|territory| territory.nodes[0])).collect()
+        keys.map(|key| routes.find(key).map(|list| list.nodes[0])).collect()
     }
 
     #[test]
-    fn what_owners_say_replaces_what_they_said() {
+    fn a_new_route_replaces_the_cached_routes_in_its_range() {
         let mut routes = Routes::default();
-        territories(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
+        preference_lists(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
         let before = owners(&routes);
         assert!(before.iter().all(Option::is_some));
         // Two more peers join, and later leave.
-        territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| routes.learn(it));
+        preference_lists(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| routes.learn(it));
         let mut fresh = Routes::default();
-        territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| fresh.learn(it));
+        preference_lists(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| fresh.learn(it));
         assert_eq!(owners(&routes), owners(&fresh));
-        territories(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
+        preference_lists(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
         assert_eq!(owners(&routes), before);
-        routes.lose(PeerId(2));
+        routes.forget_peer(PeerId(2));
         assert!(owners(&routes).iter().zip(&before).all(|(now, before)| match before {
             Some(node) if node.peer() == PeerId(2) => now.is_none(),
             before => now == before,

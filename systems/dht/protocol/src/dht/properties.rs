@@ -14,12 +14,12 @@ pub(super) fn properties() -> Vec<Property<Dht>> {
         Property::eventually(
             "nothing_is_lost",
             "at the end, every replica of a key has the last acknowledged write, and no value that it replaced",
-            kept,
+            nothing_is_lost,
         ),
         Property::eventually(
             "copies_are_enough",
             "at the end, every key has its full number of replicas, and they agree",
-            copied,
+            replicas_agree,
         ),
     ]
 }
@@ -27,7 +27,9 @@ pub(super) fn properties() -> Vec<Property<Dht>> {
 /// Returns the virtual nodes of all live members, in ring order.
 fn members<'a>(world: &World<'a, Dht>) -> BTreeMap<Node, Peer<'a, Dht>> {
     let members = world.peers().filter(|peer| peer.state.is_member());
-    members.flat_map(|peer| peer.state.ring().virtual_nodes().map(move |place| (place.me(), peer))).collect()
+    members
+        .flat_map(|peer| peer.state.ring().virtual_nodes().map(move |virtual_node| (virtual_node.me(), peer)))
+        .collect()
 }
 
 /// The nodes that should store a key.
@@ -42,14 +44,14 @@ fn replicas<'a>(
     each_once.take(copies).map(|(node, peer)| (*node, peer.state))
 }
 
-fn copied(world: &World<'_, Dht>) -> Result<(), String> {
+fn replicas_agree(world: &World<'_, Dht>) -> Result<(), String> {
     let members = members(world);
     let keys: BTreeSet<Id> =
         members.values().flat_map(|peer| peer.state.key_store().iter().map(|(key, _)| key)).collect();
     for key in keys {
         let mut first: Option<(Node, &Versions)> = None;
-        for (node, holder) in replicas(&members, key, world.config.copies) {
-            let Some(copy) = holder.key_store().get(key) else {
+        for (node, replica) in replicas(&members, key, world.config.copies) {
+            let Some(copy) = replica.key_store().get(key) else {
                 return Err(format!("{node:?} lacks {key:?}"));
             };
             match first {
@@ -63,13 +65,13 @@ fn copied(world: &World<'_, Dht>) -> Result<(), String> {
     Ok(())
 }
 
-fn kept(world: &World<'_, Dht>) -> Result<(), String> {
+fn nothing_is_lost(world: &World<'_, Dht>) -> Result<(), String> {
     let members = members(world);
     for peer in world.all() {
         for (&key, mine) in peer.state.load().mine() {
             let mut merged = Versions::default();
-            for (_, holder) in replicas(&members, key, world.config.copies) {
-                if let Some(copy) = holder.key_store().get(key) {
+            for (_, replica) in replicas(&members, key, world.config.copies) {
+                if let Some(copy) = replica.key_store().get(key) {
                     merged.merge(copy, world.time);
                 }
             }
@@ -78,7 +80,7 @@ fn kept(world: &World<'_, Dht>) -> Result<(), String> {
                 let mut dots = merged.siblings().filter(|sibling| sibling.value == *value).map(|sibling| sibling.dot);
                 world.config.load.stale_siblings && !dots.any(|dot| seen.is_some_and(|seen| seen.has(dot)))
             };
-            judge(mine, &merged.values(world.time), is_concurrent)
+            check_values(mine, &merged.values(world.time), is_concurrent)
                 .map_err(|why| format!("peer {} wrote {key:?}: {why}", peer.seat.peerid))?;
         }
     }
@@ -86,7 +88,7 @@ fn kept(world: &World<'_, Dht>) -> Result<(), String> {
 }
 
 /// Checks that `found` is a possible result of one node's sequential writes to a key.
-fn judge(
+fn check_values(
     Mine { acknowledged, tried, unknown }: &Mine,
     found: &[Value],
     is_concurrent: impl Fn(&Value) -> bool,

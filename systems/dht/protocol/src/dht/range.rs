@@ -35,7 +35,7 @@ impl Range {
     }
 
     /// Splits the range into one or two intervals that do not wrap around, in ring order.
-    pub(super) fn stretches(self) -> impl Iterator<Item = (std::ops::Bound<Id>, std::ops::Bound<Id>)> {
+    pub(super) fn intervals(self) -> impl Iterator<Item = (std::ops::Bound<Id>, std::ops::Bound<Id>)> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         let (after, upto) = (Excluded(self.after), Included(self.upto));
         let (first, second) =
@@ -71,7 +71,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_are_those_of_a_small_circle(after in 0..9_u8, upto in 0..9_u8, from in 0..9_u8, to in 0..9_u8) {
+        fn ranges_match_a_model_of_a_small_circle(after in 0..9_u8, upto in 0..9_u8, from in 0..9_u8, to in 0..9_u8) {
             let walk = |after: u8, upto: u8| -> BTreeSet<u8> {
                 let mut met = BTreeSet::new();
                 let mut at = after;
@@ -86,8 +86,8 @@ mod tests {
             let (mine, theirs) = (walk(after, upto), walk(from, to));
             let circle: BTreeSet<Id> = (0..9).map(place).collect();
             prop_assert!((0..9).all(|at| range.has(place(at)) == mine.contains(&at)));
-            let stretches = range.stretches().flat_map(|stretch| circle.range(stretch).copied());
-            let held: BTreeSet<Id> = stretches.collect();
+            let intervals = range.intervals().flat_map(|interval| circle.range(interval).copied());
+            let held: BTreeSet<Id> = intervals.collect();
             prop_assert_eq!(held, mine.iter().map(|&at| place(at)).collect::<BTreeSet<Id>>());
             if after != upto && from != to {
                 prop_assert_eq!(range.contains(other), theirs.is_subset(&mine));
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn the_place_before_the_first_is_the_last() {
+    fn identifiers_wrap_around_at_zero() {
         assert_eq!(before(Id::default()).to_bytes(), [255; 32]);
         assert_eq!((next(before(place(1))), next(Id::default())), (place(1), Id::default().plus_power(0)));
     }

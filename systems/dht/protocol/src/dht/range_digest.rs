@@ -15,10 +15,10 @@ use crate::ring::Id;
 const PARTS: usize = 16;
 
 /// A range is listed instead of split if either node has at most this many keys in it.
-const FEW: usize = 16;
+const LIST_THRESHOLD: usize = 16;
 
 /// Maximum number of keys listed in one message.
-pub const NAMED_MAX: usize = 256;
+pub const LISTED_KEYS_MAX: usize = 256;
 
 /// A digest of the versions that a node stores in a range.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,9 +89,9 @@ impl KeyStore {
         if mine == theirs {
             return Compared::Same;
         }
-        if (mine.keys.min(theirs.keys) as usize) <= FEW {
-            let keys: Vec<(Id, u128)> = self.fingerprints(range).take(NAMED_MAX).collect();
-            let last = keys.last().filter(|_| keys.len() == NAMED_MAX);
+        if (mine.keys.min(theirs.keys) as usize) <= LIST_THRESHOLD {
+            let keys: Vec<(Id, u128)> = self.fingerprints(range).take(LISTED_KEYS_MAX).collect();
+            let last = keys.last().filter(|_| keys.len() == LISTED_KEYS_MAX);
             return Compared::Keys { upto: last.map_or(range.upto, |(key, _)| *key), keys };
         }
         let mut parts = Vec::with_capacity(PARTS);
@@ -134,7 +134,7 @@ impl KeyStore {
                 // Ring order, starting at the beginning of the range.
                 let order = |place: Id| range.after.distance(before(place));
                 let is_sorted = keys.is_sorted_by(|(one, _), (next, _)| order(*one) < order(*next));
-                if keys.len() > NAMED_MAX || !range.has(upto) || !is_sorted {
+                if keys.len() > LISTED_KEYS_MAX || !range.has(upto) || !is_sorted {
                     return None;
                 }
                 let named = Range { upto, ..range };

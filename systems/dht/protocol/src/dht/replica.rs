@@ -9,8 +9,8 @@ use crate::ring::Id;
 
 impl Dht {
     /// Sends a message, or handles it immediately if it is addressed to this node.
-    pub(super) fn tell(&mut self, cx: &mut Context<'_, Self>, to: PeerId, message: Message) {
-        if to == cx.me { self.hear(cx, to, message) } else { cx.send(to, message) }
+    pub(super) fn send_or_handle(&mut self, cx: &mut Context<'_, Self>, to: PeerId, message: Message) {
+        if to == cx.me { self.dispatch(cx, to, message) } else { cx.send(to, message) }
     }
 
     /// Handles a read request.
@@ -22,13 +22,13 @@ impl Dht {
         theirs: Option<u64>,
     ) {
         let (copy, whole) = (self.copy(cx, key), self.is_whole(cx, key));
-        let route = theirs.map_or(Route::Right, |theirs| self.correct(cx, key, theirs));
+        let route = theirs.map_or(Route::Right, |theirs| self.check_view(cx, key, theirs));
         let ticket = if self.is_new() { ticket | IS_NEW } else { ticket };
-        self.tell(cx, from, Message::Have { ticket, copy, whole, route });
+        self.send_or_handle(cx, from, Message::Have { ticket, copy, whole, route });
     }
 
     /// Checks the coordinator's view of a key's replicas against this node's preference list.
-    fn correct(&self, cx: &Context<'_, Self>, key: Id, theirs: u64) -> Route {
+    fn check_view(&self, cx: &Context<'_, Self>, key: Id, theirs: u64) -> Route {
         match PreferenceList::own(&self.ring, key) {
             Some(own) if view(&own.nodes, cx.config.copies) == theirs => Route::Right,
             Some(own) => Route::Changed(own),
@@ -51,24 +51,24 @@ impl Dht {
             key,
             write.value.as_ref().map_or(0, |(value, _)| value.len() as u64),
         ) {
-            return self.tell(cx, from, Message::Crowded { ticket: ticket | OVER_QUOTA });
+            return self.send_or_handle(cx, from, Message::Crowded { ticket: ticket | OVER_QUOTA });
         }
         if self.key_store.write(cx, key, write).is_err() {
-            return self.tell(cx, from, Message::Crowded { ticket });
+            return self.send_or_handle(cx, from, Message::Crowded { ticket });
         }
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
         // The writer has not seen any siblings, so it must not receive a causal context that covers them.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
-        self.tell(cx, from, Message::Kept { ticket, seen });
+        self.send_or_handle(cx, from, Message::Kept { ticket, seen });
     }
 
     /// Replicates a key to other peers.
     pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>, call: (PeerId, u64), key: Id, to: &[PeerId]) {
         let copy = self.copy(cx, key);
         for &peer in to {
-            self.tell(cx, peer, Message::Keep { call, key, copy: copy.clone() });
+            self.send_or_handle(cx, peer, Message::Keep { call, key, copy: copy.clone() });
         }
     }
 
@@ -82,11 +82,11 @@ impl Dht {
     ) {
         let versions = copy.received(cx.now);
         if !self.key_store.has_room(cx.config.quota, key, versions.bytes()) {
-            return self.tell(cx, peer, Message::Crowded { ticket: ticket | OVER_QUOTA });
+            return self.send_or_handle(cx, peer, Message::Crowded { ticket: ticket | OVER_QUOTA });
         }
         self.protect(key, &versions);
         self.key_store.merge(cx, key, &versions);
-        self.tell(cx, peer, Message::Kept { ticket, seen: None });
+        self.send_or_handle(cx, peer, Message::Kept { ticket, seen: None });
     }
 
     /// Returns a page of the locally stored keys, starting after `after`.

@@ -28,7 +28,7 @@ pub(super) struct Signed {
 /// Returns the key of an author's signed value, from the author's public key and the hash of the value's name.
 #[must_use]
 pub fn signed_key(author: &[u8; 32], name: Id) -> Id {
-    Id::of(&[DOMAIN, author, &name.to_bytes()].concat()).of_an_author()
+    Id::of(&[DOMAIN, author, &name.to_bytes()].concat()).into_signed_key()
 }
 
 impl Signed {
@@ -43,7 +43,7 @@ impl Signed {
     }
 
     /// Verifies that the author of `key` signed this value with the sequence number `number`.
-    fn is_right(&self, cx: &Context<'_, Dht>, key: Id, number: u64) -> bool {
+    fn is_correct(&self, cx: &Context<'_, Dht>, key: Id, number: u64) -> bool {
         let signed = || signed_bytes(self.name, number, self.value.as_ref());
         signed_key(&self.author, self.name) == key && cx.verify_key(&self.author, &signed(), &self.signature)
     }
@@ -56,7 +56,7 @@ fn signed_bytes(name: Id, number: u64, value: Option<&Value>) -> Vec<u8> {
 
 /// Returns whether these versions are valid under `key`: a block must match its hash, and a signed key holds only its
 /// author's value. A signed value that equals the one in `known` is not verified again.
-pub(super) fn may_lie(cx: &Context<'_, Dht>, key: Id, versions: &Versions, known: Option<&Versions>) -> bool {
+pub(super) fn is_valid_under(cx: &Context<'_, Dht>, key: Id, versions: &Versions, known: Option<&Versions>) -> bool {
     if versions.block().is_some_and(|block| Id::of(block) != key) {
         return false;
     }
@@ -64,7 +64,7 @@ pub(super) fn may_lie(cx: &Context<'_, Dht>, key: Id, versions: &Versions, known
         None => !key.is_an_authors() || versions.is_empty(),
         Some((number, signed)) => {
             let is_known = || known.and_then(Versions::signed).is_some_and(|known| known == (number, signed.clone()));
-            versions.seen().is_empty() && key.is_an_authors() && (is_known() || signed.is_right(cx, key, number))
+            versions.seen().is_empty() && key.is_an_authors() && (is_known() || signed.is_correct(cx, key, number))
         }
     }
 }
@@ -93,29 +93,29 @@ mod tests {
         made.unwrap()
     }
 
-    fn may_lie(key: Id, versions: &Versions) -> bool {
+    fn is_valid_under(key: Id, versions: &Versions) -> bool {
         let mut may = false;
-        peer(3).activate(|_, cx| may = super::may_lie(cx, key, versions, None));
+        peer(3).activate(|_, cx| may = super::is_valid_under(cx, key, versions, None));
         may
     }
 
     #[test]
-    fn only_the_authors_values_lie_under_its_key() {
+    fn only_the_authors_values_are_valid_under_a_signed_key() {
         let (key, versions) = signed(1, "page", 5, "mine");
-        assert!(versions.is_sound() && may_lie(key, &versions));
+        assert!(versions.is_sound() && is_valid_under(key, &versions));
         let other = signed(2, "page", 6, "theirs");
-        assert!(!may_lie(key, &other.1) && may_lie(other.0, &other.1));
-        assert!(!may_lie(signed(1, "other page", 5, "").0, &versions), "each name is a key of its own");
-        assert!(!may_lie(Id::of(b"page"), &versions), "and no other key is an author's");
+        assert!(!is_valid_under(key, &other.1) && is_valid_under(other.0, &other.1));
+        assert!(!is_valid_under(signed(1, "other page", 5, "").0, &versions), "each name has its own key");
+        assert!(!is_valid_under(Id::of(b"page"), &versions), "an ordinary key holds no signed value");
         // The signature covers the sequence number, so an old value cannot be replayed as the latest.
         let (_, value) = versions.signed().unwrap();
-        assert!(!may_lie(key, &Versions::of_signed(9, &value, None)));
+        assert!(!is_valid_under(key, &Versions::of_signed(9, &value, None)));
         let block = Versions::of_block("mine".into(), None);
-        assert!(!may_lie(key, &block) && may_lie(Id::of(b"mine"), &block));
+        assert!(!is_valid_under(key, &block) && is_valid_under(Id::of(b"mine"), &block));
     }
 
     #[test]
-    fn the_last_value_holds_in_whatever_order_they_come() {
+    fn the_highest_sequence_number_wins_in_any_merge_order() {
         let all: Vec<Versions> = (1..=3).map(|number| signed(1, "page", number, &number.to_string()).1).collect();
         for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
             let mut copy = Versions::default();

@@ -110,7 +110,7 @@ fn values(content: Content) -> Vec<String> {
 }
 
 #[test]
-fn whoever_is_asked_finds_what_anybody_wrote() {
+fn any_node_reads_what_any_node_wrote() {
     for peers in [1, 2, 3, 9] {
         let mut table = Table::new(peers).synchronized();
         for peer in 1..=u64::from(peers) {
@@ -135,7 +135,7 @@ fn a_blind_write_waits_for_a_node_that_would_know_the_key() {
 
 /// A node that has just joined a ring of one does not know its predecessor yet.
 #[test]
-fn what_a_newcomer_writes_is_at_both_or_waits() {
+fn a_write_at_a_new_node_reaches_both_replicas_or_waits() {
     let mut table = Table::with(2, &[("founders", 1)]);
     let joins = table.nodes[1].timer(Timer::Ring(ring::Timer::Join));
     table.deliver(2, joins);
@@ -147,7 +147,7 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
         let put = Request::Put { call: 0, key: Id::of(format!("key{key}").as_bytes()), value: "value".into(), options };
         done += table.ask(2, put).len();
     }
-    assert!((1..20).contains(&done), "of some keys it knows who holds them, of others it does not: {done}");
+    assert!((1..20).contains(&done), "it knows the replicas of only some keys: {done}");
     assert_eq!([0, 1].map(|node| table.nodes[node].state.key_store().len()), [done; 2]);
     // Each node stabilizes once.
     for peer in [2, 1] {
@@ -160,7 +160,7 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
 }
 
 #[test]
-fn a_node_says_what_it_holds_a_part_at_a_time() {
+fn a_node_lists_its_keys_in_pages() {
     let mut table = Table::new(1);
     for number in 0..HELD_MAX + 7 {
         table.put(1, &format!("key {number}"), "value", None).unwrap();
@@ -182,7 +182,7 @@ fn a_node_says_what_it_holds_a_part_at_a_time() {
 }
 
 #[test]
-fn missing_empty_and_deleted_are_three_answers() {
+fn missing_empty_and_deleted_keys_are_distinct() {
     let mut table = Table::new(5).synchronized();
     assert_eq!(table.get(1, "key"), Content::Missing);
     table.put(2, "key", "", None).unwrap();
@@ -192,12 +192,12 @@ fn missing_empty_and_deleted_are_three_answers() {
 }
 
 #[test]
-fn who_did_not_know_of_each_other_stand_side_by_side_until_somebody_does() {
+fn concurrent_writes_are_siblings_until_a_write_covers_them() {
     let mut table = Table::new(5).synchronized();
     let seen = table.put(1, "key", "old", None).unwrap();
     assert!(seen.is_some());
     table.put(2, "key", "one", seen.clone()).unwrap();
-    assert_eq!(table.put(3, "key", "other", seen).unwrap(), None, "the writer has not seen what stands beside it");
+    assert_eq!(table.put(3, "key", "other", seen).unwrap(), None, "the writer has not seen the sibling");
     let content = table.get(4, "key");
     let Content::Values { seen, .. } = content.clone() else { panic!("{content:?}") };
     assert_eq!(values(content), ["one", "other"]);
@@ -206,7 +206,7 @@ fn who_did_not_know_of_each_other_stand_side_by_side_until_somebody_does() {
 }
 
 #[test]
-fn where_an_author_signs_nobody_else_writes() {
+fn only_the_author_can_write_a_signed_key() {
     let mut table = Table::new(5).synchronized();
     let sign = |table: &mut Table, peer: u64, value: Option<&str>| {
         let (name, value) = (Id::of(b"page"), value.map(Value::from));
@@ -245,7 +245,7 @@ fn where_an_author_signs_nobody_else_writes() {
 }
 
 #[test]
-fn a_node_that_boots_again_has_what_its_disk_held() {
+fn a_restarted_node_recovers_its_keys_from_disk() {
     let mut table = Table::new(3).synchronized();
     table.put(1, "key", "value", None).unwrap();
     for node in &mut table.nodes {
@@ -258,7 +258,7 @@ fn a_node_that_boots_again_has_what_its_disk_held() {
 }
 
 #[test]
-fn typed_requests_are_understood() {
+fn text_requests_are_parsed() {
     let put = Dht::request("put some-key  two  words ").unwrap();
     let Request::Put { key, value, .. } = put else { panic!("{put:?}") };
     assert_eq!((key, value), (Id::of(b"some-key"), " two  words".into()));
@@ -269,7 +269,7 @@ fn typed_requests_are_understood() {
 }
 
 #[test]
-fn blocks_are_under_their_hashes() {
+fn blocks_are_stored_under_their_hashes() {
     let mut table = Table::new(6);
     let (mut builder, options) = (Builder::new(Kind::File), Options::default());
     let bytes: Vec<u8> = (0..100_000_u32).map(|place| (place % 251) as u8).collect();
@@ -340,7 +340,7 @@ fn one_changed_key_among_many_costs_few_hashes() {
 }
 
 #[test]
-fn what_is_deleted_is_forgotten_in_time_and_what_is_over_is_gone() {
+fn values_and_tombstones_expire() {
     let mut table = Table::new(1);
     let options = Options { keep_for: Some(Duration::from_secs(60)), ..Options::default() };
     let key = Id::of(b"short");
@@ -363,7 +363,7 @@ fn what_is_deleted_is_forgotten_in_time_and_what_is_over_is_gone() {
 }
 
 #[test]
-fn the_trace_says_who_holds_copies() {
+fn the_trace_records_the_replicas_of_a_node() {
     let parameters = Parameters([("peers".into(), rumormill_core::Value::Count(5))].into());
     let config = <Dht as Launch>::config(&parameters).unwrap();
     let state = Dht::peer(&config, Seat { peerid: 1, peers: 5 });

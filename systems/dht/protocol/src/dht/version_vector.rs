@@ -109,20 +109,20 @@ impl VersionVector {
     }
 
     fn count(&self, actor: Actor) -> u64 {
-        self.0.binary_search_by_key(&actor, |dot| dot.actor).map_or(0, |place| self.0[place].count)
+        self.0.binary_search_by_key(&actor, |dot| dot.actor).map_or(0, |index| self.0[index].count)
     }
 
     fn see(&mut self, dot: Dot) {
         match self.0.binary_search_by_key(&dot.actor, |known| known.actor) {
-            Ok(place) => self.0[place].count = self.0[place].count.max(dot.count),
-            Err(place) => self.0.insert(place, dot),
+            Ok(index) => self.0[index].count = self.0[index].count.max(dot.count),
+            Err(index) => self.0.insert(index, dot),
         }
     }
 
-    /// Prunes the actors with the fewest writes down to the limit, except those for which `but` holds.
-    fn trim(&mut self, but: impl Fn(Actor) -> bool) {
+    /// Prunes the actors with the fewest writes down to the limit, except those for which `except` holds.
+    fn trim(&mut self, except: impl Fn(Actor) -> bool) {
         while self.0.len() > ACTORS_MAX
-            && let Some(least) = self.0.iter().filter(|dot| !but(dot.actor)).min_by_key(|dot| (dot.count, dot.actor))
+            && let Some(least) = self.0.iter().filter(|dot| !except(dot.actor)).min_by_key(|dot| (dot.count, dot.actor))
         {
             let least = least.actor;
             self.0.retain(|dot| dot.actor != least);
@@ -133,13 +133,13 @@ impl VersionVector {
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let counts = |dot: &Dot| (1..u64::MAX).contains(&dot.count);
-        let is_known = |dot: &Dot| !dot.actor.is_apart() && counts(dot);
+        let is_known = |dot: &Dot| !dot.actor.is_reserved() && counts(dot);
         self.0.len() <= ACTORS_MAX && self.0.iter().all(is_known) && self.0.is_sorted_by(|a, b| a.actor < b.actor)
     }
 }
 
 /// Maximum number of retried calls remembered for a key.
-const AGAIN_MAX: usize = 8;
+const RETRIED_CALLS_MAX: usize = 8;
 
 /// The reserved actor of a block. A key has at most one, since it is the block's hash, and no write replaces it.
 const BLOCKS: Actor = Actor(0);
@@ -157,7 +157,7 @@ impl Actor {
     }
 
     /// Whether this is a reserved actor, whose dots are not tracked in version vectors.
-    const fn is_apart(self) -> bool {
+    const fn is_reserved(self) -> bool {
         self.0 == BLOCKS.0 || self.0 == AUTHOR.0
     }
 }
@@ -256,7 +256,7 @@ impl Versions {
 
     /// Returns the siblings in dot order, excluding a block or signed value.
     pub fn siblings(&self) -> impl Iterator<Item = &Sibling> {
-        self.siblings.iter().filter(|sibling| !sibling.dot.actor.is_apart())
+        self.siblings.iter().filter(|sibling| !sibling.dot.actor.is_reserved())
     }
 
     /// Returns the result of a read: the signed value if there is one, or else all unexpired values.
@@ -277,16 +277,16 @@ impl Versions {
     /// Creates the versions of a block that expires at `until`.
     #[must_use]
     pub fn of_block(block: Bytes, until: Option<Instant>) -> Self {
-        Self::apart(Dot { actor: BLOCKS, count: 1 }, block, until)
+        Self::with_reserved_actor(Dot { actor: BLOCKS, count: 1 }, block, until)
     }
 
     /// Creates the versions of a signed value with the sequence number `number`, which expires at `until`.
     pub(super) fn of_signed(number: u64, signed: &Signed, until: Option<Instant>) -> Self {
         let bytes = postcard::to_stdvec(signed).unwrap_or_default();
-        Self::apart(Dot { actor: AUTHOR, count: number }, bytes.into(), until)
+        Self::with_reserved_actor(Dot { actor: AUTHOR, count: number }, bytes.into(), until)
     }
 
-    fn apart(dot: Dot, bytes: Bytes, until: Option<Instant>) -> Self {
+    fn with_reserved_actor(dot: Dot, bytes: Bytes, until: Option<Instant>) -> Self {
         let sibling = Sibling { dot, call: CallId(0), value: Value::Bytes(bytes), until };
         Self { siblings: std::iter::once(sibling).collect(), ..Self::default() }
     }
@@ -344,7 +344,7 @@ impl Versions {
             self.siblings.push(Sibling { dot, call, value, until });
             self.siblings.sort_unstable_by_key(|sibling| sibling.dot);
         }
-        self.date(now);
+        self.finish_change(now);
         Ok(())
     }
 
@@ -387,7 +387,7 @@ impl Versions {
         }
         self.seen.join(&other.seen);
         self.deleted = self.deleted.or(other.deleted);
-        self.date(now);
+        self.finish_change(now);
         seen != self.seen || !self.dots().eq(dots)
     }
 
@@ -412,7 +412,7 @@ impl Versions {
     pub fn expire(&mut self, now: Instant) -> bool {
         let before = self.siblings.len();
         self.siblings.retain(|sibling| sibling.until.is_none_or(|until| now < until));
-        self.date(now);
+        self.finish_change(now);
         self.siblings.len() < before
     }
 
@@ -461,7 +461,7 @@ impl Versions {
             dot => dot.count > 0 && self.seen.has(dot) && sibling.value.len() <= super::VALUE_MAX,
         };
         self.seen.is_sound()
-            && self.again.len() <= AGAIN_MAX
+            && self.again.len() <= RETRIED_CALLS_MAX
             && self.siblings.len() <= MERGED_MAX
             && self.siblings.is_sorted_by(|one, next| one.dot < next.dot)
             && self.siblings.iter().all(may_be)
@@ -473,12 +473,12 @@ impl Versions {
                 self.again.push(call);
             }
         }
-        let many = self.again.len().saturating_sub(AGAIN_MAX);
+        let many = self.again.len().saturating_sub(RETRIED_CALLS_MAX);
         self.again.drain(..many);
     }
 
     /// Prunes the causal context and updates the tombstone time. Called after each change.
-    fn date(&mut self, now: Instant) {
+    fn finish_change(&mut self, now: Instant) {
         let Self { seen, siblings, .. } = self;
         seen.trim(|actor| siblings.iter().any(|sibling| sibling.dot.actor == actor));
         let is_deleted = self.siblings().next().is_none() && !self.seen.is_empty();

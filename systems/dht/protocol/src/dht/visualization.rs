@@ -75,10 +75,10 @@ impl Dht {
     /// Records the replicas of this node's ranges, where they have changed.
     pub(super) fn show_replicas(&mut self, cx: &mut Context<'_, Self>) {
         let owned = PreferenceList::all(&self.ring).filter(|_| self.is_member());
-        let holders = distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.copies - 1)));
-        let now = view(&holders, holders.len());
+        let replica_nodes = distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.copies - 1)));
+        let now = view(&replica_nodes, replica_nodes.len());
         if std::mem::replace(&mut self.shown, now) != now {
-            cx.relate("copy", holders.iter().map(|node| node.peer()).collect::<Vec<PeerId>>());
+            cx.relate("copy", replica_nodes.iter().map(|node| node.peer()).collect::<Vec<PeerId>>());
         }
     }
 }

@@ -108,17 +108,17 @@ impl Config {
         let founding = span(parameters, "bootstrap_window", Duration::from_secs(1))?;
         let overlay = choice(parameters, "overlay", [("chord", Overlay::Chord), ("kademlia", Overlay::Kademlia)])?;
         let ways = [("iterative", Routing::Iterative), ("recursive", Routing::Recursive)];
-        let usual = kademlia::Settings::default();
+        let default = kademlia::Settings::default();
         let kademlia = kademlia::Settings {
-            bucket: count(parameters, "bucket", usual.bucket as u64, 1..=BUCKET_MAX as u64)? as usize,
-            alpha: count(parameters, "alpha", usual.alpha as u64, 1..=16)? as usize,
-            paths: count(parameters, "paths", usual.paths as u64, 1..=16)? as usize,
+            bucket: count(parameters, "bucket", default.bucket as u64, 1..=BUCKET_MAX as u64)? as usize,
+            alpha: count(parameters, "alpha", default.alpha as u64, 1..=16)? as usize,
+            paths: count(parameters, "paths", default.paths as u64, 1..=16)? as usize,
         };
-        let places = each(parameters, "virtual_nodes", 1, 1..=VIRTUAL_NODES_MAX)?;
+        let places = per_peer_counts(parameters, "virtual_nodes", 1, 1..=VIRTUAL_NODES_MAX)?;
         let (liars, eclipsers) = (share_from(parameters, "liars")?, share_from(parameters, "eclipsers")?);
         let nodes = |peers: std::ops::RangeInclusive<u32>| -> Arc<[Node]> {
             let mut nodes: Vec<Node> =
-                peers.flat_map(|number| of_peer(PeerId(number.into()), of_number(&places, number) as usize)).collect();
+                peers.flat_map(|number| for_peer(PeerId(number.into()), for_seat(&places, number) as usize)).collect();
             nodes.sort_unstable();
             nodes.into()
         };
@@ -142,7 +142,7 @@ impl Config {
             load_after: span(parameters, "load_after", Duration::from_millis(1))?,
             think: span(parameters, "think", Duration::from_millis(500))?,
             places,
-            lookups: each(parameters, "lookups", 0, 0..=LOOKUPS_MAX)?,
+            lookups: per_peer_counts(parameters, "lookups", 0, 0..=LOOKUPS_MAX)?,
             table,
             liars,
             eclipsers,
@@ -153,13 +153,13 @@ impl Config {
     /// The number of virtual nodes configured for this peer, 1 to [`VIRTUAL_NODES_MAX`]. Kademlia always uses one.
     #[must_use]
     pub fn virtual_nodes(&self, peerid: u32) -> usize {
-        if self.overlay == Overlay::Kademlia { 1 } else { of_number(&self.places, peerid) as usize }
+        if self.overlay == Overlay::Kademlia { 1 } else { for_seat(&self.places, peerid) as usize }
     }
 
     /// Returns the number of random keys that the peer in this seat looks up.
     #[must_use]
     pub fn lookups(&self, peerid: u32) -> u32 {
-        of_number(&self.lookups, peerid) as u32
+        for_seat(&self.lookups, peerid) as u32
     }
 
     /// Returns the bootstrap nodes in ring order. `ids` are the peers' ids in seat order.
@@ -170,7 +170,7 @@ impl Config {
         }
         let founders = (1..=self.founders).zip(ids);
         let mut table: Vec<Node> =
-            founders.flat_map(|(number, peer)| of_peer(peer, of_number(&self.places, number) as usize)).collect();
+            founders.flat_map(|(number, peer)| for_peer(peer, for_seat(&self.places, number) as usize)).collect();
         table.sort_unstable();
         table.into()
     }
@@ -193,25 +193,25 @@ impl Config {
     }
 }
 
-fn of_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
+fn for_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
     (0..places).map(move |place| Node::new(peer, place as u16))
 }
 
 /// Returns the value for the peer in this seat. A single value applies to all peers.
-fn of_number(numbers: &[u64], peerid: u32) -> u64 {
+fn for_seat(numbers: &[u64], peerid: u32) -> u64 {
     numbers.get(peerid as usize - 1).or(numbers.first()).copied().unwrap_or_default()
 }
 
 /// Parses a count that is given either per peer or once for all.
-fn each(
+fn per_peer_counts(
     parameters: &Parameters,
     name: &str,
-    usual: u64,
+    default: u64,
     range: RangeInclusive<u64>,
 ) -> Result<Arc<[u64]>, ParameterError> {
     let name = declared_name(parameters, name);
     let numbers: Arc<[u64]> = match parameters.0.get(name) {
-        None => [usual].into(),
+        None => [default].into(),
         Some(Value::Count(count)) => [*count].into(),
         Some(_) => parameters.per_peer(name)?,
     };
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_names_its_parameter() {
+    fn an_invalid_value_is_reported_with_its_parameter() {
         let wrong = [
             ("successors", Value::Count(0), "successors: 0 is not between 1 and 64"),
             ("founders", Value::Count(6), "founders: 6 is not between 0 and 5"),
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_have_as_many_places_as_they_shall() {
+    fn peers_have_the_configured_numbers_of_virtual_nodes() {
         let config = config("places", Value::PerPeer([3, 1, 1, 1, 2].into())).unwrap();
         assert_eq!((1..=5).map(|peer| config.virtual_nodes(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
         assert_eq!(config.table.len(), 8);
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_peers_lie_and_know_each_other() {
+    fn the_last_peers_are_colluding_liars() {
         let config = config("liars", Value::Number(0.4)).unwrap();
         assert_eq!((1..=5).map(|peer| config.lies(peer)).collect::<Vec<_>>(), [false, false, false, true, true]);
         let mut known: Vec<u64> = config.colluders(Id::of(b"key"), 20).map(|node| node.peer().0).collect();

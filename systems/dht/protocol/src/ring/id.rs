@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub const BITS: u32 = 256;
 
 /// The suffix that marks the keys of signed values.
-const AUTHORS: u64 = u64::from_be_bytes(*b"signed\0\x01");
+const SIGNED_KEY_SUFFIX: u64 = u64::from_be_bytes(*b"signed\0\x01");
 
 /// The position of a node or key on the identifier circle. It is ordered as an unsigned integer.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -37,28 +37,28 @@ impl Id {
     /// Converts from big-endian bytes.
     #[must_use]
     pub fn from_bytes(bytes: [u8; 32]) -> Self {
-        let word = |place: usize| u64::from_be_bytes(std::array::from_fn(|byte| bytes[place * 8 + byte]));
+        let word = |index: usize| u64::from_be_bytes(std::array::from_fn(|byte| bytes[index * 8 + byte]));
         Self(std::array::from_fn(word))
     }
 
     /// Converts to big-endian bytes.
     #[must_use]
     pub fn to_bytes(self) -> [u8; 32] {
-        std::array::from_fn(|place| self.0[place / 8].to_be_bytes()[place % 8])
+        std::array::from_fn(|index| self.0[index / 8].to_be_bytes()[index % 8])
     }
 
     /// Replaces the last 64 bits with the suffix of a signed key, which holds only its author's values. No hash ends in
     /// this suffix by accident.
     #[must_use]
-    pub(crate) const fn of_an_author(self) -> Self {
+    pub(crate) const fn into_signed_key(self) -> Self {
         let Self([first, second, third, _]) = self;
-        Self([first, second, third, AUTHORS])
+        Self([first, second, third, SIGNED_KEY_SUFFIX])
     }
 
     /// Returns whether this is the key of a signed value.
     #[must_use]
     pub const fn is_an_authors(self) -> bool {
-        self.0[3] == AUTHORS
+        self.0[3] == SIGNED_KEY_SUFFIX
     }
 
     /// Returns the first 64 bits, which serve as a hash of the identifier.
@@ -70,10 +70,10 @@ impl Id {
     #[must_use]
     pub fn distance(self, to: Self) -> Self {
         let (mut result, mut borrowed) = ([0; 4], false);
-        for place in (0..4).rev() {
-            let (less, first) = to.0[place].overflowing_sub(self.0[place]);
+        for index in (0..4).rev() {
+            let (less, first) = to.0[index].overflowing_sub(self.0[index]);
             let (less, second) = less.overflowing_sub(u64::from(borrowed));
-            (result[place], borrowed) = (less, first || second);
+            (result[index], borrowed) = (less, first || second);
         }
         Self(result)
     }
@@ -83,11 +83,11 @@ impl Id {
     pub fn plus_power(self, power: u32) -> Self {
         let (mut result, mut carried) = (self.0, false);
         let at = 3 - (power / 64) as usize;
-        for place in (0..=at).rev() {
-            let add = if place == at { 1 << (power % 64) } else { 0 };
-            let (more, first) = result[place].overflowing_add(add);
+        for index in (0..=at).rev() {
+            let add = if index == at { 1 << (power % 64) } else { 0 };
+            let (more, first) = result[index].overflowing_add(add);
             let (more, second) = more.overflowing_add(u64::from(carried));
-            (result[place], carried) = (more, first || second);
+            (result[index], carried) = (more, first || second);
         }
         Self(result)
     }
@@ -95,16 +95,16 @@ impl Id {
     /// Returns Kademlia's XOR distance to `other`.
     #[must_use]
     pub fn xor(self, other: Self) -> Self {
-        Self(std::array::from_fn(|place| self.0[place] ^ other.0[place]))
+        Self(std::array::from_fn(|index| self.0[index] ^ other.0[index]))
     }
 
     /// Keeps the lowest `bits` bits, up to [`BITS`], and clears the others.
     #[must_use]
     pub fn low_bits(self, bits: u32) -> Self {
-        let keep = |place: usize| match bits.saturating_sub((3 - place as u32) * 64) {
+        let keep = |index: usize| match bits.saturating_sub((3 - index as u32) * 64) {
             0 => 0,
-            kept @ 1..=63 => self.0[place] & ((1 << kept) - 1),
-            _ => self.0[place],
+            kept @ 1..=63 => self.0[index] & ((1 << kept) - 1),
+            _ => self.0[index],
         };
         Self(std::array::from_fn(keep))
     }
@@ -119,8 +119,8 @@ impl Id {
     /// Returns the base-2 logarithm, rounded down, or `None` for 0.
     #[must_use]
     pub fn power(self) -> Option<u32> {
-        let place = self.0.iter().position(|&word| word != 0)?;
-        Some((3 - place as u32) * 64 + 63 - self.0[place].leading_zeros())
+        let index = self.0.iter().position(|&word| word != 0)?;
+        Some((3 - index as u32) * 64 + 63 - self.0[index].leading_zeros())
     }
 }
 
@@ -145,8 +145,8 @@ impl FromStr for Id {
             return Err(IdError);
         }
         let mut id = Self::default();
-        for (place, word) in id.0.iter_mut().enumerate() {
-            *word = u64::from_str_radix(&text[place * 16..][..16], 16).map_err(|_| IdError)?;
+        for (index, word) in id.0.iter_mut().enumerate() {
+            *word = u64::from_str_radix(&text[index * 16..][..16], 16).map_err(|_| IdError)?;
         }
         Ok(id)
     }
@@ -178,7 +178,7 @@ mod tests {
         }
 
         #[test]
-        fn going_clockwise_one_is_met_before_the_other(a in ids(), b in ids(), c in ids()) {
+        fn is_between_is_a_cyclic_order(a in ids(), b in ids(), c in ids()) {
             if a != b && b != c && a != c {
                 prop_assert!(b.is_between(a, c) != c.is_between(a, b));
                 prop_assert_eq!(b.is_between(a, c), c.is_between(b, a));
@@ -188,7 +188,7 @@ mod tests {
         }
 
         #[test]
-        fn powers_are_added(a in ids(), power in 0..BITS) {
+        fn plus_power_adds_a_power_of_two(a in ids(), power in 0..BITS) {
             let step = Id::default().plus_power(power);
             prop_assert_eq!(step.power(), Some(power));
             prop_assert_eq!(a.plus_power(power), sum(a, step));
@@ -196,7 +196,7 @@ mod tests {
         }
 
         #[test]
-        fn exclusive_or_is_a_distance(a in ids(), b in ids(), c in ids(), bits in 0..=BITS) {
+        fn xor_is_a_metric(a in ids(), b in ids(), c in ids(), bits in 0..=BITS) {
             prop_assert_eq!(a.xor(b), b.xor(a));
             prop_assert_eq!(a.xor(b).xor(b.xor(c)), a.xor(c));
             prop_assert_eq!(a.xor(b) == Id::default(), a == b);
@@ -206,14 +206,14 @@ mod tests {
         }
 
         #[test]
-        fn bytes_and_texts_come_back(a in ids()) {
+        fn an_id_round_trips_as_bytes_and_text(a in ids()) {
             prop_assert_eq!(Id::from_bytes(a.to_bytes()), a);
             prop_assert_eq!(a.to_string().parse(), Ok(a));
             prop_assert_eq!(a.to_string().to_uppercase().parse(), Ok(a));
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in ".{0,70}") {
+        fn parsing_arbitrary_text_does_not_panic(text in ".{0,70}") {
             let _ = text.parse::<Id>();
         }
     }

@@ -81,7 +81,7 @@ impl Ring {
             None => {
                 let key = check.key;
                 self.load.checks.remove(&number);
-                self.missed(cx, key, Purpose::Load);
+                self.lookup_failed(cx, key, Purpose::Load);
             }
         }
     }
@@ -100,7 +100,7 @@ impl Ring {
     }
 
     /// Moves on to the next candidate, which inherits the key from an unresponsive owner.
-    pub(super) fn give_up_owner(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+    pub(super) fn handle_owner_timeout(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         if let Some(check) = self.load.checks.get_mut(&number) {
             check.owners.pop_front();
             check.cost.timeouts += 1;

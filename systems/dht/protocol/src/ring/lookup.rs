@@ -40,9 +40,9 @@ impl Lookup {
     #[must_use]
     pub const fn key(&self) -> Id {
         match self {
-            Self::Chord(walk) => walk.key(),
-            Self::Chords(fan) => fan.key(),
-            Self::Kademlia(search) => search.key(),
+            Self::Chord(lookup) => lookup.key(),
+            Self::Chords(lookup) => lookup.key(),
+            Self::Kademlia(lookup) => lookup.key(),
         }
     }
 
@@ -50,9 +50,9 @@ impl Lookup {
     #[must_use]
     pub fn hops(&self) -> u32 {
         match self {
-            Self::Chord(walk) => walk.hops(),
-            Self::Chords(fan) => fan.hops(),
-            Self::Kademlia(search) => search.hops(),
+            Self::Chord(lookup) => lookup.hops(),
+            Self::Chords(lookup) => lookup.hops(),
+            Self::Kademlia(lookup) => lookup.hops(),
         }
     }
 
@@ -60,37 +60,37 @@ impl Lookup {
     #[must_use]
     pub fn timeouts(&self) -> u32 {
         match self {
-            Self::Chord(walk) => walk.timeouts(),
-            Self::Chords(fan) => fan.timeouts(),
-            Self::Kademlia(search) => search.timeouts(),
+            Self::Chord(lookup) => lookup.timeouts(),
+            Self::Chords(lookup) => lookup.timeouts(),
+            Self::Kademlia(lookup) => lookup.timeouts(),
         }
     }
 
     /// Returns the first nodes to query.
     pub fn begin(&mut self) -> Next {
         match self {
-            Self::Chord(walk) => walk.ask_next(),
-            Self::Chords(fan) => fan.begin(),
-            Self::Kademlia(search) => search.go_on(),
+            Self::Chord(lookup) => lookup.ask_next(),
+            Self::Chords(lookup) => lookup.begin(),
+            Self::Kademlia(lookup) => lookup.go_on(),
         }
     }
 
     /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         match self {
-            Self::Chord(walk) if place == from.place() => walk.hear(from, step),
-            Self::Chord(walk) => walk.hear(Node::new(from.peer(), place), step),
-            Self::Chords(fan) => fan.hear(from, place, step),
-            Self::Kademlia(search) => search.hear(from, step.into_nodes()),
+            Self::Chord(lookup) if place == from.place() => lookup.hear(from, step),
+            Self::Chord(lookup) => lookup.hear(Node::new(from.peer(), place), step),
+            Self::Chords(lookup) => lookup.hear(from, place, step),
+            Self::Kademlia(lookup) => lookup.hear(from, step.into_nodes()),
         }
     }
 
     /// Handles the timeout of a query.
     pub fn give_up(&mut self, node: Node) -> Next {
         match self {
-            Self::Chord(walk) => walk.give_up(),
-            Self::Chords(fan) => fan.give_up(node),
-            Self::Kademlia(search) => search.give_up(node),
+            Self::Chord(lookup) => lookup.give_up(),
+            Self::Chords(lookup) => lookup.give_up(node),
+            Self::Kademlia(lookup) => lookup.give_up(node),
         }
     }
 }

@@ -160,11 +160,11 @@ impl Launch for Ring {
 
     fn peer(config: &Config, seat: Seat) -> Self {
         // A placeholder: the node learns its real peer id when it boots.
-        let surroundings = Neighbors::alone(Node::new(PeerId(seat.peerid.into()), 0), config.successors);
+        let neighbors = Neighbors::alone(Node::new(PeerId(seat.peerid.into()), 0), config.successors);
         Self {
             seat,
             phase: Phase::Away,
-            places: VirtualNodes::new(surroundings),
+            places: VirtualNodes::new(neighbors),
             reported: 0,
             shown: visualization::Shown::default(),
             fingers: Fingers::default(),
@@ -218,8 +218,8 @@ impl Protocol for Ring {
             self.buckets.hear(self.places.first().me(), Node::new(from, 0), cx.config.kademlia.bucket);
         }
         match message {
-            Message::Ask { ticket, place } if is_member => self.tell(cx, from, ticket, place),
-            Message::Find { ticket, key } if is_member => self.point(cx, from, ticket, key),
+            Message::Ask { ticket, place } if is_member => self.handle_stabilize(cx, from, ticket, place),
+            Message::Find { ticket, key } if is_member => self.handle_find(cx, from, ticket, key),
             Message::Ping { ticket } if is_member => cx.send(from, Message::Pong { ticket }),
             Message::Relay { ticket, errand } if is_member => self.handle_recursive(cx, from, ticket, errand),
             Message::Before { place, to } if is_member => self.handle_notify(cx, to, Node::new(from, place)),
@@ -246,7 +246,7 @@ impl Protocol for Ring {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Stabilize => self.tick(cx),
-            Timer::Late(ticket) => self.late(cx, ticket),
+            Timer::Late(ticket) => self.handle_rpc_timeout(cx, ticket),
             Timer::Join => self.join(cx),
             Timer::Think => self.think(cx),
             Timer::Overdue(number) => self.retry_recursive(cx, number),
@@ -264,7 +264,7 @@ impl Protocol for Ring {
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         if link == Link::Down {
-            self.lost(cx, peer);
+            self.handle_link_down(cx, peer);
         }
     }
 }

@@ -8,17 +8,17 @@ use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
 /// A response names up to this many nearer nodes, as fallbacks for each other. With a longer successor list, which
 /// tolerates more failures, it names up to the list's length.
-const NEARER: usize = 4;
+const NEARER_NODES: usize = 4;
 
 impl Ring {
     /// Responds to a lookup query.
-    pub(super) fn point(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
-        let (before, step) = self.say(cx.config, key);
+    pub(super) fn handle_find(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
+        let (before, step) = self.respond_to(cx.config, key);
         cx.send(to, Message::Found { ticket, place: before.place(), step });
     }
 
     /// Returns the response to another node's query, which a liar falsifies, and the virtual node that gives it.
-    pub(super) fn say(&self, config: &Config, key: Id) -> (Node, Step) {
+    pub(super) fn respond_to(&self, config: &Config, key: Id) -> (Node, Step) {
         if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
     }
 
@@ -43,8 +43,8 @@ impl Ring {
         let Some(first) = before.first() else { return (me, Step::Owners(Vec::new())) };
         if key == first.id() || key.is_between(me.id(), first.id()) {
             // If the list spans the whole ring, this node is the last of the owner's successors.
-            let comes_round = list.len() < config.successors && list.last().copied() == before.predecessor();
-            return (me, Step::Owners(list.iter().copied().chain(comes_round.then_some(me)).collect()));
+            let wraps_around = list.len() < config.successors && list.last().copied() == before.predecessor();
+            return (me, Step::Owners(list.iter().copied().chain(wraps_around.then_some(me)).collect()));
         }
         // The successors of the peer's other virtual nodes are farther from the key, or in this list.
         let known = self.fingers.nodes().chain(list.iter().copied());
@@ -52,7 +52,7 @@ impl Ring {
             known.filter(|node| node.id().is_between(me.id(), key) && node.peer() != me.peer()).collect();
         nearer.sort_unstable_by_key(|node| node.id().distance(key));
         nearer.dedup();
-        nearer.truncate(config.successors.max(NEARER));
+        nearer.truncate(config.successors.max(NEARER_NODES));
         // All of these may have failed unnoticed, in which case the successors beyond the key own it.
         nearer.extend(list.iter().copied().filter(|node| !node.id().is_between(me.id(), key)));
         nearer.truncate(SUCCESSORS_MAX);

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_travels_without_its_place_on_the_circle() {
+    fn a_node_is_serialized_without_its_identifier() {
         let node = Node::new(PeerId(u64::MAX), 7);
         let bytes = postcard::to_stdvec(&node).unwrap();
         assert!(bytes.len() <= 13);

@@ -51,7 +51,7 @@ pub(super) enum Purpose {
 
 impl Purpose {
     /// Whether the lookup serves a client, as opposed to ring maintenance.
-    pub(super) const fn is_use(self) -> bool {
+    pub(super) const fn is_for_client(self) -> bool {
         matches!(self, Self::Asked | Self::Load)
     }
 }
@@ -69,8 +69,8 @@ impl PendingLookups {
     }
 
     /// Returns whether an in-flight lookup has a matching purpose.
-    pub(super) fn has(&self, is_it: impl Fn(Purpose) -> bool) -> bool {
-        self.open.values().any(|open| is_it(open.purpose))
+    pub(super) fn has(&self, filter: impl Fn(Purpose) -> bool) -> bool {
+        self.open.values().any(|open| filter(open.purpose))
     }
 }
 
@@ -78,20 +78,22 @@ impl Ring {
     pub(super) fn start_lookup(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         self.show_lookup(cx, key, purpose);
         if self.phase != Phase::Member {
-            return self.missed(cx, key, purpose);
+            return self.lookup_failed(cx, key, purpose);
         }
-        let may_know = purpose.is_use() && cx.config.overlay == Overlay::Chord;
+        let may_know = purpose.is_for_client() && cx.config.overlay == Overlay::Chord;
         if may_know && let Some(owners) = self.known_owners(key) {
-            return self.reached(cx, (key, purpose), None, owners, Cost::default());
+            return self.lookup_succeeded(cx, (key, purpose), None, owners, Cost::default());
         }
         match self.step(cx.config, key) {
             (before, Step::Owners(mut owners)) => {
                 if owners.is_empty() {
                     owners.push(before);
                 }
-                self.reached(cx, (key, purpose), Some(before), owners, Cost::default());
+                self.lookup_succeeded(cx, (key, purpose), Some(before), owners, Cost::default());
             }
-            (_, Step::Nearer(_)) if purpose.is_use() && self.is_recursive(cx) => self.start_recursive(cx, key, purpose),
+            (_, Step::Nearer(_)) if purpose.is_for_client() && self.is_recursive(cx) => {
+                self.start_recursive(cx, key, purpose)
+            }
             (me, Step::Nearer(nodes)) => self.start_lookup_from(cx, key, purpose, (Some(me), nodes)),
         }
     }
@@ -109,16 +111,16 @@ impl Ring {
         (me, from): (Option<Node>, impl IntoIterator<Item = Node>),
     ) {
         if self.seeking.open.len() >= LOOKUPS_MAX {
-            return self.missed(cx, key, purpose);
+            return self.lookup_failed(cx, key, purpose);
         }
         let mut lookup = match cx.config.overlay {
             // Maintenance lookups use a single path, as they should be cheap and are repeated anyway.
-            Overlay::Chord if purpose.is_use() && cx.config.paths > 1 => {
+            Overlay::Chord if purpose.is_for_client() && cx.config.paths > 1 => {
                 Lookup::Chords(DisjointPathLookup::of(key, cx.config.paths, from))
             }
             Overlay::Chord => Lookup::Chord(IterativeLookup::of(key, me, from)),
             Overlay::Kademlia => {
-                let me = purpose.is_use().then_some(self.node());
+                let me = purpose.is_for_client().then_some(self.node());
                 Lookup::Kademlia(NodeLookup::of(key, from, me, cx.config.kademlia))
             }
         };
@@ -126,26 +128,26 @@ impl Ring {
         self.seeking.next += 1;
         let number = self.seeking.next;
         self.seeking.open.insert(number, Box::new(Open { purpose, lookup, since: cx.now }));
-        self.go_on(cx, number, next);
+        self.advance_lookup(cx, number, next);
     }
 
     /// Handles the response to a lookup query, given by the peer's virtual node `place`.
     pub(super) fn handle_step(&mut self, cx: &mut Context<'_, Self>, number: u64, from: Node, place: u16, step: Step) {
         if let Some(open) = self.seeking.open.get_mut(&number) {
             let next = open.lookup.hear(from, place, step);
-            self.go_on(cx, number, next);
+            self.advance_lookup(cx, number, next);
         }
     }
 
     /// Handles the timeout of a lookup query.
-    pub(super) fn give_up_step(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
+    pub(super) fn handle_step_timeout(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
         if let Some(open) = self.seeking.open.get_mut(&number) {
             let next = open.lookup.give_up(silent);
-            self.go_on(cx, number, next);
+            self.advance_lookup(cx, number, next);
         }
     }
 
-    fn go_on(&mut self, cx: &mut Context<'_, Self>, number: u64, next: Next) {
+    fn advance_lookup(&mut self, cx: &mut Context<'_, Self>, number: u64, next: Next) {
         let Some(Open { purpose, lookup, since }) = self.seeking.open.get(&number).map(Box::as_ref) else { return };
         let (purpose, key) = (*purpose, lookup.key());
         let cost = Cost { hops: lookup.hops(), timeouts: lookup.timeouts(), took: cx.now.since(*since) };
@@ -155,17 +157,17 @@ impl Ring {
             }
             Next::Done { before, owners } => {
                 self.seeking.open.remove(&number);
-                self.reached(cx, (key, purpose), before, owners, cost);
+                self.lookup_succeeded(cx, (key, purpose), before, owners, cost);
             }
             Next::Failed => {
                 self.seeking.open.remove(&number);
-                self.missed(cx, key, purpose);
+                self.lookup_failed(cx, key, purpose);
             }
         }
     }
 
     /// Handles the result of a successful lookup.
-    pub(super) fn reached(
+    pub(super) fn lookup_succeeded(
         &mut self,
         cx: &mut Context<'_, Self>,
         (key, purpose): (Id, Purpose),
@@ -174,11 +176,11 @@ impl Ring {
         cost: Cost,
     ) {
         match purpose {
-            Purpose::Join => self.settle(cx, before, &owners),
+            Purpose::Join => self.complete_join(cx, before, &owners),
             Purpose::Finger(power) => self.fix_finger(cx, power, &owners),
             // The responses have already refilled the buckets.
             Purpose::Bucket => {}
-            Purpose::Around(place) => self.meet(cx, place, &owners),
+            Purpose::Around(place) => self.handle_recovery_lookup(cx, place, &owners),
             Purpose::Load => self.check_load(cx, key, owners, cost),
             Purpose::Asked => {
                 let Cost { hops, timeouts, took } = cost;
@@ -189,10 +191,10 @@ impl Ring {
     }
 
     /// Handles a failed lookup.
-    pub(super) fn missed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+    pub(super) fn lookup_failed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         self.show_owner(cx, key, purpose, None);
         match purpose {
-            Purpose::Join => self.join_later(cx),
+            Purpose::Join => self.retry_join_later(cx),
             Purpose::Finger(_) | Purpose::Bucket | Purpose::Around(_) => {}
             Purpose::Asked => cx.indicate(Indication::NotFound { key }),
             Purpose::Load => {

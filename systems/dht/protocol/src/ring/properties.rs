@@ -13,7 +13,7 @@ pub(super) fn properties() -> Vec<Property<Ring>> {
         Property::eventually(
             "owners_are_right",
             "while the membership is stable, every lookup finds the key's successor",
-            right,
+            owners_are_right,
         ),
     ]
 }
@@ -30,26 +30,26 @@ fn circle<'a>(world: &'a World<'_, Ring>) -> BTreeMap<Node, &'a Neighbors> {
 
 fn ideal(world: &World<'_, Ring>) -> Result<(), String> {
     if world.config.overlay == Overlay::Kademlia {
-        return near_ones_are_known(world);
+        return nearest_nodes_are_known(world);
     }
     let circle = circle(world);
     let order: Vec<Node> = circle.keys().copied().collect();
-    for (place, (node, surroundings)) in circle.iter().enumerate() {
+    for (place, (node, neighbors)) in circle.iter().enumerate() {
         let after = (1..order.len()).map(|further| order[(place + further) % order.len()]);
-        let right: Vec<Node> = after.take(world.config.successors).collect();
-        if surroundings.successors() != right {
-            return Err(format!("{node:?} has the successors {:?} instead of {right:?}", surroundings.successors()));
+        let expected: Vec<Node> = after.take(world.config.successors).collect();
+        if neighbors.successors() != expected {
+            return Err(format!("{node:?} has the successors {:?} instead of {expected:?}", neighbors.successors()));
         }
         let before = (order.len() > 1).then(|| order[(place + order.len() - 1) % order.len()]);
-        if surroundings.predecessor() != before {
-            return Err(format!("{node:?} has the predecessor {:?} instead of {before:?}", surroundings.predecessor()));
+        if neighbors.predecessor() != before {
+            return Err(format!("{node:?} has the predecessor {:?} instead of {before:?}", neighbors.predecessor()));
         }
     }
     Ok(())
 }
 
 /// Kademlia has no successor order to check, so this checks that every node knows its nearest node.
-fn near_ones_are_known(world: &World<'_, Ring>) -> Result<(), String> {
+fn nearest_nodes_are_known(world: &World<'_, Ring>) -> Result<(), String> {
     let mut all: Vec<Node> = members(world).map(Ring::node).collect();
     all.sort_unstable();
     for ring in members(world) {
@@ -74,7 +74,7 @@ fn nearest(nodes: &[Node], key: Id) -> Option<Node> {
     nearest(if differs(key) { others } else { with_first }, key)
 }
 
-fn right(world: &World<'_, Ring>) -> Result<(), String> {
+fn owners_are_right(world: &World<'_, Ring>) -> Result<(), String> {
     let stayed = members(world).filter(|ring| !ring.has_rejoined).count();
     if world.config.founders != world.count() || stayed != world.count() as usize {
         return Ok(());
@@ -86,9 +86,9 @@ fn right(world: &World<'_, Ring>) -> Result<(), String> {
     };
     for ring in members(world) {
         for (key, found) in ring.found() {
-            let right = owner(*key);
-            if right != Some(*found) {
-                return Err(format!("{:?} found {found:?} for {key:?} instead of {right:?}", ring.node()));
+            let expected = owner(*key);
+            if expected != Some(*found) {
+                return Err(format!("{:?} found {found:?} for {key:?} instead of {expected:?}", ring.node()));
             }
         }
     }
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_by_exclusive_or_is_found_in_any_crowd() {
+    fn the_xor_nearest_node_matches_a_linear_search() {
         for count in 0..40 {
             let mut nodes: Vec<Node> = (0..count).map(|peer| Node::new(PeerId(peer), 0)).collect();
             nodes.sort_unstable();

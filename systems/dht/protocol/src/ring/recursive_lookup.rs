@@ -36,7 +36,7 @@ impl Ring {
     /// Starts a recursive lookup.
     pub(super) fn start_recursive(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         if self.errands.len() >= LOOKUPS_MAX {
-            return self.missed(cx, key, purpose);
+            return self.lookup_failed(cx, key, purpose);
         }
         let number = cx.rng.next_u64();
         self.errands.insert(number, PendingRecursive { key, purpose, since: cx.now, tries: 0 });
@@ -49,7 +49,7 @@ impl Ring {
         let (key, purpose) = (sent.key, sent.purpose);
         if sent.tries == cx.config.tries {
             self.errands.remove(&number);
-            return self.missed(cx, key, purpose);
+            return self.lookup_failed(cx, key, purpose);
         }
         sent.tries += 1;
         cx.set_timer(cx.config.timeout * cx.config.tries * RETRY_AFTER_TIMEOUTS, Timer::Overdue(number));
@@ -75,7 +75,8 @@ impl Ring {
     /// Forwards a recursive lookup to the next hop, or sends its result to the initiator.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, errand: RecursiveLookup) {
         let is_own = errand.origin == cx.me;
-        let (before, step) = if is_own { self.step(cx.config, errand.key) } else { self.say(cx.config, errand.key) };
+        let (before, step) =
+            if is_own { self.step(cx.config, errand.key) } else { self.respond_to(cx.config, errand.key) };
         match step {
             Step::Nearer(nodes) => {
                 if let Some(&next) = nodes.first() {
@@ -110,6 +111,6 @@ impl Ring {
         // A retransmitted lookup may return two results.
         let Some(sent) = self.errands.remove(&errand.number) else { return };
         let cost = Cost { hops: errand.hops, timeouts: errand.timeouts, took: cx.now.since(sent.since) };
-        self.reached(cx, (sent.key, sent.purpose), None, owners, cost);
+        self.lookup_succeeded(cx, (sent.key, sent.purpose), None, owners, cost);
     }
 }

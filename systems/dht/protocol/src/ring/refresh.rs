@@ -37,7 +37,7 @@ impl Ring {
 
     /// Handles the owner that another peer found for a virtual node's id. A node of another ring is either a better
     /// successor or, if the current one is closer, lacks this node as its predecessor. Both cases start a merge.
-    pub(super) fn meet(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
+    pub(super) fn handle_recovery_lookup(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
         let (Some(neighbors), Some(&owner)) = (self.places.get(place), owners.first()) else { return };
         if neighbors.is_better(owner) {
             self.ask(cx, owner, RpcPurpose::Candidate(place));

@@ -47,10 +47,7 @@ pub(super) enum RpcPurpose {
     /// Measures the round-trip time of a candidate for the finger of this power.
     Near(u32),
     /// A query of an iterative lookup.
-    Lookup {
-        number: u64,
-        key: Id,
-    },
+    Lookup { number: u64, key: Id },
     /// Forwards a recursive lookup.
     Relay(RecursiveLookup),
 }
@@ -72,8 +69,8 @@ impl PendingRpcs {
     }
 
     /// Returns whether a pending RPC has a matching purpose.
-    pub(super) fn has(&self, is_it: impl Fn(RpcPurpose) -> bool) -> bool {
-        self.open.values().any(|question| is_it(question.why))
+    pub(super) fn has(&self, filter: impl Fn(RpcPurpose) -> bool) -> bool {
+        self.open.values().any(|rpc| filter(rpc.why))
     }
 
     pub(super) fn clear(&mut self) {
@@ -91,19 +88,19 @@ impl Ring {
     }
 
     fn send_rpc(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
-        let Some(question) = self.questions.open.get_mut(&ticket) else { return };
-        question.tries += 1;
-        question.at = cx.now;
-        let message = match question.why {
+        let Some(rpc) = self.questions.open.get_mut(&ticket) else { return };
+        rpc.tries += 1;
+        rpc.at = cx.now;
+        let message = match rpc.why {
             RpcPurpose::Successor(_)
             | RpcPurpose::Candidate(_)
             | RpcPurpose::Predecessor(..)
-            | RpcPurpose::Missing(_) => Message::Ask { ticket, place: question.of.place() },
+            | RpcPurpose::Missing(_) => Message::Ask { ticket, place: rpc.of.place() },
             RpcPurpose::Owner(_) | RpcPurpose::Near(_) => Message::Ping { ticket },
             RpcPurpose::Lookup { key, .. } => Message::Find { ticket, key },
             RpcPurpose::Relay(errand) => Message::Relay { ticket, errand },
         };
-        cx.send(question.of.peer(), message);
+        cx.send(rpc.of.peer(), message);
         cx.set_timer(cx.config.timeout, Timer::Late(ticket));
     }
 
@@ -142,34 +139,34 @@ impl Ring {
             | (RpcPurpose::Relay(_), Response::Present) => {}
             (why, _) => {
                 cx.indicate(Indication::Misbehaved { peer: from, why: "a response of the wrong type" });
-                self.silent(cx, of, why);
+                self.fail_rpc(cx, of, why);
             }
         }
     }
 
     /// Retries an RPC that timed out, or fails it after the last attempt.
-    pub(super) fn late(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
-        let Some(question) = self.questions.open.get(&ticket) else { return };
-        if question.tries < cx.config.tries {
+    pub(super) fn handle_rpc_timeout(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+        let Some(rpc) = self.questions.open.get(&ticket) else { return };
+        if rpc.tries < cx.config.tries {
             self.send_rpc(cx, ticket);
-        } else if let Some(question) = self.questions.open.remove(&ticket) {
-            self.silent(cx, question.of, question.why);
+        } else if let Some(rpc) = self.questions.open.remove(&ticket) {
+            self.fail_rpc(cx, rpc.of, rpc.why);
         }
     }
 
     /// Fails all pending RPCs to a peer whose link went down.
-    pub(super) fn lost(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
-        let of_peer = self.questions.open.iter().filter(|(_, question)| question.of.peer() == peer);
-        let tickets: Vec<u64> = of_peer.map(|(&ticket, _)| ticket).collect();
+    pub(super) fn handle_link_down(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
+        let for_peer = self.questions.open.iter().filter(|(_, rpc)| rpc.of.peer() == peer);
+        let tickets: Vec<u64> = for_peer.map(|(&ticket, _)| ticket).collect();
         for ticket in tickets {
-            if let Some(question) = self.questions.open.remove(&ticket) {
-                self.silent(cx, question.of, question.why);
+            if let Some(rpc) = self.questions.open.remove(&ticket) {
+                self.fail_rpc(cx, rpc.of, rpc.why);
             }
         }
     }
 
     /// Handles a failed RPC. If it addressed one virtual node, only that one is removed, as its peer may still be up.
-    fn silent(&mut self, cx: &mut Context<'_, Self>, dead: Node, why: RpcPurpose) {
+    fn fail_rpc(&mut self, cx: &mut Context<'_, Self>, dead: Node, why: RpcPurpose) {
         if matches!(
             why,
             RpcPurpose::Successor(_) | RpcPurpose::Candidate(_) | RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_)
@@ -184,9 +181,9 @@ impl Ring {
             RpcPurpose::Successor(place) => self.stabilize(cx, place),
             RpcPurpose::Candidate(place) => self.notify(cx, place),
             RpcPurpose::Predecessor(place, candidate) => self.handle_notify(cx, place, candidate),
-            RpcPurpose::Owner(number) => self.give_up_owner(cx, number),
+            RpcPurpose::Owner(number) => self.handle_owner_timeout(cx, number),
             RpcPurpose::Near(_) | RpcPurpose::Missing(_) => {}
-            RpcPurpose::Lookup { number, .. } => self.give_up_step(cx, number, dead),
+            RpcPurpose::Lookup { number, .. } => self.handle_step_timeout(cx, number, dead),
             RpcPurpose::Relay(mut errand) => {
                 errand.timeouts += 1;
                 self.forward(cx, errand);

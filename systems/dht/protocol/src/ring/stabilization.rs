@@ -24,7 +24,7 @@ impl Ring {
     /// Bootstraps the ring with the other bootstrap nodes, or schedules this node's join.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>) {
         self.places = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
-        self.stand(cx);
+        self.show_position(cx);
         self.restarted = (cx.config.reforms && Self::was_member(cx)).then_some(cx.now);
         let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
             if cx.now < cx.config.founding && cx.stored(MEMBER).is_none() {
@@ -65,13 +65,13 @@ impl Ring {
         self.phase = Phase::Member;
         cx.persist(MEMBER, &[]);
         cx.indicate(Indication::Joined);
-        self.tick_later(cx);
+        self.schedule_round(cx);
         self.start_load(cx);
         self.report(cx);
     }
 
     /// Schedules the next round, with jitter.
-    fn tick_later(&self, cx: &mut Context<'_, Self>) {
+    fn schedule_round(&self, cx: &mut Context<'_, Self>) {
         let every = cx.config.stabilize_every;
         let pause = cx.rng.between(every / 2, every + every / 2);
         cx.set_timer(pause, Timer::Stabilize);
@@ -101,7 +101,7 @@ impl Ring {
     }
 
     /// Completes a virtual node's join, between `before` and the first of `owners`.
-    pub(super) fn settle(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
+    pub(super) fn complete_join(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
         let is_first = self.phase == Phase::Joining;
         if is_first && cx.config.overlay == Overlay::Kademlia {
             // The lookup has filled this node's buckets, and added it to those of the responders.
@@ -112,7 +112,7 @@ impl Ring {
         // A lone node names itself as the owner.
         let list = if before.is_some_and(|before| owners == [before]) { &[] } else { owners };
         if !before.is_some_and(|before| place.join(before, list)) {
-            return self.join_later(cx);
+            return self.retry_join_later(cx);
         }
         if is_first {
             self.places = VirtualNodes::new(place);
@@ -125,7 +125,7 @@ impl Ring {
     }
 
     /// Schedules a retry of the join.
-    pub(super) fn join_later(&self, cx: &mut Context<'_, Self>) {
+    pub(super) fn retry_join_later(&self, cx: &mut Context<'_, Self>) {
         let pause = cx.rng.between(cx.config.timeout / 2, cx.config.timeout * 2);
         cx.set_timer(pause, Timer::Join);
     }
@@ -133,7 +133,7 @@ impl Ring {
     /// Runs one round: stabilization, routing table refresh and partition recovery.
     pub(super) fn tick(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member {
-            self.tick_later(cx);
+            self.schedule_round(cx);
             self.stabilize_all(cx);
             self.refresh(cx);
             self.recover_partition(cx);
@@ -168,8 +168,8 @@ impl Ring {
         list: &[Node],
     ) {
         self.handle_list(cx, place, first, list);
-        let Some(surroundings) = self.places.get(place) else { return };
-        match before_it.filter(|&candidate| surroundings.is_better(candidate)) {
+        let Some(neighbors) = self.places.get(place) else { return };
+        match before_it.filter(|&candidate| neighbors.is_better(candidate)) {
             Some(candidate) => self.ask(cx, candidate, RpcPurpose::Candidate(place)),
             None => self.notify(cx, place),
         }
@@ -185,11 +185,11 @@ impl Ring {
 
     /// Adopts a live successor's list. If configured, checks the nodes that it omits, which may be dead or eclipsed.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
-        let Some(surroundings) = self.places.get_mut(place) else { return };
+        let Some(neighbors) = self.places.get_mut(place) else { return };
         if !cx.config.doubt {
-            return surroundings.hear(successor, list);
+            return neighbors.hear(successor, list);
         }
-        for missing in surroundings.hear_and_doubt(successor, list) {
+        for missing in neighbors.hear_and_doubt(successor, list) {
             let why = RpcPurpose::Missing(missing);
             if !self.questions.has(|asked| asked == why) {
                 self.ask(cx, missing, why);
@@ -207,7 +207,7 @@ impl Ring {
     /// Handles a notification that `candidate` may be a virtual node's predecessor.
     pub(super) fn handle_notify(&mut self, cx: &mut Context<'_, Self>, place: u16, candidate: Node) {
         let is_asking = |why| matches!(why, RpcPurpose::Predecessor(of, _) if of == place);
-        match self.places.get_mut(place).map(|surroundings| surroundings.rectify(candidate)) {
+        match self.places.get_mut(place).map(|neighbors| neighbors.rectify(candidate)) {
             Some(Rectified::Ask(present)) if !self.questions.has(is_asking) => {
                 self.ask(cx, present, RpcPurpose::Predecessor(place, candidate));
             }
@@ -217,7 +217,7 @@ impl Ring {
     }
 
     /// Responds to a stabilize request. An eclipse attacker lists only its accomplices.
-    pub(super) fn tell(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
+    pub(super) fn handle_stabilize(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
         if let Some(place) = self.places.get(place) {
             let predecessor = place.predecessor();
             let successors = if cx.config.eclipses(self.seat.peerid) {

@@ -33,7 +33,7 @@ fn sent(effects: &[rumormill_core::testing::EffectOf<Ring>]) -> Vec<(PeerId, Mes
 }
 
 #[test]
-fn founders_know_all_founders() {
+fn bootstrap_nodes_know_each_other() {
     let peers = [1, 2, 3].map(|number| peer(number, 3));
     for peer in &peers {
         let ring = &peer.state;
@@ -44,14 +44,14 @@ fn founders_know_all_founders() {
 }
 
 #[test]
-fn who_is_no_member_answers_nothing() {
+fn a_non_member_ignores_requests() {
     let mut newcomer = peer(2, 1);
     assert_eq!(sent(&newcomer.message(PeerId(1), Message::Ask { ticket: 1, place: 0 })), []);
     assert_eq!(sent(&newcomer.message(PeerId(1), Message::Find { ticket: 1, key: Id::of(b"key") })), []);
 }
 
 #[test]
-fn an_answer_counts_only_from_who_was_asked() {
+fn a_response_is_accepted_only_from_the_queried_node() {
     let mut founder = peer(1, 3);
     let asked = sent(&founder.timer(Timer::Stabilize));
     let Some((to, Message::Ask { ticket, place: 0 })) = asked.first().cloned() else { panic!("{asked:?}") };
@@ -70,7 +70,7 @@ fn an_answer_counts_only_from_who_was_asked() {
 }
 
 #[test]
-fn who_leaves_tells_its_neighbors() {
+fn a_leaving_node_notifies_its_neighbors() {
     let mut founder = peer(1, 3);
     let told = sent(&founder.request(Request::Leave));
     assert_eq!(told.len(), 2);
@@ -78,15 +78,15 @@ fn who_leaves_tells_its_neighbors() {
     let mut other = peer(2, 3);
     let effects = other.message(PeerId(1), told[0].1.clone());
     assert_eq!(other.state.neighbors().successors(), [Node::new(PeerId(3), 0)]);
-    assert_eq!(sent(&effects).len(), 1, "it looks after its successor at once");
+    assert_eq!(sent(&effects).len(), 1, "it stabilizes immediately");
 }
 
 #[test]
-fn a_peer_with_several_places_leaves_all_of_them() {
+fn a_peer_leaves_with_all_its_virtual_nodes() {
     let places = [("places", Value::PerPeer([4, 1, 1].into()))];
     let mut founder = peer_with(1, 3, &places);
     assert_eq!(founder.state.virtual_nodes().count(), 4);
-    assert!(founder.state.virtual_nodes().all(|place| place.successors().len() == 5), "there are six places");
+    assert!(founder.state.virtual_nodes().all(|place| place.successors().len() == 5), "there are six virtual nodes");
     let told = sent(&founder.request(Request::Leave));
     for (_, message) in &told {
         let Message::Leaving { predecessor, successors, .. } = message else { panic!("{message:?}") };
@@ -100,7 +100,7 @@ fn a_peer_with_several_places_leaves_all_of_them() {
 }
 
 #[test]
-fn who_knows_the_whole_circle_need_not_ask() {
+fn a_node_that_knows_the_whole_ring_answers_lookups_locally() {
     let mut founder = peer(1, 3);
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
@@ -115,7 +115,7 @@ fn who_knows_the_whole_circle_need_not_ask() {
 }
 
 #[test]
-fn an_errand_is_taken_and_answered_to_who_began_it() {
+fn a_recursive_lookup_is_acknowledged_and_answered_to_its_initiator() {
     let one_successor = [("successors", Value::Count(1))];
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
@@ -141,7 +141,7 @@ fn partition_recovery_notifies_a_foreign_owner_beyond_the_successor() {
 }
 
 #[test]
-fn typed_requests_are_understood() {
+fn text_requests_are_parsed() {
     let key = Id::of(b"key");
     assert_eq!(Ring::request("lookup key"), Some(Request::Lookup(key)));
     assert_eq!(Ring::request(&format!(" lookup {key} ")), Some(Request::Lookup(key)));
@@ -150,7 +150,7 @@ fn typed_requests_are_understood() {
 }
 
 #[test]
-fn the_trace_says_whom_it_knows_once() {
+fn the_trace_records_routing_state_only_when_it_changes() {
     let config = || config(3, &[]);
     let state = Ring::peer(&config(), Seat { peerid: 1, peers: 3 });
     let mut founder = TestPeer::new(state, config(), PeerId(1), &[PeerId(2), PeerId(3)]);

@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_place_before_a_key_answers_for_it() {
+    fn before_returns_the_virtual_node_that_precedes_a_key() {
         let mut nodes: Vec<Node> = (0..5).map(|place| Node::new(PeerId(1), place)).collect();
         let mut places = VirtualNodes::new(Neighbors::alone(nodes[0], 3));
         nodes[1..].iter().for_each(|&node| places.add(Neighbors::alone(node, 3)));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_alone_has_the_whole_circle() {
+    fn owned_shares_add_up_to_the_whole_circle() {
         let mut nodes = [1, 2].map(|peer| Node::new(PeerId(peer), 0));
         nodes.sort();
         let mut one = Neighbors::alone(nodes[0], 3);

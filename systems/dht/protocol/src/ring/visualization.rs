@@ -17,7 +17,7 @@ pub(super) struct Shown {
 
 impl Ring {
     /// Records the position of the first virtual node. Identifier 0 is at the top.
-    pub(super) fn stand(&self, cx: &mut Context<'_, Self>) {
+    pub(super) fn show_position(&self, cx: &mut Context<'_, Self>) {
         cx.place_on_ring(share(self.node().id()));
     }
 
@@ -48,7 +48,7 @@ impl Ring {
     /// Whether a lookup is an operation of its own. Without a load the ring is embedded, and its lookups are steps of
     /// the operations of the layer above.
     fn is_operation(&self, cx: &Context<'_, Self>, purpose: Purpose) -> bool {
-        purpose.is_use() && cx.config.lookups(self.seat.peerid) > 0
+        purpose.is_for_client() && cx.config.lookups(self.seat.peerid) > 0
     }
 
     pub(super) fn show_lookup(&self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {

@@ -25,10 +25,11 @@ use crate::ring::{Id, Node};
 pub const SHARED_MAX: usize = 10_000;
 
 /// The mean interval between announcements of a content, well below the time after which they expire.
-const GREET_EVERY: Duration = Duration::from_secs(30);
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The first intervals. A node that has just started, or a ring that is repairing itself, may name the wrong owners.
-const FIRST_GREETINGS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
+const FIRST_ANNOUNCE_INTERVALS: [Duration; 3] =
+    [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
 /// The delay before a failed lookup of a content's trackers is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
@@ -121,7 +122,7 @@ impl StorageNode {
     }
 
     /// Looks up the owners of a content's hash, if it is still shared.
-    fn look(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
+    fn locate_trackers(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
             self.calls += 1;
@@ -131,7 +132,7 @@ impl StorageNode {
     }
 
     /// Announces a content to the owners that the lookup found, and schedules the next announcement.
-    fn greet(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
+    fn announce(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
         let Some((root, share)) = self.looking.remove(&call) else { return };
         let found = owners.is_ok();
         let mut at: Vec<PeerId> = owners.into_iter().flatten().map(|node| node.peer()).collect();
@@ -142,7 +143,7 @@ impl StorageNode {
             return;
         }
         let greetings = self.greetings.entry(root).or_default();
-        let interval = *FIRST_GREETINGS.get(*greetings).unwrap_or(&GREET_EVERY);
+        let interval = *FIRST_ANNOUNCE_INTERVALS.get(*greetings).unwrap_or(&ANNOUNCE_INTERVAL);
         *greetings += usize::from(found);
         let pause = if found { interval.mul_f64(0.75 + cx.rng.unit() / 2.0) } else { RETRY_AFTER };
         cx.set_timer(pause, Timer::Greet(root, share));
@@ -162,7 +163,7 @@ impl StorageNode {
     pub fn drive_table(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Dht, &mut Context<'_, Dht>)) {
         for heard in cx.embed(|cx| activate(&mut self.table, cx)) {
             match heard {
-                dht::Indication::Located { call, result, .. } if call >= OWN_CALLS => self.greet(cx, call, result),
+                dht::Indication::Located { call, result, .. } if call >= OWN_CALLS => self.announce(cx, call, result),
                 heard => cx.indicate(Indication::Table(heard)),
             }
         }

@@ -102,7 +102,7 @@ impl Protocol for StorageNode {
         match timer {
             Timer::Table(timer) => self.drive_table(cx, |table, cx| table.on_timer(cx, timer)),
             Timer::Swarm(timer) => self.drive_swarm(cx, |swarm, cx| swarm.on_timer(cx, timer)),
-            Timer::Greet(root, share) => self.look(cx, root, share),
+            Timer::Greet(root, share) => self.locate_trackers(cx, root, share),
         }
     }
 

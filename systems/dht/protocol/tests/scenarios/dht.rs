@@ -12,7 +12,7 @@ use rumormill_test_kit::seeds;
 use rumormill_test_kit::world::{World, one};
 
 #[test]
-fn in_a_quiet_ring_every_call_succeeds() {
+fn every_call_succeeds_without_faults() {
     for (seed, peers) in [(1, 1), (2, 2), (3, 3), (4, 24), (8, 60)] {
         let mut simulation =
             World::new(seed, peers).with("operations", 40).simulation::<Dht>(120, StopRule::TargetsMet);
@@ -27,7 +27,7 @@ fn in_a_quiet_ring_every_call_succeeds() {
 
 /// Nodes restart with or without their disks, but never so many at once that a key loses all its replicas.
 #[test]
-fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
+fn nothing_is_lost_when_nodes_crash_in_turn() {
     for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0xd47);
         let mut world = World::new(seed, 16).with("operations", 80);
@@ -44,7 +44,7 @@ fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
 }
 
 #[test]
-fn keys_move_to_newcomers_and_away_from_who_leaves() {
+fn keys_move_when_nodes_join_and_leave() {
     for seed in seeds(1..=12) {
         let mut rng = Rng::new(seed ^ 0x1ea7e);
         let world = World::new(seed, 18).with("founders", 9).with("operations", 60);
@@ -62,7 +62,7 @@ fn keys_move_to_newcomers_and_away_from_who_leaves() {
 
 /// A node that has just joined a ring of one must not acknowledge a write that only one of the two has.
 #[test]
-fn what_a_newcomer_writes_at_once_is_at_both() {
+fn a_write_right_after_a_join_reaches_both_replicas() {
     for seed in seeds(1..=20) {
         let world = World::new(seed, 2).with("founders", 1).with("operations", 40).with("keys", 40);
         let world = world.set("pause", Value::Span(Duration::from_millis(1)));
@@ -86,39 +86,41 @@ fn what_a_newcomer_writes_at_once_is_at_both() {
 
 /// The injected bug acknowledges a write that only one node has, which a lost disk exposes.
 #[test]
-fn a_write_that_only_one_node_had_is_missed() {
-    let judged = |seed: u64, flaw: &str| {
+fn the_loss_of_an_unreplicated_write_is_detected() {
+    let violations_with = |seed: u64, flaw: &str| {
         let peers = one(1 + (seed % 16) as u32);
         let mut world = World::new(seed, 16).with("operations", 40).with("keys", 1_000);
         world = world.text("flaw", flaw).at(5_000, Fault::Crash { peers: peers.clone() });
         world.at(10_000, Fault::Restart { peers, disk: DiskFate::Lost }).judge::<Dht>(60)
     };
-    (1..=8).for_each(|seed| assert_eq!(judged(seed, "none"), Vec::<String>::new()));
+    (1..=8).for_each(|seed| assert_eq!(violations_with(seed, "none"), Vec::<String>::new()));
     // In some seeds, the node has no unreplicated write at the time of the crash.
-    assert!((1..=8).any(|seed| judged(seed, "answers-alone").iter().any(|why| why.contains("nothing_is_lost"))));
+    assert!(
+        (1..=8).any(|seed| violations_with(seed, "answers-alone").iter().any(|why| why.contains("nothing_is_lost")))
+    );
 }
 
 /// A signed value is correct or missing, whichever nodes store it. Any attacker can replace an unsigned one.
 #[test]
-fn forgers_change_only_what_nobody_has_signed() {
+fn forgers_can_change_only_unsigned_values() {
     let wrong = |signed: bool| {
         let world = World::new(3, 30).with("operations", 30).set("signed", Value::Flag(signed));
         let world = world.set("own", Value::Flag(true)).text("attack", "forge").set("attackers", Value::Number(0.2));
         let mut simulation = world.simulation::<Dht>(30, StopRule::TimeLimit);
         simulation.run();
-        let shelves = (1..=24).map(|peer| simulation.state(peer).unwrap().key_store().clone()).collect::<Vec<_>>();
-        let values = |shelf: &KeyStore| {
-            let all = shelf.iter().flat_map(|(_, versions)| versions.values(Instant::ZERO)).collect::<Vec<_>>();
+        let stores = (1..=24).map(|peer| simulation.state(peer).unwrap().key_store().clone()).collect::<Vec<_>>();
+        let values = |store: &KeyStore| {
+            let all = store.iter().flat_map(|(_, versions)| versions.values(Instant::ZERO)).collect::<Vec<_>>();
             all.iter().filter(|value| **value == "forged".into()).count()
         };
-        shelves.iter().map(values).sum::<usize>()
+        stores.iter().map(values).sum::<usize>()
     };
-    assert!(wrong(false) > 20, "forgers were not at work");
+    assert!(wrong(false) > 20, "no value was forged");
     assert_eq!(wrong(true), 0);
 }
 
 #[test]
-fn floods_fill_no_disk_where_each_peer_has_a_limit() {
+fn the_rate_limit_restrains_a_write_flood() {
     let kept = |intake: u64| {
         let world = World::new(5, 20).with("operations", 5).with("intake", intake);
         let world = world.text("attack", "flood").set("attackers", Value::Number(0.05));

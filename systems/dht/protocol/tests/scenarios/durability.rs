@@ -11,7 +11,7 @@ use rumormill_test_kit::scaled;
 use rumormill_test_kit::world::{World, one};
 
 /// Checks that no seed shows a problem, and that one does with the bug.
-fn holds_but_for(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
+fn holds_unless_injected(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
     let found: Vec<String> = (1..=scaled(12, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
     assert_eq!(found, Vec::<String>::new());
     assert!((1..=100).any(|seed| !problems(seed, bug).is_empty()), "no seed shows {bug}");
@@ -26,7 +26,7 @@ fn some(rng: &mut Rng, first: u32, last: u32) -> Vec<u32> {
 
 #[test]
 fn nodes_that_leave_together_delete_only_what_others_keep() {
-    holds_but_for("leaving-nodes-store", |seed, bug| {
+    holds_unless_injected("leaving-nodes-store", |seed, bug| {
         let world = World::new(seed, 5).with("operations", 10).with("keys", 100).text("flaw", bug);
         let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
         simulation.run_for(Duration::from_secs(5));
@@ -47,7 +47,7 @@ fn nodes_that_leave_together_delete_only_what_others_keep() {
 /// Nodes stop together and restart at different times, while the first one reads, and for odd seeds still writes.
 #[test]
 fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
-    holds_but_for("no-coverage", |seed, bug| {
+    holds_unless_injected("no-coverage", |seed, bug| {
         let mut rng = Rng::new(seed);
         let is_writing = seed % 2 == 1;
         let operations = if is_writing { 400 } else { 100 };

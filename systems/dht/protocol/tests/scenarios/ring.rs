@@ -42,7 +42,7 @@ fn every_lookup_finds_the_owner() {
 }
 
 #[test]
-fn newcomers_find_their_places_also_all_at_once() {
+fn the_ring_becomes_ideal_after_sequential_or_concurrent_joins() {
     for seed in seeds(1..=40) {
         let mut world = World::new(seed, 30).with("founders", if seed.is_multiple_of(2) { 1 } else { 9 });
         if seed.is_multiple_of(3) {
@@ -58,7 +58,7 @@ fn newcomers_find_their_places_also_all_at_once() {
 }
 
 #[test]
-fn the_ring_closes_after_crashes_loss_and_partitions() {
+fn the_ring_recovers_from_crashes_pauses_and_message_loss() {
     for seed in seeds(1..=60) {
         let mut rng = Rng::new(seed ^ 0x71a6);
         let mut world = World::new(seed, 24).with("founders", 12).with("lookups", 20).with("tries", 3);
@@ -85,7 +85,7 @@ fn the_ring_closes_after_crashes_loss_and_partitions() {
 }
 
 #[test]
-fn a_split_ring_closes_again() {
+fn the_rings_merge_after_a_partition_heals() {
     for seed in seeds(1..=10) {
         let half = |from| Peers::Numbers((from..=24).step_by(2).collect());
         let world = World::new(seed, 24).with("successors", 4);
@@ -96,7 +96,7 @@ fn a_split_ring_closes_again() {
 }
 
 #[test]
-fn who_leaves_is_missed_by_nobody() {
+fn the_ring_stays_correct_when_nodes_leave_and_rejoin() {
     let world = World::new(7, 16);
     let mut simulation = world.simulation::<Ring>(100, StopRule::TimeLimit);
     for peer in [3, 9, 4] {

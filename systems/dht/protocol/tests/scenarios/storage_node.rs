@@ -42,11 +42,11 @@ fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u6
         }
         simulation.run_for(Duration::from_secs(1));
     }
-    panic!("they never get it");
+    panic!("the download did not complete");
 }
 
 #[test]
-fn a_hash_is_enough_to_get_it_also_when_the_first_one_is_gone() {
+fn content_is_found_by_its_hash_even_after_the_first_seed_crashes() {
     for seed in seeds(1..=8) {
         let mut world = World::new(seed, NODES);
         world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.03 } else { 0.0 };
@@ -89,7 +89,7 @@ fn a_lost_announcement_is_soon_repeated() {
 }
 
 #[test]
-fn a_folder_comes_with_all_that_is_in_it() {
+fn a_folder_is_shared_and_unshared_recursively() {
     let mut simulation = World::new(3, NODES).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
     simulation.run_for(Duration::from_secs(10));
     let files: Vec<(Id, u64)> = (0..20)

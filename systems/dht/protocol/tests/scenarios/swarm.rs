@@ -34,7 +34,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 }
 
 #[test]
-fn eight_get_a_file_almost_as_fast_as_lines_allow() {
+fn eight_peers_download_a_file_near_the_bandwidth_bound() {
     // With a slow source, it should send each block once and leave the rest to the other peers.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
@@ -52,7 +52,7 @@ fn eight_get_a_file_almost_as_fast_as_lines_allow() {
 }
 
 #[test]
-fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
+fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
     for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0x5a17);
         let peers = 4 + rng.below(9) as u32;
@@ -79,12 +79,12 @@ fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
 
 /// The injected bug skips the verification of blocks, which one liar exposes.
 #[test]
-fn a_wrong_block_that_is_believed_is_noticed() {
-    let judged = |flaw: &str| {
+fn accepting_an_unverified_block_is_detected() {
+    let violations_with = |flaw: &str| {
         let world = swarm(1, 6, 1_000, 20 * MBIT).with("liars", 1).text("flaw", flaw);
         let (_, report) = run(world, 60);
         report.violations.iter().map(|violation| violation.property.to_string()).collect::<Vec<_>>()
     };
-    assert_eq!(judged("none"), Vec::<String>::new());
-    assert!(judged("trusts-blocks").iter().any(|property| property == "no_byte_is_wrong"));
+    assert_eq!(violations_with("none"), Vec::<String>::new());
+    assert!(violations_with("trusts-blocks").iter().any(|property| property == "no_byte_is_wrong"));
 }

@@ -20,7 +20,7 @@ use rumormill_cli::client::escaped;
 pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
 
 /// The response timeout. It exceeds the node's own, so that the node can report why it failed.
-const ANSWER_WITHIN: Duration = Duration::from_secs(70);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// The number of attempts at an upload whose blocks garbage collection keeps removing.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
@@ -93,13 +93,13 @@ impl Incoming {
 impl Client {
     /// Creates a client for an address such as `http://127.0.0.1:7300` or `127.0.0.1:7300`, without connecting.
     pub(super) fn at(address: &str) -> Result<Self, Failure> {
-        Server::at(address, ANSWER_WITHIN).map(Self)
+        Server::at(address, RESPONSE_TIMEOUT).map(Self)
     }
 
     /// Creates a client for `server`, or else for the first local node on a default port.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
         let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
-        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", is_node).map(Self)
+        Server::find(server, PORTS, RESPONSE_TIMEOUT, "rumormill ring node", is_node).map(Self)
     }
 
     /// A client of the same node that shares no connections with this one.

@@ -71,7 +71,7 @@ async fn run(args: &NodeArgs) -> CommandResult {
         nodes = ready => nodes.map_err(Failure::run)?,
         () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
-    tell(args, &node, nodes);
+    print_ready(args, &node, nodes);
     shutdown.notified().await;
     if let Err(error) = node.leave().await {
         output::note(&error.to_string());
@@ -82,8 +82,8 @@ async fn run(args: &NodeArgs) -> CommandResult {
 /// Starts the node at `--listen`, or on the first free default port.
 async fn start(args: &NodeArgs) -> Result<Node, DrizzleError> {
     let settings = |listen| {
-        let usual = Settings::new(listen);
-        Settings { local: args.local.unwrap_or(usual.local), ..usual }
+        let default = Settings::new(listen);
+        Settings { local: args.local.unwrap_or(default.local), ..default }
     };
     if let Some(listen) = args.listen {
         return Node::start(settings(listen)).await;
@@ -98,7 +98,7 @@ async fn start(args: &NodeArgs) -> Result<Node, DrizzleError> {
     }
 }
 
-fn tell(args: &NodeArgs, node: &Node, nodes: usize) {
+fn print_ready(args: &NodeArgs, node: &Node, nodes: usize) {
     let (address, local, id) = (node.address(), node.local(), node.me().id.to_string());
     if args.json.json {
         let ready = Ready { wire: "bitdrizzle", pid: std::process::id(), address, id, local, nodes };

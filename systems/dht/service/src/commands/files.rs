@@ -20,7 +20,7 @@ use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
 /// The number of attempts at a download that keeps being interrupted.
-const TRIES: usize = 5;
+const ATTEMPTS_MAX: usize = 5;
 
 /// The size of the read buffer.
 const CHUNK: usize = 1 << 16;
@@ -54,7 +54,7 @@ pub(super) fn hash_in(key: &str) -> Option<Id> {
 }
 
 /// Runs an upload or download with a progress bar.
-pub(super) struct Mover<'a> {
+pub(super) struct Transfer<'a> {
     client: &'a Client,
     bar: Bar,
     total: u64,
@@ -90,7 +90,7 @@ impl<R: Read> Read for Hashed<'_, R> {
     }
 }
 
-impl<'a> Mover<'a> {
+impl<'a> Transfer<'a> {
     pub(super) fn new(client: &'a Client) -> Self {
         Self {
             client,
@@ -144,7 +144,7 @@ impl<'a> Mover<'a> {
         (self.total, self.moved.files) = (incoming.length, 1);
         let (hash, length) = (incoming.hash, incoming.length);
         let mut builder = Builder::new(Kind::File);
-        self.pour(incoming, out, &mut builder)?;
+        self.copy_body(incoming, out, &mut builder)?;
         if builder.length() < length {
             return Err(ClientError::Wrong(format!(
                 "the download of {key} stopped after {} of {length} bytes",
@@ -294,7 +294,7 @@ impl<'a> Mover<'a> {
         for nth in 1.. {
             self.total = self.total.max(self.moved.bytes + incoming.length);
             let whole = builder.length() + incoming.length;
-            self.pour(incoming, &mut file, &mut builder)?;
+            self.copy_body(incoming, &mut file, &mut builder)?;
             if builder.length() >= whole {
                 if verify(key, hash, builder.clone()).is_ok() {
                     break;
@@ -306,7 +306,7 @@ impl<'a> Mover<'a> {
                     return verify(key, hash, builder);
                 }
                 (builder, began_with) = (Builder::new(Kind::File), 0);
-            } else if nth >= TRIES {
+            } else if nth >= ATTEMPTS_MAX {
                 let why = format!(
                     "the download of {key} stopped after {} of {whole} bytes; repeat the command to resume",
                     builder.length()
@@ -324,7 +324,7 @@ impl<'a> Mover<'a> {
         for Entry { name, kind, length, root } in entries {
             let path = target.join(std::ffi::OsString::from_vec(name));
             // An earlier attempt may have downloaded this file.
-            if kind != EntryKind::Directory && is_there(&path, length, root) {
+            if kind != EntryKind::Directory && is_up_to_date(&path, length, root) {
                 continue;
             }
             self.get_path(Source::Content(root), Some(root), &path, depth + 1)?;
@@ -337,7 +337,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Copies and hashes the body until it ends or the connection breaks.
-    fn pour(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), ClientError> {
+    fn copy_body(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), ClientError> {
         let (mut reader, mut buffer) = (incoming.reader(), vec![0; CHUNK]);
         while let Ok(read @ 1..) = reader.read(&mut buffer) {
             out.write_all(&buffer[..read]).context("cannot write")?;
@@ -435,7 +435,7 @@ impl Write for Sink<'_> {
 }
 
 /// Returns whether the file at `path` already has this length and root.
-fn is_there(path: &Path, length: u64, root: Id) -> bool {
+fn is_up_to_date(path: &Path, length: u64, root: Id) -> bool {
     let mut builder = Builder::new(Kind::File);
     fs::metadata(path).is_ok_and(|about| about.is_file() && about.len() == length)
         && File::open(path).and_then(|mut file| io::copy(&mut file, &mut Sink(&mut builder))).is_ok()

@@ -10,8 +10,8 @@ mod local;
 #[cfg(feature = "jobs")]
 mod map;
 mod node;
-mod one;
 mod prompt;
+mod requests;
 mod seeds;
 mod share;
 mod sync;
@@ -63,8 +63,8 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
         Some(RingCommand::Leave(args)) => admin::leave(args),
         Some(RingCommand::Backup(args)) => admin::backup(args),
         Some(RingCommand::Restore(args)) => admin::restore(args),
-        Some(RingCommand::Put(args)) => one::put(args),
-        Some(RingCommand::Get(args)) => one::get(args),
+        Some(RingCommand::Put(args)) => requests::put(args),
+        Some(RingCommand::Get(args)) => requests::get(args),
         Some(RingCommand::Sync(args)) => sync::sync(args),
         Some(RingCommand::Trash(command)) => sync::trash(command),
         #[cfg(feature = "jobs")]
@@ -72,13 +72,13 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
         Some(RingCommand::Share(args)) => share::share(args),
         Some(RingCommand::Shared(args)) => share::shared(args),
         Some(RingCommand::Unshare(args)) => share::unshare(args),
-        Some(RingCommand::Delete(args)) => one::delete(args),
+        Some(RingCommand::Delete(args)) => requests::delete(args),
         Some(RingCommand::Gc(args)) => admin::gc(args),
-        Some(RingCommand::Lookup(args)) => one::lookup(args),
-        Some(RingCommand::Peers(args)) => one::peers(args),
-        Some(RingCommand::Size(args)) => one::size(args),
-        Some(RingCommand::Invite(args)) => one::invite(args),
-        Some(RingCommand::Revoke(args)) => one::revoke(args),
+        Some(RingCommand::Lookup(args)) => requests::lookup(args),
+        Some(RingCommand::Peers(args)) => requests::peers(args),
+        Some(RingCommand::Size(args)) => requests::size(args),
+        Some(RingCommand::Invite(args)) => requests::invite(args),
+        Some(RingCommand::Revoke(args)) => requests::revoke(args),
         Some(RingCommand::Watch(args)) => watch::command(args),
     }
 }

@@ -95,7 +95,7 @@ async fn run(args: &NodeArgs, seeds: Seeds, settings: Settings) -> CommandResult
         () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     let presence = args.mdns.then(|| lan::announce(&node.contact())).transpose().map_err(Failure::run)?;
-    tell(args, &node, &api);
+    print_ready(args, &node, &api);
     tokio::select! {
         ended = node.ended() => {
             tokio::time::sleep(RESPONSE_GRACE).await;
@@ -120,10 +120,11 @@ async fn run(args: &NodeArgs, seeds: Seeds, settings: Settings) -> CommandResult
 
 /// Starts the node, and tries until it is a member of a ring.
 async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<(Node, Api), Failure> {
-    let places = listen_addresses(args.listen, args.advertise, PORTS)?;
-    let may_reuse = |before: &SocketAddr| before.ip() == places[0].ip() && args.listen.is_none_or(|at| at.port() == 0);
+    let addresses = listen_addresses(args.listen, args.advertise, PORTS)?;
+    let may_reuse =
+        |before: &SocketAddr| before.ip() == addresses[0].ip() && args.listen.is_none_or(|at| at.port() == 0);
     let before = LastStart::read(&settings.folder).map(|before| before.listen).filter(may_reuse);
-    let places: Vec<SocketAddr> = before.into_iter().chain(places).collect();
+    let addresses: Vec<SocketAddr> = before.into_iter().chain(addresses).collect();
     let knows_others =
         !known::load(&settings.folder, KNOWN).is_empty() || matches!(settings.access, Access::Invited(_));
     let mut said = Vec::new();
@@ -133,7 +134,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
         let mut problems: Vec<String> = resolved.into_iter().filter_map(Result::err).collect();
         // Without any contact, the node would bootstrap a new ring.
         if problems.is_empty() || !settings.join.is_empty() || knows_others {
-            match start(args, &places, settings.clone()).await? {
+            match start(args, &addresses, settings.clone()).await? {
                 Ok(started) => return Ok(started),
                 Err(error) => problems.push(error.to_string()),
             }
@@ -151,15 +152,15 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
 /// The inner error means that it could not join a ring.
 async fn start(
     args: &NodeArgs,
-    places: &[SocketAddr],
+    addresses: &[SocketAddr],
     mut settings: Settings,
 ) -> Result<Result<(Node, Api), RingError>, Failure> {
     let mut last = None;
     if args.mdns {
-        let others = lan::find(places[0].ip()).await.map_err(Failure::input)?;
+        let others = lan::find(addresses[0].ip()).await.map_err(Failure::input)?;
         settings.join.extend(others);
     }
-    for &listen in places {
+    for &listen in addresses {
         match start_at(args, &settings, listen).await {
             Ok(started) => return Ok(Ok(started)),
             Err(RingError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => last = Some(error),
@@ -220,7 +221,7 @@ fn access(args: &NodeArgs, targets: &[JoinTarget]) -> Result<Access, Failure> {
     }
 }
 
-fn tell(args: &NodeArgs, node: &Node, api: &Api) {
+fn print_ready(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
     token::warn_if_exposed(api.address(), "read and write everything");
     let listen = args.listen.unwrap_or(contact.address);

@@ -8,23 +8,23 @@ use serde_json::json;
 
 use super::args::{AskArgs, ShareArgs, UnshareArgs};
 use super::client::{Client, ClientError, Under};
-use super::files::Mover;
-use super::one::summary;
+use super::files::Transfer;
+use super::requests::summary;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, output};
 
 /// If no peer responds within this time, the content counts as not shared.
-const NOBODY_WITHIN: Duration = Duration::from_secs(10);
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A download that makes no progress for this long has stalled.
-const NOTHING_WITHIN: Duration = Duration::from_secs(60);
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The interval at which a download's progress is polled.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn share(args: &ShareArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
-    let moved = Mover::new(&client).put(&args.file, Under::Here)?;
+    let moved = Transfer::new(&client).put(&args.file, Under::Here)?;
     client.share(moved.hash.parse().map_err(|_| ClientError::Wrong("the node's response has no hash".into()))?)?;
     if args.ask.json.json {
         output::json(&moved);
@@ -57,7 +57,7 @@ pub(super) fn unshare(args: &UnshareArgs) -> CommandResult {
 }
 
 /// Returns whether the node is still downloading this content.
-pub(super) fn is_coming(shared: &[Sharing], hash: Id) -> bool {
+pub(super) fn is_downloading(shared: &[Sharing], hash: Id) -> bool {
     shared.iter().any(|one| one.hash == hash && !one.is_complete && one.trouble.is_none())
 }
 
@@ -66,7 +66,7 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     let (bar, mut last) = (Bar::new(), (Instant::now(), 0));
     client.share(hash)?;
     loop {
-        thread::sleep(LOOK_EVERY);
+        thread::sleep(POLL_INTERVAL);
         let shared = client.shared()?.into_iter().find(|shared| shared.hash == hash);
         let Some(now) = shared else { return Err(ClientError::Missing(format!("the node no longer shares {hash}"))) };
         if now.is_complete {
@@ -81,7 +81,7 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
             last = (Instant::now(), now.here);
         }
         let is_known = now.bytes > 0 || now.from > 0;
-        if last.0.elapsed() > if is_known { NOTHING_WITHIN } else { NOBODY_WITHIN } {
+        if last.0.elapsed() > if is_known { STALL_TIMEOUT } else { DISCOVERY_TIMEOUT } {
             if is_known {
                 let why = format!("{hash}: the download stalled; repeat the command to resume");
                 return Err(ClientError::Wrong(why));

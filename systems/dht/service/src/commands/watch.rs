@@ -9,11 +9,11 @@ use serde::Serialize;
 
 use super::args::WatchArgs;
 use super::client::Client;
-use super::one::place;
+use super::requests::format_member;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// The interval at which the member list is polled.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The line that `--json` prints for each change.
 #[derive(Serialize)]
@@ -41,7 +41,7 @@ pub(super) fn watch(
         match client()?.peers() {
             Ok(peers) => {
                 let now = peers.into_iter().map(|member| (member.id.to_string(), member)).collect();
-                tell(known.as_ref(), &now, json);
+                print_changes(known.as_ref(), &now, json);
                 known = Some(now);
             }
             // A traversal of the ring may fail briefly after a node has crashed.
@@ -52,11 +52,11 @@ pub(super) fn watch(
         if left.is_zero() {
             return Ok(());
         }
-        thread::sleep(left.min(LOOK_EVERY));
+        thread::sleep(left.min(POLL_INTERVAL));
     }
 }
 
-fn tell(before: Option<&BTreeMap<String, Member>>, now: &BTreeMap<String, Member>, json: bool) {
+fn print_changes(before: Option<&BTreeMap<String, Member>>, now: &BTreeMap<String, Member>, json: bool) {
     let others = |all: &BTreeMap<String, Member>, id: &String| !all.contains_key(id);
     let came = now.iter().filter(|(id, _)| before.is_some_and(|before| others(before, id)));
     let went = before.into_iter().flatten().filter(|(id, _)| others(now, id));
@@ -69,7 +69,7 @@ fn tell(before: Option<&BTreeMap<String, Member>>, now: &BTreeMap<String, Member
         output::json_line(&Change { nodes: now.len(), came, went });
         return;
     }
-    went.iter().for_each(|member| output::line(&format!("- {}", place(member))));
-    came.iter().for_each(|member| output::line(&format!("+ {}", place(member))));
+    went.iter().for_each(|member| output::line(&format!("- {}", format_member(member))));
+    came.iter().for_each(|member| output::line(&format!("+ {}", format_member(member))));
     output::line(&output::plural(now.len() as u64, "node"));
 }

@@ -67,9 +67,9 @@ impl Command {
                 Parsed::when(["FULL", "CSV"].contains(&how), Self::Status { full: how == "FULL" })
             }
             ("FIND_PEER", Some(host)) => Parsed::Perhaps(Self::FindPeer(host.trim().into())),
-            ("LOOKUP", Some(key)) => about_a_key(key, Self::Lookup),
-            ("READ_DATA", Some(key)) => about_a_key(key, Self::Read),
-            ("DELETE", Some(key)) => about_a_key(key, Self::Delete),
+            ("LOOKUP", Some(key)) => parse_key_request(key, Self::Lookup),
+            ("READ_DATA", Some(key)) => parse_key_request(key, Self::Read),
+            ("DELETE", Some(key)) => parse_key_request(key, Self::Delete),
             ("WRITE_DATA", Some(rest)) => write(rest),
             (verb, None) if VERBS.iter().any(|whole| whole.starts_with(verb)) => Parsed::Part,
             _ => Parsed::Wrong,
@@ -77,7 +77,7 @@ impl Command {
     }
 }
 
-fn about_a_key(text: &str, make: fn(Key) -> Command) -> Parsed<Command> {
+fn parse_key_request(text: &str, make: fn(Key) -> Command) -> Parsed<Command> {
     match Key::typed(text) {
         Some(key) => Parsed::when(key.is_hash(), make(key)),
         None if text.trim().is_empty() => Parsed::Part,
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_command_line_sends_is_understood() {
+    fn the_commands_of_bitdrizzles_client_are_parsed() {
         let key = Key::of("blue");
         let text = key.to_string();
         for (sent, command) in [
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_it_does_not_send_is_refused() {
+    fn invalid_commands_are_rejected() {
         for wrong in ["POST / HTTP/1.1\r\n", "PINGS|", "LOOKUP|a|b", "WRITE_DATA||x"] {
             assert_eq!(Command::parse(wrong.as_bytes()), Parsed::Wrong, "{wrong}");
         }

@@ -66,14 +66,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hash_that_somebody_claims_does_not_count() {
+    fn a_contacts_claimed_hash_is_ignored() {
         let node = Contact::answered("0000:127.0.0.1:40000").unwrap();
         assert_eq!(node.to_string(), "127.0.0.1,40000,453CD01E55EC344B11101BF96400F33A");
         assert_eq!(Contact::answered(&node.answer()), Some(node));
     }
 
     #[test]
-    fn a_host_may_have_colons_but_no_other_marks() {
+    fn a_host_may_contain_colons_and_invalid_addresses_are_rejected() {
         assert_eq!(&*Contact::answered("0:::1:7").unwrap().host, "::1");
         for wrong in ["", ":", "a:b", "0:h:", "0:h:70000", "0:h:+7", "0:h:0", "0:h:07", "0::7", "0:h h:7", "0:h|:7"] {
             assert_eq!(Contact::answered(wrong), None, "{wrong:?}");
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_known_by_its_name_too() {
+    fn localhost_counts_as_loopback() {
         let is = ["127.0.0.1", "::1", "localhost", "10.0.0.1", "example.org"]
             .map(|host| Contact::new(host, 1).is_loopback());
         assert_eq!(is, [true, true, true, false, false]);

@@ -46,10 +46,10 @@ fn act(me: Contact, message: Message) {
         Message::UpdateSucc(node) => state.change(|ring| ring.set_succ(node)),
         Message::Write { key, value, .. } => {
             let _ = state.put(key.clone(), &value);
-            state.owe(&key);
+            state.mark_for_replication(&key);
         }
         Message::Lookup(key) | Message::Read(key) => drop(state.ring().answer(&key).answer()),
         Message::FindPeer => {}
     }
-    state.tidy();
+    state.drop_surplus();
 }

@@ -10,14 +10,14 @@ use super::contact::Contact;
 use super::error::DrizzleError;
 use super::id::Key;
 use super::message::{MESSAGE_BYTES_MAX, Message, UPDATED_PRED, UPDATED_SUCC, WRITTEN};
-use super::peer::{DONE_WITHIN, Peer};
+use super::peer::{OPERATION_TIMEOUT, Peer};
 use super::ring::Phase;
 
 /// The response to a write that does not fit. BitDrizzle defines none, but treats only [`WRITTEN`] as success.
 const FULL: &str = "FULL";
 
 /// Handles a peer's message. A node that is not a member does not respond, so that discovery moves on to others.
-pub(super) async fn to_node(peer: Rc<Peer>, message: Message) -> Option<String> {
+pub(super) async fn handle_message(peer: Rc<Peer>, message: Message) -> Option<String> {
     let tells =
         matches!(message, Message::UpdatePred(_) | Message::UpdateSucc(_) | Message::Write { only_keep: true, .. });
     let is_there = if tells { peer.ring().phase != Phase::Out } else { peer.is_in().await };
@@ -45,13 +45,13 @@ pub(super) async fn to_node(peer: Rc<Peer>, message: Message) -> Option<String> 
                 if only_keep { peer.with(|state| state.put(key, &value)) } else { peer.keep(&key, &value).await };
             if kept.is_ok() { WRITTEN.into() } else { FULL.into() }
         }
-        Message::Read(key) => peer.look(&key).await.answer(),
+        Message::Read(key) => peer.serve_read(&key).await.answer(),
     })
 }
 
 /// Handles a local command. It always responds in bounded time, because BitDrizzle's command line has no timeout.
-pub(super) async fn to_program(peer: Rc<Peer>, command: Command) -> Option<String> {
-    let done = timeout(DONE_WITHIN * 3 / 2, carry_out(&peer, command)).await;
+pub(super) async fn handle_command(peer: Rc<Peer>, command: Command) -> Option<String> {
+    let done = timeout(OPERATION_TIMEOUT * 3 / 2, execute(&peer, command)).await;
     Some(match done {
         Ok(Ok(answer)) => answer,
         Ok(Err(error)) => error.to_string(),
@@ -59,7 +59,7 @@ pub(super) async fn to_program(peer: Rc<Peer>, command: Command) -> Option<Strin
     })
 }
 
-async fn carry_out(peer: &Rc<Peer>, command: Command) -> Result<String, DrizzleError> {
+async fn execute(peer: &Rc<Peer>, command: Command) -> Result<String, DrizzleError> {
     Ok(match command {
         Command::Ping => WRITTEN.into(),
         Command::Status { full } => status(peer, full),

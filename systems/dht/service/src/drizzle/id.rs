@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_and_a_value_have_the_hashes_that_bitdrizzle_gives_them() {
+    fn node_and_value_hashes_match_bitdrizzles() {
         assert_eq!(Id::of("127.0.0.140000").to_string(), "453CD01E55EC344B11101BF96400F33A");
         assert_eq!(Key::of("").to_string(), "D41D8CD98F00B204E9800998ECF8427E");
     }
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn an_arc_ends_with_its_end_and_may_be_the_whole_circle() {
+    fn an_arc_includes_its_end_and_may_be_the_whole_circle() {
         let [a, b, c] = [10, 20, 30].map(Id);
         assert!(b.is_within(a, b) && b.is_within(a, c) && a.is_within(c, b));
         assert!(!a.is_within(a, b) && !b.is_within(c, a));
@@ -136,7 +136,7 @@ mod tests {
     proptest! {
         /// BitDrizzle compares texts, and this implementation compares identifiers.
         #[test]
-        fn the_node_of_a_key_is_the_same_by_text_and_by_place(
+        fn comparing_texts_or_identifiers_gives_the_same_owner(
             ids in proptest::collection::vec(any::<u128>(), 1..8),
             shared in 0..=32_usize,
             rest in "[ -{é]{0,34}",

@@ -16,28 +16,28 @@ use super::message::Parsed;
 use rumormill_service::tcp;
 
 /// Maximum number of connections that await their message. A further one evicts the oldest.
-const HEARING_MAX: usize = 512;
+const PENDING_CONNECTIONS_MAX: usize = 512;
 
 /// Maximum number of messages handled concurrently. A further one gets no response.
-const ANSWERING_MAX: usize = 512;
+const HANDLERS_MAX: usize = 512;
 
 /// The timeout for receiving a message.
-const HEAR_WITHIN: Duration = Duration::from_secs(5);
+const RECEIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After this long without further bytes, a message that may be complete counts as complete.
 pub(super) const SILENCE: Duration = Duration::from_millis(30);
 
 /// The timeout for handling a message.
-const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The timeout for the client to read the response and close.
-const CLOSE_WITHIN: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The response to an invalid message.
 const UNKNOWN: &str = "CMD NOT FOUND";
 
 /// The connections that await their message, in order of arrival.
-type Hearing = Rc<RefCell<BTreeMap<u64, AbortHandle>>>;
+type PendingConnections = Rc<RefCell<BTreeMap<u64, AbortHandle>>>;
 
 /// Serves connections for as long as it is polled. If `answer` returns `None`, the connection is simply closed.
 pub(super) async fn serve<T: 'static>(
@@ -45,32 +45,32 @@ pub(super) async fn serve<T: 'static>(
     parse: fn(&[u8]) -> Parsed<T>,
     answer: impl AsyncFn(T) -> Option<String> + 'static,
 ) {
-    let (answer, answering) = (Rc::new(answer), Rc::new(Semaphore::new(ANSWERING_MAX)));
-    let hearing = Hearing::default();
+    let (answer, answering) = (Rc::new(answer), Rc::new(Semaphore::new(HANDLERS_MAX)));
+    let pending = PendingConnections::default();
     for number in 0.. {
         let mut stream = tcp::accept(&listener).await;
-        let (answer, answering, heard) = (Rc::clone(&answer), Rc::clone(&answering), Rc::clone(&hearing));
+        let (answer, answering, heard) = (Rc::clone(&answer), Rc::clone(&answering), Rc::clone(&pending));
         let task = spawn_local(async move {
-            let message = hear(&mut stream, parse).await;
+            let message = receive(&mut stream, parse).await;
             heard.borrow_mut().remove(&number);
             let reply = match message {
                 Ok(Some(message)) => {
                     let Ok(_permit) = answering.try_acquire() else { return };
-                    timeout(ANSWER_WITHIN, answer(message)).await.ok().flatten()
+                    timeout(RESPONSE_TIMEOUT, answer(message)).await.ok().flatten()
                 }
                 Ok(None) => Some(UNKNOWN.into()),
                 Err(_) => None,
             };
             if let Some(reply) = reply
-                && let Err(error) = say(&mut stream, &reply).await
+                && let Err(error) = respond(&mut stream, &reply).await
             {
                 tracing::debug!(%error, "the client disconnected before the response");
             }
         });
-        let mut hearing = hearing.borrow_mut();
-        hearing.insert(number, task.abort_handle());
-        if hearing.len() > HEARING_MAX
-            && let Some((_, oldest)) = hearing.pop_first()
+        let mut pending = pending.borrow_mut();
+        pending.insert(number, task.abort_handle());
+        if pending.len() > PENDING_CONNECTIONS_MAX
+            && let Some((_, oldest)) = pending.pop_first()
         {
             oldest.abort();
         }
@@ -78,8 +78,8 @@ pub(super) async fn serve<T: 'static>(
 }
 
 /// Reads a connection's message. Returns `None` if it is invalid.
-async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::Result<Option<T>> {
-    let (deadline, mut bytes) = (Instant::now() + HEAR_WITHIN, Vec::with_capacity(1_024));
+async fn receive<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::Result<Option<T>> {
+    let (deadline, mut bytes) = (Instant::now() + RECEIVE_TIMEOUT, Vec::with_capacity(1_024));
     loop {
         let parsed = parse(&bytes);
         let deadline = match parsed {
@@ -98,7 +98,7 @@ async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::R
 
 /// Sends the response in one write, because BitDrizzle reads only once. Then waits for the client to close, since
 /// unread input would reset the connection and discard the response.
-async fn say(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
+async fn respond(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
     let said = async {
         stream.write_all(reply.as_bytes()).await?;
         stream.shutdown().await?;
@@ -106,7 +106,7 @@ async fn say(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
         while stream.read(&mut rest).await? > 0 {}
         Ok(())
     };
-    timeout(CLOSE_WITHIN, said).await?
+    timeout(CLOSE_TIMEOUT, said).await?
 }
 
 #[cfg(test)]
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_message_may_come_in_pieces_and_without_an_end() {
+    async fn a_message_may_arrive_in_fragments_without_a_terminator() {
         let scenario = async {
             let mut stream = TcpStream::connect(echo().await).await.unwrap();
             stream.set_nodelay(true).unwrap();
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_message_is_told_so() {
+    async fn an_invalid_message_gets_an_error_response() {
         let scenario = async {
             let mut stream = TcpStream::connect(echo().await).await.unwrap();
             stream.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
@@ -157,11 +157,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_says_nothing_makes_room() {
+    async fn the_oldest_idle_connection_is_evicted() {
         let scenario = async {
             let address = echo().await;
             let mut silent = Vec::new();
-            for _ in 0..HEARING_MAX + 10 {
+            for _ in 0..PENDING_CONNECTIONS_MAX + 10 {
                 silent.push(TcpStream::connect(address).await.unwrap());
                 tokio::task::yield_now().await;
             }

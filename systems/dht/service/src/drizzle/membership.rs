@@ -11,25 +11,25 @@ use super::contact::Contact;
 use super::error::DrizzleError;
 use super::id::Key;
 use super::message::{Message, UPDATED_SUCC};
-use super::peer::{DONE_WITHIN, PAUSE, Peer};
+use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::ring::Phase;
 
 /// The time spent handing keys to a joining node before it is inserted. The remaining keys follow later.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(3);
+const HANDOFF_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of attempts while a neighbor is down or busy.
-const TRIES: usize = 3;
+const ATTEMPTS_MAX: usize = 3;
 
 impl Peer {
     /// Joins the network through `entry`, and returns the successor.
     pub async fn join(&self, entry: Contact) -> Result<Contact, DrizzleError> {
-        let _placing = self.placing.lock().await;
+        let _placing = self.membership_lock.lock().await;
         if !self.ring().is_alone() {
             return Err(DrizzleError::Member);
         }
         let before = self.ring().phase;
         self.with(|state| state.change(|ring| ring.phase = Phase::Joining));
-        let Ok((pred, succ)) = timeout(DONE_WITHIN, self.find_place(&entry)).await else {
+        let Ok((pred, succ)) = timeout(OPERATION_TIMEOUT, self.find_place(&entry)).await else {
             self.change(|ring| ring.phase = before);
             return Err(DrizzleError::NotPlaced("a required node does not respond"));
         };
@@ -50,7 +50,7 @@ impl Peer {
                     }
                 }
                 // The ring still lists an earlier node at this address. Only Rumormill nodes detect that.
-                Ok(_) if tries >= TRIES => {
+                Ok(_) if tries >= ATTEMPTS_MAX => {
                     if let Some(neighbors) = self.find_old_place(entry).await {
                         return neighbors;
                     }
@@ -87,12 +87,12 @@ impl Peer {
         if !self.trusts(&new) {
             return None;
         }
-        let placing = self.placing.lock().await;
-        for _ in 0..TRIES {
+        let membership_lock = self.membership_lock.lock().await;
+        for _ in 0..ATTEMPTS_MAX {
             let (pred, is_alone) = (self.ring().pred().clone(), self.ring().is_alone());
             if new != pred && !new.id.is_within(pred.id, me.id) {
-                drop(placing);
-                return self.pass_on(new).await;
+                drop(membership_lock);
+                return self.forward_insert(new).await;
             }
             if new != pred {
                 // Transfer the keys first, because the new node receives reads as soon as others know it.
@@ -106,7 +106,7 @@ impl Peer {
                         }
                         ring.set_pred(new);
                     });
-                    self.with(|state| given.iter().for_each(|(key, value)| state.brought(key, value)));
+                    self.with(|state| given.iter().for_each(|(key, value)| state.mark_replicated(key, value)));
                     return Some(pred);
                 }
             }
@@ -118,7 +118,7 @@ impl Peer {
 
     /// Forwards an insertion to the node that has joined in between since the lookup. The joining node takes this node
     /// for its successor, so it is sent a correction afterwards.
-    async fn pass_on(self: &Rc<Self>, new: Contact) -> Option<Contact> {
+    async fn forward_insert(self: &Rc<Self>, new: Contact) -> Option<Contact> {
         let succ = self.owner(&new.id.into()).await.ok()?;
         let pred = self.ask_node(&succ, &Message::Insert(new.clone())).await.ok()?;
         let this = Rc::clone(self);
@@ -132,28 +132,28 @@ impl Peer {
     /// Sends a joining node the values that it will own, and returns those that it acknowledged.
     async fn hand_over(&self, new: &Contact) -> Vec<(Key, Arc<str>)> {
         let keys = self.with(|state| state.keys_of(new.id));
-        self.give_all(new, keys, HAND_OVER_WITHIN).await
+        self.transfer_all(new, keys, HANDOFF_TIMEOUT).await
     }
 
     /// Hands off all values, and leaves the network.
     pub async fn leave(&self) -> Result<(), DrizzleError> {
-        let _placing = self.placing.lock().await;
+        let _placing = self.membership_lock.lock().await;
         if self.ring().phase != Phase::In {
             return Err(DrizzleError::Out);
         }
         let mut kept = 0;
         if !self.ring().is_alone() {
             self.with(|state| state.change(|ring| ring.phase = Phase::Leaving));
-            let bringing = async {
-                for _ in 0..TRIES {
-                    self.bring_all().await;
+            let replication = async {
+                for _ in 0..ATTEMPTS_MAX {
+                    self.replicate_all().await;
                     if self.with(|state| state.owes()) == 0 {
                         break;
                     }
                     sleep(PAUSE).await;
                 }
             };
-            let _ = timeout(DONE_WITHIN / 2, bringing).await;
+            let _ = timeout(OPERATION_TIMEOUT / 2, replication).await;
             let (pred, succ) = (self.ring().pred().clone(), self.ring().succ().clone());
             // If a neighbor does not respond, it has failed, and the others close the ring around both nodes.
             let _ = self.ask(&succ, &Message::UpdatePred(pred.clone())).await;

@@ -129,11 +129,11 @@ impl Message {
         };
         match verb {
             "FIND_PEER" => Parsed::Whole(Self::FindPeer),
-            "LOOKUP" => about_a_key(rest, Self::Lookup),
-            "READ_DATA" => about_a_key(rest, Self::Read),
-            "INSERT" => about_a_node(rest, Self::Insert),
-            "UPDATE_PRED" => about_a_node(rest, Self::UpdatePred),
-            "UPDATE_SUCC" => about_a_node(rest, Self::UpdateSucc),
+            "LOOKUP" => parse_key_request(rest, Self::Lookup),
+            "READ_DATA" => parse_key_request(rest, Self::Read),
+            "INSERT" => parse_node_request(rest, Self::Insert),
+            "UPDATE_PRED" => parse_node_request(rest, Self::UpdatePred),
+            "UPDATE_SUCC" => parse_node_request(rest, Self::UpdateSucc),
             "WRITE_DATA" => write(rest),
             _ => Parsed::Wrong,
         }
@@ -151,7 +151,7 @@ pub(super) fn text<T>(bytes: &[u8]) -> Result<&str, Parsed<T>> {
 }
 
 /// Parses `key|host|port`, and ignores the sender's address.
-fn about_a_key(rest: &str, make: fn(Key) -> Message) -> Parsed<Message> {
+fn parse_key_request(rest: &str, make: fn(Key) -> Message) -> Parsed<Message> {
     let mut fields = rest.split('|');
     let [key, host, port] = [(); 3].map(|()| fields.next());
     match (key.map(Key::exact), host, port) {
@@ -162,7 +162,7 @@ fn about_a_key(rest: &str, make: fn(Key) -> Message) -> Parsed<Message> {
 }
 
 /// Parses `hash|host|port`.
-fn about_a_node(rest: &str, make: fn(Contact) -> Message) -> Parsed<Message> {
+fn parse_node_request(rest: &str, make: fn(Contact) -> Message) -> Parsed<Message> {
     let fields: Vec<&str> = rest.splitn(4, '|').collect();
     match fields[..] {
         [hash, host, port] if !port.is_empty() => match Contact::read(host, port) {
@@ -218,14 +218,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_again(message in message(), from in node()) {
+        fn messages_round_trip(message in message(), from in node()) {
             let text = message.text(&from);
             prop_assert_eq!(Message::parse(text.as_bytes()).at_end(), Some(message));
         }
 
         /// No prefix of a message is rejected, or taken for a different complete message.
         #[test]
-        fn a_beginning_is_never_taken_for_all(message in message(), from in node()) {
+        fn a_prefix_is_never_mistaken_for_another_message(message in message(), from in node()) {
             let text = message.text(&from);
             for end in 0..text.len() {
                 match Message::parse(&text.as_bytes()[..end]) {
@@ -237,13 +237,13 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_borne(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn parsing_arbitrary_bytes_does_not_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = Message::parse(&bytes);
         }
     }
 
     #[test]
-    fn what_is_no_message_is_known_at_once() {
+    fn invalid_messages_are_rejected_immediately() {
         for wrong in ["GET / HTTP/1.1\r\n", "FIND_ME", "LOOKUP||h|1", "INSERT|x|h|99999", "INSERT|x|h|1|2", "LOOKED|"] {
             assert_eq!(Message::parse(wrong.as_bytes()), Parsed::Wrong, "{wrong}");
         }

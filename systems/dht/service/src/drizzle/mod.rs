@@ -3,22 +3,22 @@
 //!
 //! `id`, `contact`, `message` and `command` define the wire format. `ring` and `state` are a node's state, without I/O.
 //! `peer` sends requests to other nodes, with `membership` (join and leave), `values` and `stabilization` (ring repair)
-//! as its parts. `listener` and `handlers` serve the two ports, and `program` is the client of the local port.
+//! as its parts. `listener` and `handlers` serve the two ports, and `local_port` is the client of the local port.
 
 mod command;
 mod contact;
+mod discovery;
 mod error;
 mod exchange;
-mod find;
 mod fuzz;
 mod handlers;
 mod id;
 mod listener;
+mod local_port;
 mod membership;
 mod message;
 mod node;
 mod peer;
-mod program;
 mod ring;
 mod stabilization;
 mod state;
@@ -31,7 +31,7 @@ pub use error::DrizzleError;
 #[doc(hidden)]
 pub use fuzz::fuzz;
 pub use id::{Id, Key};
+pub use local_port::{LocalPort, PIECE_BYTES_MAX, pieces};
 pub use message::VALUE_BYTES_MAX;
 pub use node::{Node, Settings};
-pub use program::{LocalPort, PIECE_BYTES_MAX, pieces};
 pub use values::Found;

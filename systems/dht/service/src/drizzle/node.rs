@@ -74,13 +74,13 @@ impl Node {
         let (programs, local) = bind(settings.local).await?;
         let me = Contact::new(&address.ip().to_string(), address.port());
         let peer = Rc::new(Peer::new(State::new(me, settings.bytes_max), settings.scan));
-        let [to_node, to_program] = [(); 2].map(|()| Rc::clone(&peer));
+        let [for_messages, for_commands] = [(); 2].map(|()| Rc::clone(&peer));
         let tasks = [
             spawn_local(listener::serve(peers, Message::parse, async move |message| {
-                handlers::to_node(Rc::clone(&to_node), message).await
+                handlers::handle_message(Rc::clone(&for_messages), message).await
             })),
             spawn_local(listener::serve(programs, Command::parse, async move |command| {
-                handlers::to_program(Rc::clone(&to_program), command).await
+                handlers::handle_command(Rc::clone(&for_commands), command).await
             })),
             spawn_local(Rc::clone(&peer).stabilize()),
         ];

@@ -17,42 +17,50 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 use super::state::State;
 
 /// The timeout of a request to another node.
-const ASK_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout of an insertion, which includes a transfer of keys.
-const INSERT_WITHIN: Duration = Duration::from_secs(8);
+const INSERT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The timeout of a whole client operation, whichever nodes are down.
-pub(super) const DONE_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The delay before a retry.
 pub(super) const PAUSE: Duration = Duration::from_millis(100);
 
 /// How long a request waits for this node's join to complete.
-const PLACED_WITHIN: Duration = Duration::from_millis(300);
+const JOIN_WAIT: Duration = Duration::from_millis(300);
 
 /// A node's state, shared by its listeners and its stabilization task, which all run on one thread.
 pub(super) struct Peer {
     state: RefCell<State>,
     /// Held while this node joins, leaves or inserts a predecessor.
-    pub placing: Mutex<()>,
+    pub membership_lock: Mutex<()>,
     /// Wakes stabilization when the ring may be broken, or values await replication.
-    pub doubt: Notify,
+    pub wake_stabilization: Notify,
     /// Notified when the node has joined.
-    placed: Notify,
+    joined_signal: Notify,
     /// The node to join through, once one was found.
     pub entry: RefCell<Option<Contact>>,
     /// The nodes that did not respond to a write of a value with a `|`, which BitDrizzle's nodes cannot store.
-    without_bars: RefCell<BTreeSet<Id>>,
+    pipe_intolerant: RefCell<BTreeSet<Id>>,
     /// The ports scanned to discover a network.
     pub scan: RangeInclusive<u16>,
 }
 
 impl Peer {
     pub fn new(state: State, scan: RangeInclusive<u16>) -> Self {
-        let (placing, doubt, placed) = (Mutex::new(()), Notify::new(), Notify::new());
-        let (entry, without_bars) = (RefCell::default(), RefCell::default());
-        Self { state: RefCell::new(state), placing, doubt, placed, entry, without_bars, scan }
+        let (membership_lock, wake_stabilization, joined_signal) = (Mutex::new(()), Notify::new(), Notify::new());
+        let (entry, pipe_intolerant) = (RefCell::default(), RefCell::default());
+        Self {
+            state: RefCell::new(state),
+            membership_lock,
+            wake_stabilization,
+            joined_signal,
+            entry,
+            pipe_intolerant,
+            scan,
+        }
     }
 
     pub fn me(&self) -> Contact {
@@ -64,23 +72,23 @@ impl Peer {
     }
 
     /// Reads or changes the state atomically.
-    pub fn with<T>(&self, look: impl FnOnce(&mut State) -> T) -> T {
-        look(&mut self.state.borrow_mut())
+    pub fn with<T>(&self, serve_read: impl FnOnce(&mut State) -> T) -> T {
+        serve_read(&mut self.state.borrow_mut())
     }
 
     /// Changes the routing state, and wakes stabilization to replicate the affected values.
     pub fn change(&self, change: impl FnOnce(&mut Ring)) {
         self.with(|state| state.change(change));
-        self.placed.notify_waiters();
-        self.doubt.notify_one();
+        self.joined_signal.notify_waiters();
+        self.wake_stabilization.notify_one();
     }
 
     /// Whether the node is a member. During a join, waits briefly for the outcome.
     pub async fn is_in(&self) -> bool {
         if self.ring().phase == Phase::Joining {
-            let _ = timeout(PLACED_WITHIN, async {
+            let _ = timeout(JOIN_WAIT, async {
                 while self.ring().phase == Phase::Joining {
-                    self.placed.notified().await;
+                    self.joined_signal.notified().await;
                 }
             })
             .await;
@@ -99,14 +107,14 @@ impl Peer {
         if !self.trusts(to) {
             return Err(ExchangeError::Gone);
         }
-        let within = if matches!(message, Message::Insert(_)) { INSERT_WITHIN } else { ASK_WITHIN };
+        let within = if matches!(message, Message::Insert(_)) { INSERT_TIMEOUT } else { REQUEST_TIMEOUT };
         let text = message.text(&self.me());
         let answer = exchange(&to.host, to.port, &text, within, |answer| message.is_answered(answer)).await;
         if answer == Err(ExchangeError::Silent)
             && let Message::Write { value, .. } = message
             && value.contains('|')
         {
-            let mut nodes = self.without_bars.borrow_mut();
+            let mut nodes = self.pipe_intolerant.borrow_mut();
             if nodes.len() == MEMBERS_MAX {
                 nodes.clear();
             }
@@ -119,8 +127,8 @@ impl Peer {
     }
 
     /// Whether `node` is known to be unable to store this value, because it contains a `|`.
-    pub fn lacks_bars(&self, node: &Contact, value: &str) -> bool {
-        value.contains('|') && self.without_bars.borrow().contains(&node.id)
+    pub fn cannot_store(&self, node: &Contact, value: &str) -> bool {
+        value.contains('|') && self.pipe_intolerant.borrow().contains(&node.id)
     }
 
     /// Sends a request whose response names a node.
@@ -138,13 +146,13 @@ impl Peer {
                 match self.owner_from(entry.unwrap_or_else(|| self.me()), key).await {
                     Ok(owner) => return owner,
                     Err(_) => {
-                        self.doubt.notify_one();
+                        self.wake_stabilization.notify_one();
                         sleep(PAUSE).await;
                     }
                 }
             }
         };
-        timeout(DONE_WITHIN, found).await.map_err(|_| DrizzleError::Unanswered(key.clone()))
+        timeout(OPERATION_TIMEOUT, found).await.map_err(|_| DrizzleError::Unanswered(key.clone()))
     }
 
     /// Follows the next hops from `start` until a node names itself as the key's owner.

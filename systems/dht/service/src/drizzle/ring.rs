@@ -176,11 +176,11 @@ mod tests {
             }
             path.push(next.clone());
         }
-        panic!("it never ends: {path:?}");
+        panic!("the lookup does not terminate: {path:?}");
     }
 
     #[test]
-    fn three_steps_find_the_node_of_any_key() {
+    fn a_lookup_visits_at_most_three_nodes() {
         let rings = rings(24);
         for nth in 0..200 {
             let key = Key::of(&nth.to_string());
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_counts_nodes_is_sent_to_each() {
+    fn a_lookup_of_a_node_id_skips_no_node() {
         let rings = rings(24);
         for ring in &rings {
             assert_eq!(path(&rings, ring.succ(), &ring.pred().id.into()).len(), 23);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn alone_a_node_has_every_key() {
+    fn a_lone_node_owns_every_key() {
         let ring = &rings(1)[0];
         assert!(ring.is_alone() && ring.owns(ring.me.id) && ring.owns(Id::of("x")));
         assert_eq!(ring.answer(&Key::of("x")), &ring.me);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn who_lies_between_a_node_and_its_new_neighbor_is_gone() {
+    fn setting_a_neighbor_forgets_the_members_in_between() {
         let mut ring = rings(5).remove(2);
         let [first, second, third, fourth] = &ring.members.clone()[..] else { panic!("four others") };
         assert_eq!(ring.second_pred(), Some(third));

@@ -19,29 +19,29 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
 /// The number of members that add one [`ROUND_PAUSE`] to the pause.
-const NODES_A_PAUSE: usize = 8;
+const NODES_PER_PAUSE: usize = 8;
 
 /// The time limit for replication after a round, which a hanging node could otherwise hold up.
-const BRING_WITHIN: Duration = Duration::from_secs(5);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A node that misses this many attempts, with pauses between them, is presumed dead.
-const TRIES: usize = 3;
+const ATTEMPTS_MAX: usize = 3;
 
 impl Peer {
     /// Traverses and repairs the ring repeatedly, for as long as it is polled.
     pub async fn stabilize(self: Rc<Self>) {
         let mut lost = VecDeque::new();
         loop {
-            let pauses = self.ring().members().div_ceil(NODES_A_PAUSE).max(1);
-            let _ = timeout(ROUND_PAUSE * pauses as u32, self.doubt.notified()).await;
+            let pauses = self.ring().members().div_ceil(NODES_PER_PAUSE).max(1);
+            let _ = timeout(ROUND_PAUSE * pauses as u32, self.wake_stabilization.notified()).await;
             if self.ring().phase == Phase::In && !self.ring().is_alone() {
                 let known = self.ring().known().to_vec();
                 self.round().await;
-                let _ = timeout(BRING_WITHIN, self.bring_all()).await;
+                let _ = timeout(REPLICATION_TIMEOUT, self.replicate_all()).await;
                 // On a busy machine, all the others may have been wrongly presumed dead.
                 lost = if self.ring().is_alone() { known.into() } else { VecDeque::new() };
             } else if self.ring().phase == Phase::In {
-                self.look_for(&mut lost).await;
+                self.try_rejoin(&mut lost).await;
             }
             // Limit the rate of rounds, however often they are triggered.
             sleep(PAUSE).await;
@@ -49,7 +49,7 @@ impl Peer {
     }
 
     /// After losing all other members, probes one of them in turn, and rejoins through it if it responds.
-    pub async fn look_for(&self, lost: &mut VecDeque<Contact>) {
+    pub async fn try_rejoin(&self, lost: &mut VecDeque<Contact>) {
         let Some(node) = lost.pop_front() else { return };
         lost.push_back(node.clone());
         if self.ask_node(&node, &Message::Lookup(node.id.next().into())).await.is_err() {
@@ -104,7 +104,7 @@ impl Peer {
         let known = others.clone();
         self.with(|state| {
             state.change(|ring| ring.set_members(known));
-            state.tidy();
+            state.drop_surplus();
         });
         Some(others)
     }
@@ -140,7 +140,7 @@ impl Peer {
     /// insert itself, and then restores its predecessor.
     async fn pred_of(&self, node: &Contact) -> Option<Contact> {
         let pred = self.ask_node(node, &Message::Insert(node.clone())).await.ok()?;
-        for _ in 0..TRIES {
+        for _ in 0..ATTEMPTS_MAX {
             if self.ask(node, &Message::UpdatePred(pred.clone())).await.is_ok() {
                 return Some(pred);
             }
@@ -172,7 +172,7 @@ impl Peer {
 
     /// Asks another node for its successor. Returns `None` if it has failed or has lost its neighbors.
     async fn next_of(&self, node: &Contact) -> Option<Contact> {
-        for nth in 0..TRIES {
+        for nth in 0..ATTEMPTS_MAX {
             if nth > 0 {
                 sleep(PAUSE * 2).await;
             }
@@ -186,7 +186,7 @@ impl Peer {
 
     /// Whether a node claims to own an identifier, within a few attempts.
     async fn has(&self, node: &Contact, place: Id) -> bool {
-        for nth in 0..TRIES {
+        for nth in 0..ATTEMPTS_MAX {
             if nth > 0 {
                 sleep(PAUSE).await;
             }
@@ -207,7 +207,7 @@ impl Peer {
         if *node != self.me() {
             return self.ask(node, &Message::UpdatePred(pred.clone())).await.as_deref() == Ok(UPDATED_PRED);
         }
-        self.mend(|ring| ring.set_pred(pred.clone()))
+        self.update_own_neighbors(|ring| ring.set_pred(pred.clone()))
     }
 
     async fn set_succ_of(&self, node: &Contact, succ: &Contact) -> bool {
@@ -215,11 +215,11 @@ impl Peer {
         if *node != self.me() {
             return self.ask(node, &Message::UpdateSucc(succ.clone())).await.as_deref() == Ok(UPDATED_SUCC);
         }
-        self.mend(|ring| ring.set_succ(succ.clone()))
+        self.update_own_neighbors(|ring| ring.set_succ(succ.clone()))
     }
 
     /// Changes this node's own neighbors, unless it is joining or leaving.
-    fn mend(&self, change: impl FnOnce(&mut Ring)) -> bool {
+    fn update_own_neighbors(&self, change: impl FnOnce(&mut Ring)) -> bool {
         let is_in = self.ring().phase == Phase::In;
         if is_in {
             self.change(change);

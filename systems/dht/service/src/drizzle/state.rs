@@ -17,14 +17,14 @@ pub(super) struct Full;
 /// A node's routing state and values.
 ///
 /// Each value is stored on its key's owner and on the owner's successor. When a change of the ring breaks this, the
-/// key is marked as `owed` until the node has replicated it.
+/// key is marked as `unreplicated` until the node has replicated it.
 #[derive(Debug)]
 pub(super) struct State {
     ring: Ring,
     values: BTreeMap<Key, Arc<str>>,
-    owed: BTreeSet<Key>,
+    unreplicated: BTreeSet<Key>,
     /// The keys that this node was no longer responsible for at the end of the last round.
-    spare: BTreeSet<Key>,
+    surplus: BTreeSet<Key>,
     bytes: usize,
     bytes_max: usize,
 }
@@ -32,8 +32,8 @@ pub(super) struct State {
 impl State {
     /// Creates a lone node that stores about `bytes_max` bytes.
     pub fn new(me: Contact, bytes_max: usize) -> Self {
-        let (owed, spare) = (BTreeSet::new(), BTreeSet::new());
-        Self { ring: Ring::new(me), values: BTreeMap::new(), owed, spare, bytes: 0, bytes_max }
+        let (unreplicated, surplus) = (BTreeSet::new(), BTreeSet::new());
+        Self { ring: Ring::new(me), values: BTreeMap::new(), unreplicated, surplus, bytes: 0, bytes_max }
     }
 
     pub fn ring(&self) -> &Ring {
@@ -45,7 +45,7 @@ impl State {
         let (me, pred, succ) = (self.ring.me.id, self.ring.pred().id, self.ring.succ().id);
         change(&mut self.ring);
         if self.ring.is_alone() {
-            self.owed.clear();
+            self.unreplicated.clear();
             return;
         }
         let is_new_succ = self.ring.succ().id != succ;
@@ -56,7 +56,7 @@ impl State {
             let (was, is) = (key.place().is_within(pred, me), self.ring.owns(key.place()));
             was != is || is && is_new_succ
         });
-        self.owed.extend(moved.cloned());
+        self.unreplicated.extend(moved.cloned());
     }
 
     pub fn forget(&mut self, node: &Contact) {
@@ -72,7 +72,7 @@ impl State {
             return Err(Full);
         }
         self.bytes = bytes;
-        self.spare.remove(&key);
+        self.surplus.remove(&key);
         self.values.insert(key, value.into());
         Ok(())
     }
@@ -87,26 +87,26 @@ impl State {
     }
 
     /// Marks a key for replication.
-    pub fn owe(&mut self, key: &Key) {
+    pub fn mark_for_replication(&mut self, key: &Key) {
         if !self.ring.is_alone() && self.values.contains_key(key) {
-            self.owed.insert(key.clone());
+            self.unreplicated.insert(key.clone());
         }
     }
 
     /// Records that a value was replicated. If it has changed meanwhile, the key stays marked.
-    pub fn brought(&mut self, key: &Key, value: &Arc<str>) {
+    pub fn mark_replicated(&mut self, key: &Key, value: &Arc<str>) {
         if self.values.get(key).is_some_and(|now| Arc::ptr_eq(now, value)) {
-            self.owed.remove(key);
+            self.unreplicated.remove(key);
         }
     }
 
     /// Returns the keys that await replication.
-    pub fn owed(&self) -> Vec<Key> {
-        self.owed.iter().cloned().collect()
+    pub fn unreplicated(&self) -> Vec<Key> {
+        self.unreplicated.iter().cloned().collect()
     }
 
     pub fn owes(&self) -> usize {
-        self.owed.len()
+        self.unreplicated.len()
     }
 
     /// Returns the keys that a new predecessor will own.
@@ -117,17 +117,17 @@ impl State {
 
     /// Drops the replicated values that neither this node nor its predecessor owns. Each is kept for one more round,
     /// because the last round may have counted a leaving node whose keys are being copied here.
-    pub fn tidy(&mut self) {
-        let before = std::mem::take(&mut self.spare);
+    pub fn drop_surplus(&mut self) {
+        let before = std::mem::take(&mut self.surplus);
         let Some(second) = self.ring.second_pred().map(|node| node.id) else { return };
-        let (me, owed, spare) = (self.ring.me.id, &self.owed, &mut self.spare);
+        let (me, unreplicated, surplus) = (self.ring.me.id, &self.unreplicated, &mut self.surplus);
         let bytes = &mut self.bytes;
         self.values.retain(|key, value| {
-            if key.place().is_within(second, me) || owed.contains(key) {
+            if key.place().is_within(second, me) || unreplicated.contains(key) {
                 return true;
             }
             if !before.contains(key) {
-                spare.insert(key.clone());
+                surplus.insert(key.clone());
                 return true;
             }
             *bytes -= key.to_string().len() + value.len() + ENTRY_BYTES;
@@ -158,24 +158,24 @@ mod tests {
     }
 
     #[test]
-    fn alone_a_node_owes_nothing() {
+    fn a_lone_node_has_nothing_to_replicate() {
         let mut state = state();
-        state.owe(&Key::of("1"));
+        state.mark_for_replication(&Key::of("1"));
         assert_eq!(state.owes(), 0);
     }
 
     #[test]
-    fn a_new_node_before_it_is_owed_its_keys_and_one_after_it_the_copies() {
+    fn a_new_neighbor_marks_the_affected_keys_for_replication() {
         let mut state = state();
         let [pred, succ] = [2, 3].map(|port| Contact::new("127.0.0.1", port));
         state.change(|ring| {
             ring.set_pred(pred.clone());
             ring.set_succ(pred.clone());
         });
-        assert_eq!(state.owes(), 100, "of two nodes each has all");
-        for key in state.owed() {
+        assert_eq!(state.owes(), 100, "in a ring of two, both store every key");
+        for key in state.unreplicated() {
             let value = state.get(&key).unwrap();
-            state.brought(&key, &value);
+            state.mark_replicated(&key, &value);
         }
         assert_eq!(state.owes(), 0);
         state.change(|ring| ring.set_succ(succ));
@@ -185,20 +185,20 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_on_its_way_is_still_owed() {
+    fn a_value_that_changes_during_replication_stays_marked() {
         let mut state = state();
         state.change(|ring| ring.set_succ(Contact::new("127.0.0.1", 2)));
         let key = Key::typed("one").unwrap();
         state.put(key.clone(), "old").unwrap();
-        state.owe(&key);
+        state.mark_for_replication(&key);
         let (old, owes) = (state.get(&key).unwrap(), state.owes());
         state.put(key.clone(), "new").unwrap();
-        state.brought(&key, &old);
+        state.mark_replicated(&key, &old);
         assert_eq!(state.owes(), owes);
     }
 
     #[test]
-    fn there_is_an_end_to_what_it_keeps() {
+    fn writes_beyond_the_storage_limit_are_refused() {
         let mut state = State::new(Contact::new("127.0.0.1", 1), 1_000);
         let [a, b] = ["a", "b"].map(|name| Key::typed(name).unwrap());
         assert_eq!(state.put(a.clone(), &"x".repeat(800)), Ok(()));
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_that_others_have_are_dropped() {
+    fn surplus_copies_are_dropped_after_two_rounds() {
         let mut state = state();
         let mut others: Vec<Contact> = (2..12).map(|port| Contact::new("127.0.0.1", port)).collect();
         others.sort_by_key(|node| (node.id < state.ring().me.id, node.id));
@@ -216,17 +216,17 @@ mod tests {
             ring.set_succ(others[0].clone());
             ring.set_members(others.clone());
         });
-        state.tidy();
-        assert_eq!(state.values().count(), 100, "all are owed");
-        state.owed.clear();
-        state.tidy();
+        state.drop_surplus();
+        assert_eq!(state.values().count(), 100, "all await replication");
+        state.unreplicated.clear();
+        state.drop_surplus();
         assert_eq!(state.values().count(), 100, "they stay for another round");
         let again = state.values().find(|(key, _)| !key.place().is_within(others[8].id, state.ring().me.id));
         let (key, value) = again.map(|(key, value)| (key.clone(), value.to_string())).unwrap();
         state.put(key.clone(), &value).unwrap();
-        state.tidy();
-        assert_eq!(state.get(&key).as_deref(), Some(&*value), "it was brought again");
-        state.tidy();
+        state.drop_surplus();
+        assert_eq!(state.get(&key).as_deref(), Some(&*value), "it was written again");
+        state.drop_surplus();
         let (second, me) = (others[8].id, state.ring().me.id);
         assert!(state.values().all(|(key, _)| key.place().is_within(second, me)));
         assert!((1..100).contains(&state.values().count()));

@@ -99,7 +99,7 @@ fn rings_of_all_sizes_are_counted_and_find_each_key() {
 }
 
 #[test]
-fn values_are_the_same_from_everywhere() {
+fn every_node_reads_the_same_values() {
     run(async {
         let nodes = ring(3).await;
         let written = write_all(&nodes[0]).await;
@@ -117,7 +117,7 @@ fn values_are_the_same_from_everywhere() {
 }
 
 #[test]
-fn newcomers_get_their_keys_and_leavers_give_theirs_away() {
+fn keys_are_handed_off_on_joins_and_leaves() {
     run(async {
         let mut nodes = ring(1).await;
         let written = write_all(&nodes[0]).await;
@@ -139,7 +139,7 @@ fn newcomers_get_their_keys_and_leavers_give_theirs_away() {
 }
 
 #[test]
-fn many_may_join_at_once() {
+fn many_nodes_can_join_concurrently() {
     run(async {
         let first = node().await;
         let port = first.me().port;
@@ -156,7 +156,7 @@ fn many_may_join_at_once() {
 }
 
 #[test]
-fn the_ring_closes_around_the_dead_and_their_values_live() {
+fn the_ring_and_its_values_survive_crashes() {
     run(async {
         let mut nodes = ring(8).await;
         let written = write_all(&nodes[0]).await;
@@ -177,25 +177,25 @@ fn the_ring_closes_around_the_dead_and_their_values_live() {
 }
 
 #[test]
-fn who_was_taken_for_dead_is_found_again() {
+fn a_node_that_was_presumed_dead_is_found_again() {
     run(async {
         let nodes = ring(2).await;
         let alone = |ring: &mut Ring| *ring = Ring::new(ring.me.clone());
         // The first node presumes the second dead, while the second still lists it.
         let mut lost = VecDeque::from([nodes[1].me()]);
         nodes[0].peer.change(alone);
-        nodes[0].peer.look_for(&mut lost).await;
+        nodes[0].peer.try_rejoin(&mut lost).await;
         becomes_whole(&nodes).await;
         // Both believe that they are alone.
         nodes.iter().for_each(|node| node.peer.change(alone));
         let [mut one, mut other] = [1, 0].map(|nth: usize| VecDeque::from([nodes[nth].me()]));
-        tokio::join!(nodes[0].peer.look_for(&mut one), nodes[1].peer.look_for(&mut other));
+        tokio::join!(nodes[0].peer.try_rejoin(&mut one), nodes[1].peer.try_rejoin(&mut other));
         becomes_whole(&nodes).await;
     });
 }
 
 #[test]
-fn a_node_that_comes_back_finds_its_place() {
+fn a_restarted_node_rejoins_at_its_old_position() {
     run(async {
         let mut nodes = ring(4).await;
         let address = nodes.remove(2).me();
@@ -208,7 +208,7 @@ fn a_node_that_comes_back_finds_its_place() {
 }
 
 #[test]
-fn a_program_on_this_machine_can_do_all_that_bitdrizzle_lets_it() {
+fn the_local_port_supports_bitdrizzles_commands() {
     run(async {
         let nodes = ring(2).await;
         let (me, other) = (nodes[0].me(), nodes[1].me());
@@ -238,7 +238,7 @@ fn a_program_on_this_machine_can_do_all_that_bitdrizzle_lets_it() {
 }
 
 #[test]
-fn nobody_has_a_node_on_loopback_call_elsewhere() {
+fn a_loopback_node_never_contacts_another_host() {
     run(async {
         let node = node().await;
         for verb in ["INSERT", "UPDATE_PRED", "UPDATE_SUCC"] {

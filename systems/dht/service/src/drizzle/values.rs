@@ -11,15 +11,15 @@ use super::contact::Contact;
 use super::error::DrizzleError;
 use super::id::Key;
 use super::message::{DELETED, MISSING, Message, VALUE_BYTES_MAX, WRITTEN};
-use super::peer::{DONE_WITHIN, PAUSE, Peer};
+use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::state::Full;
 
 /// How long a write waits for its copy on the successor. After that it is acknowledged, and replicated later.
-const COPY_WITHIN: Duration = Duration::from_secs(1);
+const COPY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maximum number of concurrent transfers. BitDrizzle's listen backlog holds two connections, and TCP retries a further
 /// one only after a second.
-const BRINGING_MAX: usize = 2;
+const TRANSFERS_MAX: usize = 2;
 
 /// The result of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,12 +72,12 @@ impl Peer {
                 match answer {
                     Ok(answer) if answer == WRITTEN => return Ok(()),
                     Ok(_) => return Err(DrizzleError::Full(owner)),
-                    Err(_) if self.lacks_bars(&owner, value) => return Err(DrizzleError::Bar(owner.to_string())),
+                    Err(_) if self.cannot_store(&owner, value) => return Err(DrizzleError::Bar(owner.to_string())),
                     Err(_) => sleep(PAUSE).await,
                 }
             }
         };
-        timeout(DONE_WITHIN, written).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
+        timeout(OPERATION_TIMEOUT, written).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
     }
 
     /// Deletes a key by writing the protocol's tombstone value, and returns the key's owner.
@@ -92,7 +92,7 @@ impl Peer {
             loop {
                 let owner = self.owner(key).await?;
                 if owner == self.me() {
-                    return Ok(self.look(key).await);
+                    return Ok(self.serve_read(key).await);
                 }
                 match self.read_at(&owner, key).await {
                     Some(Found::Missing) => {}
@@ -111,11 +111,11 @@ impl Peer {
                 return Ok(found.unwrap_or(Found::Missing));
             }
         };
-        timeout(DONE_WITHIN, read).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
+        timeout(OPERATION_TIMEOUT, read).await.unwrap_or_else(|_| Err(DrizzleError::Unanswered(key.clone())))
     }
 
     /// Serves a read. If this node owns the key but lacks it, it fetches it from its successor.
-    pub async fn look(&self, key: &Key) -> Found {
+    pub async fn serve_read(&self, key: &Key) -> Found {
         if let Some(found) = self.kept(key) {
             return found;
         }
@@ -150,17 +150,17 @@ impl Peer {
     pub async fn keep(&self, key: &Key, value: &str) -> Result<(), Full> {
         let owes = self.with(|state| -> Result<usize, Full> {
             state.put(key.clone(), value)?;
-            state.owe(key);
+            state.mark_for_replication(key);
             Ok(state.owes())
         })?;
-        if owes > 0 && timeout(COPY_WITHIN, self.bring(key)).await != Ok(true) {
-            self.doubt.notify_one();
+        if owes > 0 && timeout(COPY_TIMEOUT, self.replicate(key)).await != Ok(true) {
+            self.wake_stabilization.notify_one();
         }
         Ok(())
     }
 
     /// Replicates a marked key to the successor or the owner, and returns whether that succeeded.
-    async fn bring(&self, key: &Key) -> bool {
+    async fn replicate(&self, key: &Key) -> bool {
         let (me, succ) = (self.me(), self.ring().succ().clone());
         let to = if self.ring().owns(key.place()) { Ok(succ) } else { self.owner_from(me.clone(), key).await };
         let Ok(to) = to else { return false };
@@ -168,26 +168,26 @@ impl Peer {
             // The ring is changing.
             return false;
         }
-        let given = self.give(&to, key).await;
+        let given = self.transfer(&to, key).await;
         if let Some(value) = &given {
-            self.with(|state| state.brought(key, value));
+            self.with(|state| state.mark_replicated(key, value));
         }
         given.is_some()
     }
 
     /// Makes one attempt to replicate each marked key.
-    pub async fn bring_all(&self) {
-        let keys = self.with(|state| state.owed());
-        let bring = async |key| {
-            self.bring(key).await;
+    pub async fn replicate_all(&self) {
+        let keys = self.with(|state| state.unreplicated());
+        let replicate = async |key| {
+            self.replicate(key).await;
         };
-        stream::iter(&keys).for_each_concurrent(BRINGING_MAX, bring).await;
+        stream::iter(&keys).for_each_concurrent(TRANSFERS_MAX, replicate).await;
     }
 
     /// Sends a key's value to another node, and returns the value if it was acknowledged.
-    async fn give(&self, to: &Contact, key: &Key) -> Option<Arc<str>> {
+    async fn transfer(&self, to: &Contact, key: &Key) -> Option<Arc<str>> {
         let value = self.with(|state| state.get(key))?;
-        if self.lacks_bars(to, &value) {
+        if self.cannot_store(to, &value) {
             return None;
         }
         let message = Message::Write { key: key.clone(), value: value.to_string(), only_keep: true };
@@ -195,11 +195,11 @@ impl Peer {
     }
 
     /// Sends values to another node for at most `within`, and returns those that were acknowledged.
-    pub async fn give_all(&self, to: &Contact, keys: Vec<Key>, within: Duration) -> Vec<(Key, Arc<str>)> {
+    pub async fn transfer_all(&self, to: &Contact, keys: Vec<Key>, within: Duration) -> Vec<(Key, Arc<str>)> {
         let mut given = Vec::new();
         let mut all = stream::iter(keys)
-            .map(async |key| self.give(to, &key).await.map(|value| (key, value)))
-            .buffer_unordered(BRINGING_MAX);
+            .map(async |key| self.transfer(to, &key).await.map(|value| (key, value)))
+            .buffer_unordered(TRANSFERS_MAX);
         let _ = timeout(within, async {
             while let Some(one) = all.next().await {
                 given.extend(one);

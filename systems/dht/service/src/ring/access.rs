@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_invitation_is_a_text_that_lets_a_node_in_for_good() {
+    fn an_invitation_round_trips_as_text_and_admits_a_node_across_restarts() {
         let folder = tempfile::tempdir().unwrap();
         let [founder, guest] = [1, 2].map(|seed| Identity::from_seed(&[seed; 32]));
         let pass = CapabilityChain::founder(founder.key());
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_says_so_closes_its_ring() {
+    fn a_ring_is_closed_only_on_request() {
         let folder = tempfile::tempdir().unwrap();
         let founder = Identity::from_seed(&[1; 32]);
         assert!(admission(&Access::Open, folder.path(), &founder).unwrap().is_none());

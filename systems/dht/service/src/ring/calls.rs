@@ -50,7 +50,7 @@ impl Calls {
     }
 
     /// Delivers an indication to its waiter, if that still waits. Returns the indications that it does not handle.
-    pub fn hear(&self, indication: Indication) -> Option<Indication> {
+    pub fn handle_indication(&self, indication: Indication) -> Option<Indication> {
         match indication {
             Indication::Got { call, .. }
             | Indication::Block { call, .. }

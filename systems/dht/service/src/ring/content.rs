@@ -12,7 +12,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use super::{Node, RingError, Upload};
 
 /// The number of a content's blocks that are written or read concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 /// The result of writing a content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Stored {
 pub struct Writing {
     node: Node,
     builder: Builder,
-    under_way: JoinSet<Result<(), RingError>>,
+    in_flight: JoinSet<Result<(), RingError>>,
     blocks: u64,
     /// Set for content that goes to the ring; other content stays on this node.
     resumes: Option<Arc<Resumes>>,
@@ -71,7 +71,7 @@ impl Node {
 impl Writing {
     /// Starts a content that stays on this node.
     pub(super) fn here(node: Node, kind: Kind) -> Self {
-        Self { node, builder: Builder::new(kind), under_way: JoinSet::new(), blocks: 0, resumes: None }
+        Self { node, builder: Builder::new(kind), in_flight: JoinSet::new(), blocks: 0, resumes: None }
     }
 
     /// Appends bytes. Waits while the maximum number of blocks is in flight.
@@ -91,7 +91,7 @@ impl Writing {
         let length = self.builder.length();
         let (root, blocks) = std::mem::replace(&mut self.builder, Builder::new(Kind::File)).finish();
         self.send(blocks).await?;
-        while let Some(kept) = self.under_way.join_next().await {
+        while let Some(kept) = self.in_flight.join_next().await {
             kept.map_err(|_| RingError::Stopped)??;
         }
         let found = self.resumes.map_or(0, |resumes| resumes.found.load(Ordering::Relaxed));
@@ -100,17 +100,17 @@ impl Writing {
 
     async fn send(&mut self, blocks: Vec<Built>) -> Result<(), RingError> {
         for block in blocks {
-            while self.under_way.len() >= AT_ONCE
-                && let Some(kept) = self.under_way.join_next().await
+            while self.in_flight.len() >= CONCURRENCY
+                && let Some(kept) = self.in_flight.join_next().await
             {
                 kept.map_err(|_| RingError::Stopped)??;
             }
             self.blocks += 1;
             let (node, resumes) = (self.node.clone(), self.resumes.clone());
-            self.under_way.spawn(async move {
+            self.in_flight.spawn(async move {
                 match resumes {
-                    Some(resumes) => keep(node, block, resumes).await,
-                    None => node.keep_block(block).await,
+                    Some(resumes) => write_block(node, block, resumes).await,
+                    None => node.store_local_block(block).await,
                 }
             });
         }
@@ -119,7 +119,7 @@ impl Writing {
 }
 
 /// Writes a block even if the ring has it: that copy may be the only one, or about to be collected.
-async fn keep(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
+async fn write_block(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
     if resumes.yes.load(Ordering::Relaxed) {
         if let Ok(Some(_)) = node.block(block.hash).await {
             resumes.found.fetch_add(1, Ordering::Relaxed);
@@ -162,7 +162,7 @@ impl Reading {
             return Ok(Some(data));
         }
         while let Some(hash) = self.reader.next_hash() {
-            for wanted in self.reader.wanted().take(AT_ONCE) {
+            for wanted in self.reader.wanted().take(CONCURRENCY) {
                 let node = &self.node;
                 self.ahead.entry(wanted).or_insert_with(|| {
                     let node = node.clone();

@@ -32,7 +32,7 @@ pub(crate) mod jobs;
 pub mod lan;
 mod node;
 mod quota;
-mod refused;
+mod refusals;
 mod revoked;
 mod rpc;
 mod settings;

@@ -47,19 +47,19 @@ pub const PEERS_MAX: usize = 10_000;
 const CONTACTS_MAX: usize = 3;
 
 /// The timeout for joining the ring.
-const JOIN_WITHIN: Duration = Duration::from_secs(20);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The protocol's own timeout is shorter, so that the ring can say why it failed.
-pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The timeout for listing the ring.
-const LIST_WITHIN: Duration = Duration::from_secs(60);
+const LIST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The timeout for a leave, slightly longer than the protocol's own handoff deadline.
-const LEAVE_WITHIN: Duration = Duration::from_secs(35);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Live successors are rediscovered within a few stabilization rounds, even on a busy machine.
-const SUCCESSORS_WITHIN: Duration = Duration::from_secs(4);
+const SUCCESSORS_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time for the leave notifications to reach the neighbors.
 const LEAVE_GRACE: Duration = Duration::from_millis(200);
@@ -154,16 +154,20 @@ impl Node {
             known,
         };
         let node = Self(Arc::new(inner));
-        tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
+        tokio::spawn(dispatch_indications(
+            Arc::downgrade(&node.0),
+            (node.0.calls.clone(), node.0.shares.clone()),
+            indications,
+        ));
         // This returns once the node has read its disk, which must not count against the time to join.
         if let Ok(calls) = node.0.net.calls().await {
             tokio::spawn(rpc::serve(WeakNode(Arc::downgrade(&node.0)), calls, settings.allows_jobs));
         }
         let mut phase = node.0.calls.phase();
         let joined = tokio::select! {
-            joined = timeout(JOIN_WITHIN, phase.wait_for(|phase| *phase == Phase::Member)) => match joined {
+            joined = timeout(JOIN_TIMEOUT, phase.wait_for(|phase| *phase == Phase::Member)) => match joined {
                 Ok(_) => Ok(()),
-                Err(_) => Err(RingError::NoRing { known: contacts.len(), within: JOIN_WITHIN }),
+                Err(_) => Err(RingError::NoRing { known: contacts.len(), within: JOIN_TIMEOUT }),
             },
             refused = node.refused_by_all(&required) => Err(refused),
             ended = node.ended() => return Err(ended.err().unwrap_or(RingError::Stopped)),
@@ -174,7 +178,7 @@ impl Node {
             return Err(refused.unwrap_or(error));
         }
         // If the node were killed before this, it would bootstrap a new ring at its next start.
-        node.remember().await;
+        node.save_neighbors().await;
         if node.admission().is_some() {
             tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
         }
@@ -246,13 +250,13 @@ impl Node {
     }
 
     /// Sends a request to the storage node.
-    pub(super) async fn tell(&self, request: storage_node::Request) -> Result<(), RingError> {
+    pub(super) async fn send_request(&self, request: storage_node::Request) -> Result<(), RingError> {
         Ok(self.0.net.request(request).await?)
     }
 
     /// Sends a request to the hash table.
-    async fn tell_table(&self, request: Request) -> Result<(), RingError> {
-        self.tell(storage_node::Request::Table(request)).await
+    async fn send_table_request(&self, request: Request) -> Result<(), RingError> {
+        self.send_request(storage_node::Request::Table(request)).await
     }
 
     /// Closes the connection to a node.
@@ -342,7 +346,7 @@ impl Node {
 
     /// Returns a block from this node's shared content, or else from the ring.
     pub(super) async fn block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
-        if let Some(block) = self.own_block(hash).await? {
+        if let Some(block) = self.local_block(hash).await? {
             return Ok(Some(block));
         }
         self.ring_block(hash).await
@@ -384,7 +388,7 @@ impl Node {
             }
             Err(RingError::Large(PEERS_MAX))
         };
-        let nodes = timeout(LIST_WITHIN, walk).await.map_err(|_| RingError::Late(LIST_WITHIN))??;
+        let nodes = timeout(LIST_TIMEOUT, walk).await.map_err(|_| RingError::Late(LIST_TIMEOUT))??;
         self.places(&nodes).await
     }
 
@@ -394,8 +398,8 @@ impl Node {
     /// If the node has stopped, or is overloaded.
     pub async fn status(&self) -> Result<Status, RingError> {
         let answered = self.0.calls.ask_status();
-        self.tell_table(Request::Status).await?;
-        let status = timeout(ANSWER_WITHIN, answered).await.map_err(|_| RingError::Late(ANSWER_WITHIN))?;
+        self.send_table_request(Request::Status).await?;
+        let status = timeout(RESPONSE_TIMEOUT, answered).await.map_err(|_| RingError::Late(RESPONSE_TIMEOUT))?;
         status.map(|status| *status).map_err(|_| RingError::Stopped)
     }
 
@@ -415,8 +419,8 @@ impl Node {
     pub async fn leave(self) -> Result<usize, RingError> {
         self.await_successors().await?;
         let mut phase = self.0.calls.phase();
-        self.tell_table(Request::Leave).await?;
-        let left = timeout(LEAVE_WITHIN, phase.wait_for(|phase| matches!(phase, Phase::Left(_)))).await;
+        self.send_table_request(Request::Leave).await?;
+        let left = timeout(LEAVE_TIMEOUT, phase.wait_for(|phase| matches!(phase, Phase::Left(_)))).await;
         let left = left.map(|phase| phase.map(|phase| *phase));
         if let Err(error) = known::save(&self.0.folder, KNOWN, &[]) {
             tracing::warn!(%error, "the node will try to rejoin the ring that it has left");
@@ -427,7 +431,7 @@ impl Node {
         match left {
             Ok(Ok(Phase::Left(behind))) => Ok(behind),
             Ok(_) => Err(RingError::Stopped),
-            Err(_) => Err(RingError::Late(LEAVE_WITHIN)),
+            Err(_) => Err(RingError::Late(LEAVE_TIMEOUT)),
         }
     }
 
@@ -435,9 +439,9 @@ impl Node {
     /// been wrongly declared dead.
     async fn await_successors(&self) -> Result<(), RingError> {
         let knew_some = !self.0.known.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
-        let until = Instant::now() + SUCCESSORS_WITHIN;
+        let until = Instant::now() + SUCCESSORS_TIMEOUT;
         while knew_some && Instant::now() < until && self.status().await?.successors.is_empty() {
-            sleep(SUCCESSORS_WITHIN / 20).await;
+            sleep(SUCCESSORS_TIMEOUT / 20).await;
         }
         Ok(())
     }
@@ -447,7 +451,7 @@ impl Node {
     /// # Errors
     /// If the node had already failed.
     pub async fn stop(self) -> Result<(), RingError> {
-        self.remember().await;
+        self.save_neighbors().await;
         self.0.net.stop().await.map_err(RingError::Ended)
     }
 
@@ -460,7 +464,7 @@ impl Node {
     }
 
     /// Records the neighbors on disk, for the next start.
-    async fn remember(&self) {
+    async fn save_neighbors(&self) {
         let Ok(status) = self.status().await else { return };
         let neighbors: Vec<ring::Node> = status.successors.iter().copied().chain(status.predecessor).collect();
         let Ok(places) = self.places(&neighbors).await else { return };
@@ -503,8 +507,8 @@ impl Node {
     ) -> Result<T, RingError> {
         self.check_admitted().await?;
         let call = self.0.calls.requests.begin();
-        self.tell_table(request(call.id)).await?;
-        let answer = call.response(ANSWER_WITHIN).await.ok_or(RingError::Late(ANSWER_WITHIN))?;
+        self.send_table_request(request(call.id)).await?;
+        let answer = call.response(RESPONSE_TIMEOUT).await.ok_or(RingError::Late(RESPONSE_TIMEOUT))?;
         self.check_admitted().await?;
         Ok(read(answer).ok_or(RingError::Stopped)??)
     }
@@ -525,7 +529,7 @@ fn done(answer: Indication) -> Option<Result<(), Failure>> {
 }
 
 /// Dispatches a node's indications until it stops.
-async fn hear(
+async fn dispatch_indications(
     node: Weak<Inner>,
     (calls, shares): (Arc<Calls>, Arc<Shares>),
     mut indications: Indications<StorageNode>,
@@ -534,11 +538,11 @@ async fn hear(
         let indication = match indication {
             storage_node::Indication::Table(indication) => indication,
             storage_node::Indication::Swarm(indication) => {
-                shares.hear(indication);
+                shares.handle_indication(indication);
                 continue;
             }
         };
-        match calls.hear(indication) {
+        match calls.handle_indication(indication) {
             // More nodes may have joined, and the predecessor needs to learn of them. With this extra round, many
             // concurrent joins converge within a second or two, instead of taking one round each.
             Some(Indication::Moved) => {
@@ -548,7 +552,7 @@ async fn hear(
                     if let Some(node) = node.upgrade().map(Node) {
                         // An overloaded node skips this, and stabilizes in its next round.
                         let _ = node.0.net.try_request(storage_node::Request::Table(Request::Stabilize));
-                        node.remember().await;
+                        node.save_neighbors().await;
                     }
                 });
             }

@@ -17,7 +17,7 @@ use super::{Node, RingError};
 const NAME: &[u8] = b"revoked";
 
 /// The interval at which the lists are read.
-const EVERY: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Maximum number of keys on one list.
 const KEYS_MAX: usize = VALUE_MAX / 32;
@@ -83,6 +83,6 @@ pub(super) async fn watch(node: super::node::WeakNode) {
             }
         }
         drop(node);
-        sleep(EVERY).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

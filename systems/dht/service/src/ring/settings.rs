@@ -15,7 +15,7 @@ use super::{Access, Contact};
 const REPLICATION_FACTOR: usize = 3;
 
 /// The write rate limit per peer in bytes per second, which exceeds a disk's sustained throughput.
-const INTAKE: usize = 64 << 20;
+const RATE_LIMIT: usize = 64 << 20;
 
 /// The bytes of the hash table's cache, of the database's cache, and of its write buffer.
 pub(super) const CACHE_BYTES: usize = 8 << 20;
@@ -73,9 +73,9 @@ impl Settings {
         // Real nodes have no seat numbers, so each one is configured as the only peer.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
         let copies = self.copies;
-        let intake = count("rate_limit", INTAKE);
+        let rate_limit = count("rate_limit", RATE_LIMIT);
         let parameters =
-            [count("peers", 1), count("replication_factor", copies), count("write_quorum", copies), intake];
+            [count("peers", 1), count("replication_factor", copies), count("write_quorum", copies), rate_limit];
         let mut config = <StorageNode as Launch>::config(&Parameters(parameters.into()))?;
         config.swarm.upload_limit = self.upload_limit;
         config.table.ring.doubt = true;
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_write_is_on_as_many_disks_as_there_are_copies() {
+    fn the_write_quorum_equals_the_replication_factor() {
         let mut settings = Settings::new("folder", ([127, 0, 0, 1], 0).into());
         let config = settings.config().unwrap().table;
         assert_eq!((config.copies, config.write, config.read), (3, 3, 2));

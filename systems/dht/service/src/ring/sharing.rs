@@ -11,7 +11,7 @@ use rumormill_dht_protocol::storage_node::Request;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::node::ANSWER_WITHIN;
+use super::node::RESPONSE_TIMEOUT;
 use super::{Node, RingError, Writing};
 
 /// The download progress of a shared content.
@@ -50,9 +50,9 @@ pub(super) struct Shares(Mutex<State>);
 struct State {
     shared: BTreeMap<Id, Shared>,
     /// The contents that are no longer shared, whose late indications are ignored.
-    over: BTreeSet<Id>,
+    unshared: BTreeSet<Id>,
     /// Whether the swarm may have any blocks.
-    keeps: bool,
+    has_blocks: bool,
     stored: BTreeMap<Id, Vec<oneshot::Sender<()>>>,
     read: BTreeMap<Id, Vec<oneshot::Sender<Option<Vec<u8>>>>>,
 }
@@ -63,11 +63,11 @@ impl Shares {
     }
 
     /// Handles an indication of the swarm.
-    pub(super) fn hear(&self, indication: Indication) {
+    pub(super) fn handle_indication(&self, indication: Indication) {
         let mut state = self.state();
-        let (root, news) = match indication {
+        let (root, progress) = match indication {
             Indication::Stored { hash } => {
-                state.keeps = true;
+                state.has_blocks = true;
                 state.stored.remove(&hash).into_iter().flatten().for_each(|waiter| _ = waiter.send(()));
                 return;
             }
@@ -88,9 +88,9 @@ impl Shares {
             Indication::Misbehaved { peer, why } => return tracing::warn!(%peer, why, "a peer misbehaved"),
             _ => return,
         };
-        state.keeps = true;
-        if !state.over.contains(&root) {
-            state.shared.insert(root, news);
+        state.has_blocks = true;
+        if !state.unshared.contains(&root) {
+            state.shared.insert(root, progress);
         }
     }
 }
@@ -110,10 +110,10 @@ impl Node {
     pub async fn share(&self, root: Id) -> Result<Shared, RingError> {
         let shared = {
             let mut state = self.shares().state();
-            state.over.remove(&root);
+            state.unshared.remove(&root);
             *state.shared.entry(root).or_insert(Shared::new(root))
         };
-        self.tell(Request::Share { root }).await?;
+        self.send_request(Request::Share { root }).await?;
         Ok(shared)
     }
 
@@ -124,10 +124,10 @@ impl Node {
     pub async fn unshare(&self, root: Id) -> Result<(), RingError> {
         {
             let mut state = self.shares().state();
-            state.over.insert(root);
+            state.unshared.insert(root);
             state.shared.remove(&root);
         }
-        self.tell(Request::Unshare { root }).await
+        self.send_request(Request::Unshare { root }).await
     }
 
     /// Returns the progress of all shared contents.
@@ -137,26 +137,26 @@ impl Node {
     }
 
     /// Stores a block on this node's own disk.
-    pub(super) async fn keep_block(&self, block: Built) -> Result<(), RingError> {
-        let (told, stored) = oneshot::channel();
-        self.shares().state().stored.entry(block.hash).or_default().push(told);
-        self.tell(Request::Swarm(swarm::Request::Store(swarm::Bytes(block.bytes)))).await?;
-        let stored = timeout(ANSWER_WITHIN, stored).await.map_err(|_| RingError::Late(ANSWER_WITHIN))?;
+    pub(super) async fn store_local_block(&self, block: Built) -> Result<(), RingError> {
+        let (sender, stored) = oneshot::channel();
+        self.shares().state().stored.entry(block.hash).or_default().push(sender);
+        self.send_request(Request::Swarm(swarm::Request::Store(swarm::Bytes(block.bytes)))).await?;
+        let stored = timeout(RESPONSE_TIMEOUT, stored).await.map_err(|_| RingError::Late(RESPONSE_TIMEOUT))?;
         stored.map_err(|_| RingError::Stopped)
     }
 
     /// Reads a block of this node's local or shared content.
-    pub(super) async fn own_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
-        let (told, read) = oneshot::channel();
+    pub(super) async fn local_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
+        let (sender, read) = oneshot::channel();
         {
             let mut state = self.shares().state();
-            if !state.keeps {
+            if !state.has_blocks {
                 return Ok(None);
             }
-            state.read.entry(hash).or_default().push(told);
+            state.read.entry(hash).or_default().push(sender);
         }
-        self.tell(Request::Swarm(swarm::Request::Read { hash })).await?;
-        let read = timeout(ANSWER_WITHIN, read).await.map_err(|_| RingError::Late(ANSWER_WITHIN))?;
+        self.send_request(Request::Swarm(swarm::Request::Read { hash })).await?;
+        let read = timeout(RESPONSE_TIMEOUT, read).await.map_err(|_| RingError::Late(RESPONSE_TIMEOUT))?;
         Ok(read.map_err(|_| RingError::Stopped)?.map(Bytes::from))
     }
 }

@@ -63,7 +63,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_set(numbers: BTreeSet<u8>, count in 256..300_usize) {
+        fn a_bitfield_behaves_as_a_set(numbers: BTreeSet<u8>, count in 256..300_usize) {
             let mut bits = Bitfield::none(count);
             for &number in &numbers {
                 prop_assert!(!bits.has(number.into()) && bits.add(number.into()) && !bits.add(number.into()));
@@ -73,7 +73,7 @@ mod tests {
         }
 
         #[test]
-        fn a_bit_too_many_does_not_fit(count in 0..70_usize) {
+        fn a_bit_beyond_the_bound_is_invalid(count in 0..70_usize) {
             let mut bits = Bitfield::none(count + 1);
             bits.add(count as u32);
             prop_assert!(bits.fits(count + 1) && !bits.fits(count));

@@ -25,7 +25,7 @@ pub(super) fn block(cx: &Context<'_, Swarm>, hash: Id) -> Option<Vec<u8>> {
     cx.stored(&key(b'b', hash))
 }
 
-pub(super) fn keep_block(cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) {
+pub(super) fn write_block(cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) {
     cx.write(key(b'b', hash), Some(bytes));
 }
 
@@ -35,13 +35,13 @@ pub(super) fn is_complete(cx: &Context<'_, Swarm>, root: Id) -> bool {
 }
 
 /// Marks a content as complete. Its blocks must already have been written.
-pub(super) fn keep_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
+pub(super) fn mark_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, length: u64) {
     // Postcard fails only for types of unknown length.
     cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
 }
 
 /// Records a pending download with its holders; `None` removes the record.
-pub(super) fn keep_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<&[PeerId]>) {
+pub(super) fn set_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<&[PeerId]>) {
     cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_stdvec(holders).ok()));
 }
 

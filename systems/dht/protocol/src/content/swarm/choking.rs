@@ -22,7 +22,7 @@ pub(super) struct Choker {
 
 impl Exchange {
     /// Rechokes when the interval has elapsed (10 s by default), and rotates the optimistic unchoke (every 30 s).
-    pub(super) fn rotate(&mut self, cx: &mut Context<'_, Swarm>) {
+    pub(super) fn rechoke(&mut self, cx: &mut Context<'_, Swarm>) {
         if cx.now < self.slots.next_round {
             return;
         }
@@ -87,7 +87,7 @@ impl Exchange {
             && neighbor.served != serves
         {
             neighbor.served = serves;
-            self.tell(cx, peer, Vec::new());
+            self.send_status(cx, peer, Vec::new());
         }
     }
 }

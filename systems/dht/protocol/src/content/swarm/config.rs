@@ -6,7 +6,7 @@ use std::time::Duration;
 use rumormill_core::{ParameterError, Parameters, Seat};
 use serde::Serialize;
 
-use super::example::Example;
+use super::synthetic_file::Example;
 use rumormill_core::parameters::{count, declared_name, span};
 
 /// Configuration shared by all peers of a swarm. The defaults are those of Cohen 2003.

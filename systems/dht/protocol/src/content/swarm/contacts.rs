@@ -32,7 +32,7 @@ impl Contacts {
     }
 
     /// Schedules a delayed retry for a former neighbor that stopped responding or no longer has the content.
-    pub(super) fn put_off(&mut self, peer: PeerId, now: Instant) {
+    pub(super) fn back_off(&mut self, peer: PeerId, now: Instant) {
         self.add(peer, now);
         if let Some(contact) = self.0.get_mut(&peer) {
             let pause = contact.pause.max(RETRY_MAX / 4);
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_and_who_is_known_is_not_tried_earlier() {
+    fn backoff_doubles_and_adding_a_known_contact_does_not_reset_it() {
         let mut contacts = Contacts::default();
         contacts.add(PeerId(1), Instant::ZERO);
         let mut tried = Vec::new();

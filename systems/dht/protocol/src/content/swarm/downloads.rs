@@ -12,16 +12,16 @@ use crate::content::{Expected, Kind, Listing, Reader};
 use crate::ring::Id;
 
 /// Maximum number of a directory's contents that are downloaded concurrently.
-const AT_ONCE: usize = 16;
+const CONCURRENT_CONTENTS_MAX: usize = 16;
 
 /// Maximum number of contents in a directory, counted recursively.
 const CONTENTS_MAX: usize = 1 << 20;
 
 /// Polling interval while waiting for a write to become durable.
-pub(super) const SOON: Duration = Duration::from_millis(5);
+pub(super) const DURABILITY_POLL: Duration = Duration::from_millis(5);
 
 /// Interval between progress reports.
-const REPORT: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The downloads that the layer above waits for, by root.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -47,7 +47,7 @@ struct Bundle {
 
 impl Downloads {
     /// Adds a peer that has part of `content` to the holders of the enclosing downloads, as it may have the rest too.
-    pub(super) fn met(&mut self, content: Id, peer: PeerId) {
+    pub(super) fn add_holder_of(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {
                 bundle.holders.push(peer);
@@ -65,7 +65,7 @@ impl Swarm {
         bundle.holders.sort_unstable();
         bundle.holders.dedup();
         bundle.holders.truncate(super::HOLDERS_MAX);
-        block_store::keep_wanted(cx, root, Some(&bundle.holders));
+        block_store::set_wanted(cx, root, Some(&bundle.holders));
         if bundle.known.insert(root) {
             bundle.now.insert(root);
             self.begin(cx, root, &holders);
@@ -75,7 +75,7 @@ impl Swarm {
         }
         if !self.wanted.is_reporting {
             self.wanted.is_reporting = true;
-            cx.set_timer(REPORT, Timer::Report);
+            cx.set_timer(REPORT_INTERVAL, Timer::Report);
         }
     }
 
@@ -85,17 +85,17 @@ impl Swarm {
             if exchange.is_complete() {
                 cx.set_timer(Duration::ZERO, Timer::Settled { root });
             } else {
-                exchange.name(cx, holders.iter().copied());
+                exchange.add_contacts(cx, holders.iter().copied());
             }
             return;
         }
         let mut exchange = self.exchange(cx, root);
         let resumed = exchange.resume(cx);
         if !exchange.is_complete() {
-            exchange.name(cx, holders.iter().copied());
+            exchange.add_contacts(cx, holders.iter().copied());
         }
         self.exchanges.insert(root, exchange);
-        self.judge(cx, root, None, resumed);
+        self.handle_error(cx, root, None, resumed);
     }
 
     /// Creates an empty exchange with a fresh epoch.
@@ -105,27 +105,27 @@ impl Swarm {
     }
 
     /// Advances the downloads that wait for a completed content, once it is durable.
-    pub(super) fn settled(&mut self, cx: &mut Context<'_, Self>, content: Id) {
+    pub(super) fn on_content_complete(&mut self, cx: &mut Context<'_, Self>, content: Id) {
         let Some(&Stage::Complete { kind, length }) = self.exchanges.get(&content).map(|exchange| &exchange.stage)
         else {
             return;
         };
         if !block_store::is_complete(cx, content) {
             // The last writes are not readable until they are durable.
-            return cx.set_timer(SOON, Timer::Settled { root: content });
+            return cx.set_timer(DURABILITY_POLL, Timer::Settled { root: content });
         }
         self.end_example(cx, content);
         let waiting = self.wanted.roots.iter().filter(|(_, bundle)| bundle.now.contains(&content));
         let waiting: Vec<Id> = waiting.map(|(&root, _)| root).collect();
         for root in waiting {
-            if let Err(why) = self.unfold(cx, root, content, (kind, length)) {
-                self.judge(cx, root, None, Err(why));
+            if let Err(why) = self.advance_download(cx, root, content, (kind, length)) {
+                self.handle_error(cx, root, None, Err(why));
             }
         }
     }
 
     /// Accounts for a completed content, queues its entries if it is a directory, and starts the next contents.
-    fn unfold(
+    fn advance_download(
         &mut self,
         cx: &mut Context<'_, Self>,
         root: Id,
@@ -141,13 +141,13 @@ impl Swarm {
         if kind == Kind::Directory {
             bundle.list(cx, content, length)?;
         }
-        let next = bundle.ahead.len().saturating_sub(AT_ONCE.saturating_sub(bundle.now.len()));
+        let next = bundle.ahead.len().saturating_sub(CONCURRENT_CONTENTS_MAX.saturating_sub(bundle.now.len()));
         let next = bundle.ahead.split_off(next);
         bundle.now.extend(&next);
         if bundle.now.is_empty() {
             let (contents, length) = (bundle.known.len() as u32, bundle.here);
             self.wanted.roots.remove(&root);
-            block_store::keep_wanted(cx, root, None);
+            block_store::set_wanted(cx, root, None);
             cx.indicate(Indication::Complete { root, contents, length });
             return Ok(());
         }
@@ -162,7 +162,7 @@ impl Swarm {
     pub(super) fn report(&mut self, cx: &mut Context<'_, Self>) {
         self.wanted.is_reporting = !self.wanted.roots.is_empty();
         if self.wanted.is_reporting {
-            cx.set_timer(REPORT, Timer::Report);
+            cx.set_timer(REPORT_INTERVAL, Timer::Report);
         }
         for (&root, bundle) in &self.wanted.roots {
             let (mut here, mut length, mut from) = (bundle.here, bundle.length, 0);
@@ -182,7 +182,7 @@ impl Swarm {
     }
 
     /// Returns the roots of the downloads that include `content`.
-    pub(super) fn give_up(&mut self, content: Id) -> Vec<Id> {
+    pub(super) fn downloads_including(&mut self, content: Id) -> Vec<Id> {
         let waiting = self.wanted.roots.iter().filter(|(_, bundle)| bundle.known.contains(&content));
         waiting.map(|(&root, _)| root).collect()
     }
@@ -193,7 +193,7 @@ impl Swarm {
     }
 
     /// Removes a content recursively, except for the contents below `others`.
-    pub(super) fn forget_but(&mut self, cx: &mut Context<'_, Self>, root: Id, others: &[Id]) {
+    pub(super) fn forget_except(&mut self, cx: &mut Context<'_, Self>, root: Id, others: &[Id]) {
         let kept = self.within(cx, others);
         let mut gone = self.within(cx, &[root]);
         gone.retain(|content| !kept.contains(content));

@@ -26,8 +26,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Limits on one step of the disk scan: blocks read, and hashes looked up.
-const READ_AT_ONCE: usize = 128;
-const LOOKED_AT_ONCE: usize = 4_096;
+const SCAN_READS_MAX: usize = 128;
+const SCAN_LOOKUPS_MAX: usize = 4_096;
 
 /// Maximum number of neighbors in one exchange. Further peers are told that the content is unknown.
 const NEIGHBORS_MAX: usize = 64;
@@ -114,7 +114,7 @@ impl Exchange {
                 Ok(Some(found)) => self.find(cx, found),
                 // A corrupt stored block counts as missing.
                 Ok(None) => {}
-                Err(why) => _ = unless_content_is_impossible(why)?,
+                Err(why) => _ = ignore_corrupt_block(why)?,
             }
         }
         Ok(())
@@ -129,7 +129,7 @@ impl Exchange {
                 let mut missing = Missing::new(catalog, &mut cx.rng);
                 for neighbor in self.neighbors.values_mut() {
                     neighbor.asked.clear();
-                    if !missing.is_sound(&neighbor.held) {
+                    if !missing.is_valid(&neighbor.held) {
                         neighbor.held = Held::Nothing;
                     }
                     missing.add_holder(&neighbor.held, &mut cx.rng);
@@ -141,23 +141,23 @@ impl Exchange {
     }
 
     /// Performs one step of the scan for data blocks that are already on disk.
-    pub(super) fn look(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) -> Result<(), ExchangeError> {
+    pub(super) fn scan_disk(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) -> Result<(), ExchangeError> {
         let Stage::Blocks(missing) = &mut self.stage else { return Ok(()) };
         if epoch != self.epoch {
             return Ok(());
         }
         let mut read = 0;
-        for _ in 0..LOOKED_AT_ONCE {
-            if read == READ_AT_ONCE {
+        for _ in 0..SCAN_LOOKUPS_MAX {
+            if read == SCAN_READS_MAX {
                 break;
             }
-            let Some(hash) = missing.look() else { break };
+            let Some(hash) = missing.next_to_scan() else { break };
             if let Some(block) = block_store::block(cx, hash) {
                 read += 1;
-                missing.take(hash, &block).or_else(unless_content_is_impossible)?;
+                missing.take(hash, &block).or_else(ignore_corrupt_block)?;
             }
         }
-        if missing.is_looked_through() {
+        if missing.is_scan_complete() {
             self.begin(cx);
         } else {
             cx.set_timer(Duration::from_millis(1), Timer::Look { root: self.root, epoch });
@@ -177,7 +177,7 @@ impl Exchange {
         }
         self.announced = missing.here().count() as u32;
         self.news.clear();
-        self.greet_all(cx);
+        self.send_handshakes(cx);
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
             self.send_interest(cx, peer);
@@ -190,9 +190,9 @@ impl Exchange {
         self.stage = Stage::Complete { kind, length };
         self.news.clear();
         self.contacts.clear();
-        block_store::keep_complete(cx, self.root, kind, length);
+        block_store::mark_complete(cx, self.root, kind, length);
         cx.set_timer(Duration::ZERO, Timer::Settled { root: self.root });
-        self.greet_all(cx);
+        self.send_handshakes(cx);
         self.neighbors.retain(|_, neighbor| neighbor.held != Held::All);
         for neighbor in self.neighbors.values_mut() {
             neighbor.asked.clear();
@@ -200,39 +200,39 @@ impl Exchange {
     }
 
     /// Adds possible holders as contacts, and sends the handshakes that are due.
-    pub(super) fn name(&mut self, cx: &mut Context<'_, Swarm>, holders: impl IntoIterator<Item = PeerId>) {
+    pub(super) fn add_contacts(&mut self, cx: &mut Context<'_, Swarm>, holders: impl IntoIterator<Item = PeerId>) {
         for peer in holders {
             if peer != cx.me && !self.neighbors.contains_key(&peer) && !self.is_complete() {
                 self.contacts.add(peer, cx.now);
             }
         }
-        self.call(cx);
-        self.wake(cx);
+        self.contact_due_peers(cx);
+        self.schedule_tick(cx);
     }
 
     /// Announces this peer to the owners of the content's hash, which act as trackers.
     pub(super) fn meet(&mut self, cx: &mut Context<'_, Swarm>, at: Vec<PeerId>) {
         if !self.is_complete() {
-            return self.name(cx, at);
+            return self.add_contacts(cx, at);
         }
         let me = cx.me;
-        at.into_iter().filter(|&peer| peer != me).for_each(|peer| self.greet(cx, peer, false));
+        at.into_iter().filter(|&peer| peer != me).for_each(|peer| self.send_handshake(cx, peer, false));
     }
 
     /// Sends a handshake to each contact that is due.
-    fn call(&mut self, cx: &mut Context<'_, Swarm>) {
-        self.contacts.due(cx.now).into_iter().for_each(|peer| self.greet(cx, peer, true));
+    fn contact_due_peers(&mut self, cx: &mut Context<'_, Swarm>) {
+        self.contacts.due(cx.now).into_iter().for_each(|peer| self.send_handshake(cx, peer, true));
     }
 
     /// Sends a handshake. `asks` requests one in return.
-    fn greet(&self, cx: &mut Context<'_, Swarm>, to: PeerId, asks: bool) {
+    fn send_handshake(&self, cx: &mut Context<'_, Swarm>, to: PeerId, asks: bool) {
         let all: Vec<PeerId> = self.neighbors.keys().copied().filter(|&peer| peer != to).collect();
         let others = cx.rng.sample(&all, OTHERS_MAX).to_vec();
         cx.send(to, Message::Hello { root: self.root, held: self.held(), asks, others });
     }
 
-    fn greet_all(&self, cx: &mut Context<'_, Swarm>) {
-        self.neighbors.keys().for_each(|&peer| self.greet(cx, peer, false));
+    fn send_handshakes(&self, cx: &mut Context<'_, Swarm>) {
+        self.neighbors.keys().for_each(|&peer| self.send_handshake(cx, peer, false));
     }
 
     pub(super) fn handle_hello(
@@ -243,16 +243,16 @@ impl Exchange {
         asks: bool,
         others: Vec<PeerId>,
     ) -> Result<(), ExchangeError> {
-        if matches!(&self.stage, Stage::Blocks(missing) if !missing.is_sound(&held)) {
+        if matches!(&self.stage, Stage::Blocks(missing) if !missing.is_valid(&held)) {
             return Err(ExchangeError::Liar("it announces blocks that do not exist"));
         }
         if asks {
-            self.greet(cx, from, false);
+            self.send_handshake(cx, from, false);
         }
         self.contacts.remove(from);
         if self.is_complete() && held == Held::All {
             // Two seeds have nothing to exchange.
-            self.lose(cx, from);
+            self.remove_neighbor(cx, from);
             return Ok(());
         }
         if self.neighbors.len() >= NEIGHBORS_MAX && !self.neighbors.contains_key(&from) {
@@ -269,7 +269,7 @@ impl Exchange {
         }
         self.send_interest(cx, from);
         self.ask(cx, from);
-        self.name(cx, others.into_iter().take(OTHERS_MAX));
+        self.add_contacts(cx, others.into_iter().take(OTHERS_MAX));
         Ok(())
     }
 
@@ -282,7 +282,7 @@ impl Exchange {
         news: &[u32],
     ) -> Result<(), ExchangeError> {
         let Some(neighbor) = self.neighbors.get_mut(&from) else {
-            self.greet(cx, from, true);
+            self.send_handshake(cx, from, true);
             return Ok(());
         };
         neighbor.heard = cx.now;
@@ -303,15 +303,15 @@ impl Exchange {
         }
         if misses {
             // A status message was lost, so request the whole bitfield.
-            self.greet(cx, from, true);
+            self.send_handshake(cx, from, true);
         }
         if stops {
-            self.take_back(cx, from);
+            self.cancel_requests(cx, from);
         }
         self.send_interest(cx, from);
         self.fill_slots(cx);
         self.ask(cx, from);
-        self.wake(cx);
+        self.schedule_tick(cx);
         Ok(())
     }
 
@@ -327,12 +327,12 @@ impl Exchange {
     /// Tells a neighbor whether this peer is interested, if that has changed.
     fn send_interest(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId) {
         if self.neighbors.get(&to).is_some_and(|neighbor| neighbor.told_wants != self.is_interested(neighbor)) {
-            self.tell(cx, to, Vec::new());
+            self.send_status(cx, to, Vec::new());
         }
     }
 
     /// Sends a neighbor the choke and interest flags, and announces the blocks `news`.
-    pub(super) fn tell(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
+    pub(super) fn send_status(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
         let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
         (neighbor.told, neighbor.told_wants) = (cx.now, wants);
@@ -341,8 +341,8 @@ impl Exchange {
     }
 
     /// Removes a neighbor without scheduling a retry.
-    pub(super) fn lose(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
-        self.take_back(cx, peer);
+    pub(super) fn remove_neighbor(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
+        self.cancel_requests(cx, peer);
         let Some(neighbor) = self.neighbors.remove(&peer) else { return };
         if let Stage::Blocks(missing) = &mut self.stage {
             missing.remove_holder(&neighbor.held, &mut cx.rng);
@@ -351,15 +351,15 @@ impl Exchange {
     }
 
     /// A peer is gone, or has nothing of this content. A neighbor is tried again later; any other keeps its backoff.
-    pub(super) fn miss(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
+    pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
-            self.contacts.put_off(peer, cx.now);
+            self.contacts.back_off(peer, cx.now);
         }
-        self.lose(cx, peer);
+        self.remove_neighbor(cx, peer);
     }
 
     /// Schedules the next tick, unless one is pending or the exchange is idle.
-    pub(super) fn wake(&mut self, cx: &mut Context<'_, Swarm>) {
+    pub(super) fn schedule_tick(&mut self, cx: &mut Context<'_, Swarm>) {
         if !(self.ticking || self.is_complete() && self.neighbors.is_empty()) {
             self.ticking = true;
             cx.set_timer(TICK, Timer::Tick { root: self.root, epoch: self.epoch });
@@ -374,24 +374,24 @@ impl Exchange {
         self.ticking = false;
         let silent = |neighbor: &Neighbor| cx.now.since(neighbor.heard) > IDLE_TIMEOUT;
         let gone: Vec<PeerId> = self.neighbors.iter().filter(|(_, it)| silent(it)).map(|(&peer, _)| peer).collect();
-        gone.into_iter().for_each(|peer| self.miss(cx, peer));
-        self.call(cx);
-        self.rotate(cx);
+        gone.into_iter().for_each(|peer| self.retry_later(cx, peer));
+        self.contact_due_peers(cx);
+        self.rechoke(cx);
         let news = std::mem::take(&mut self.news);
         self.announced += news.len() as u32;
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
-            self.take_late(cx, peer);
+            self.expire_requests(cx, peer);
             self.ask(cx, peer);
             let neighbor = &self.neighbors[&peer];
             let news = if neighbor.held == Held::All { Vec::new() } else { news.clone() };
             let is_due =
                 cx.now.since(neighbor.told) >= KEEP_ALIVE || neighbor.told_wants != self.is_interested(neighbor);
             if is_due || !news.is_empty() {
-                self.tell(cx, peer, news);
+                self.send_status(cx, peer, news);
             }
         }
-        self.wake(cx);
+        self.schedule_tick(cx);
     }
 
     /// Returns the estimated bytes stored, the total bytes if known, and the number of peers with outstanding requests.
@@ -410,7 +410,7 @@ impl Exchange {
 }
 
 /// Treats a stored block with the wrong hash as missing. Any other rejection means that the content is invalid.
-fn unless_content_is_impossible(why: Refused) -> Result<Option<u32>, ExchangeError> {
+fn ignore_corrupt_block(why: Refused) -> Result<Option<u32>, ExchangeError> {
     if why == Refused::Hash { Ok(None) } else { Err(ExchangeError::Impossible(NO_CONTENT)) }
 }
 

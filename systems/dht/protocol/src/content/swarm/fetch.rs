@@ -9,7 +9,7 @@ use crate::ring::Id;
 
 /// Maximum number of outstanding branch requests to one peer. Branches are served even to choked peers, which cannot
 /// take part without them.
-pub(super) const BRANCHES_AT_ONCE: usize = 4;
+pub(super) const BRANCH_REQUESTS_MAX: usize = 4;
 
 impl Exchange {
     /// Requests blocks from a neighbor until its request window is full.
@@ -17,10 +17,10 @@ impl Exchange {
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
         let mut blocks = Vec::new();
         loop {
-            let on_their_way = neighbor.asked.len();
+            let in_flight = neighbor.asked.len();
             let next = match &mut self.stage {
-                Stage::Index(index) if neighbor.has_branches() && on_their_way < BRANCHES_AT_ONCE => index.ask(),
-                Stage::Blocks(missing) if neighbor.serves && on_their_way < neighbor.window.blocks() => {
+                Stage::Index(index) if neighbor.has_branches() && in_flight < BRANCH_REQUESTS_MAX => index.ask(),
+                Stage::Blocks(missing) if neighbor.serves && in_flight < neighbor.window.blocks() => {
                     missing.ask(&neighbor.held, |hash| neighbor.is_asked(hash))
                 }
                 _ => None,
@@ -47,7 +47,7 @@ impl Exchange {
         }
         let taken = self.take(cx, hash, bytes);
         if matches!(taken, Err(ExchangeError::Liar(_))) {
-            self.give_back(cx, hash);
+            self.cancel_request(cx, hash);
         }
         taken?;
         self.ask(cx, from);
@@ -63,21 +63,21 @@ impl Exchange {
         match &mut self.stage {
             Stage::Index(index) => {
                 if let Some(found) = index.take(hash, &bytes).map_err(refused)? {
-                    block_store::keep_block(cx, hash, bytes);
+                    block_store::write_block(cx, hash, bytes);
                     self.find(cx, found);
                     self.resume(cx)?;
                 }
             }
             Stage::Blocks(missing) => {
-                let is_believed = cx.config.flaw == Some(InjectedBug::TrustsBlocks);
-                let taken = if is_believed { Ok(missing.believe(hash)) } else { missing.take(hash, &bytes) };
+                let skips_verification = cx.config.flaw == Some(InjectedBug::TrustsBlocks);
+                let taken = if skips_verification { Ok(missing.mark_stored(hash)) } else { missing.take(hash, &bytes) };
                 if let Some(number) = taken.map_err(refused)? {
-                    block_store::keep_block(cx, hash, bytes);
+                    block_store::write_block(cx, hash, bytes);
                     for neighbor in self.neighbors.values_mut().filter(|neighbor| neighbor.held.has(number)) {
                         neighbor.useful = neighbor.useful.saturating_sub(1);
                     }
                     self.news.push(number);
-                    if missing.left() == 0 && missing.is_looked_through() {
+                    if missing.left() == 0 && missing.is_scan_complete() {
                         let (kind, length) = (missing.catalog().kind(), missing.catalog().length());
                         self.finish(cx, kind, length);
                     }
@@ -89,21 +89,21 @@ impl Exchange {
     }
 
     /// Cancels all outstanding requests to a neighbor, so that the blocks can be requested from others.
-    pub(super) fn take_back(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
+    pub(super) fn cancel_requests(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
         let asked = self.neighbors.get_mut(&from).map(|neighbor| std::mem::take(&mut neighbor.asked));
-        asked.into_iter().flatten().for_each(|asked| self.give_back(cx, asked.hash));
+        asked.into_iter().flatten().for_each(|asked| self.cancel_request(cx, asked.hash));
     }
 
     /// Cancels the requests to a neighbor that have timed out.
-    pub(super) fn take_late(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
-        let late = self.neighbors.get_mut(&from).map(|neighbor| neighbor.take_late(cx.now));
-        late.into_iter().flatten().for_each(|hash| self.give_back(cx, hash));
+    pub(super) fn expire_requests(&mut self, cx: &mut Context<'_, Swarm>, from: PeerId) {
+        let late = self.neighbors.get_mut(&from).map(|neighbor| neighbor.expire_requests(cx.now));
+        late.into_iter().flatten().for_each(|hash| self.cancel_request(cx, hash));
     }
 
-    fn give_back(&mut self, cx: &mut Context<'_, Swarm>, hash: Id) {
+    fn cancel_request(&mut self, cx: &mut Context<'_, Swarm>, hash: Id) {
         match &mut self.stage {
-            Stage::Index(index) => index.give_back(hash),
-            Stage::Blocks(missing) => missing.give_back(hash, &mut cx.rng),
+            Stage::Index(index) => index.cancel_request(hash),
+            Stage::Blocks(missing) => missing.cancel_request(hash, &mut cx.rng),
             Stage::Complete { .. } => {}
         }
     }

@@ -70,7 +70,7 @@ impl Index {
     }
 
     /// Marks a branch as not requested.
-    pub(super) fn give_back(&mut self, hash: Id) {
+    pub(super) fn cancel_request(&mut self, hash: Id) {
         if let Some((_, asked)) = self.ahead.get_mut(&hash) {
             *asked = false;
         }

@@ -13,7 +13,7 @@ use crate::content::Refused;
 use crate::ring::Id;
 
 /// In endgame mode, the number of peers from which an outstanding block is requested.
-const COPIES: u8 = 2;
+const ENDGAME_REQUESTS: u8 = 2;
 
 /// The block-level state of a download.
 #[derive(Clone, Debug, Serialize)]
@@ -37,18 +37,18 @@ impl Missing {
     }
 
     /// Returns the next block to look up on disk. Each is returned once, before any block is requested.
-    pub(super) fn look(&mut self) -> Option<Id> {
-        let next = (!self.is_looked_through()).then(|| self.catalog.hash(self.looked_at))?;
+    pub(super) fn next_to_scan(&mut self) -> Option<Id> {
+        let next = (!self.is_scan_complete()).then(|| self.catalog.hash(self.looked_at))?;
         self.looked_at += 1;
         Some(next)
     }
 
-    pub(super) const fn is_looked_through(&self) -> bool {
+    pub(super) const fn is_scan_complete(&self) -> bool {
         self.looked_at as usize == self.catalog.count()
     }
 
     /// Returns whether `held` is valid for this content's number of blocks.
-    pub(super) fn is_sound(&self, held: &Held) -> bool {
+    pub(super) fn is_valid(&self, held: &Held) -> bool {
         !matches!(held, Held::Some(bits) if !bits.fits(self.catalog.count()))
     }
 
@@ -96,14 +96,15 @@ impl Missing {
 
     /// Selects a block to request from a neighbor that has `held`. `is_asked` identifies its outstanding requests.
     pub(super) fn ask(&mut self, held: &Held, is_asked: impl Fn(Id) -> bool) -> Option<Id> {
-        if !self.is_looked_through() {
+        if !self.is_scan_complete() {
             return None;
         }
         let number = self.picker.pick(|number| held.has(number)).or_else(|| {
             // Endgame mode (Cohen 2003, section 2.4.4): the last blocks should not wait for the slowest peer.
             let is_end = self.picker.left() == 0;
-            let may_help =
-                |number: u32, copies: u8| copies < COPIES && held.has(number) && !is_asked(self.catalog.hash(number));
+            let may_help = |number: u32, copies: u8| {
+                copies < ENDGAME_REQUESTS && held.has(number) && !is_asked(self.catalog.hash(number))
+            };
             let mut flying = self.flying.iter().map(|(&number, &copies)| (number, copies));
             flying.find(|&(number, copies)| is_end && may_help(number, copies)).map(|(number, _)| number)
         })?;
@@ -113,7 +114,7 @@ impl Missing {
     }
 
     /// Cancels one outstanding request for a block.
-    pub(super) fn give_back(&mut self, hash: Id, rng: &mut Rng) {
+    pub(super) fn cancel_request(&mut self, hash: Id, rng: &mut Rng) {
         let Some(number) = self.catalog.number(hash) else { return };
         let Some(copies) = self.flying.get_mut(&number) else { return };
         *copies -= 1;
@@ -132,11 +133,11 @@ impl Missing {
             Some(number) if !self.here.has(number) => self.catalog.check(number, bytes)?,
             _ => return Ok(None),
         }
-        Ok(self.believe(hash))
+        Ok(self.mark_stored(hash))
     }
 
     /// Marks a block as stored without verifying it. Returns its number if it was missing.
-    pub(super) fn believe(&mut self, hash: Id) -> Option<u32> {
+    pub(super) fn mark_stored(&mut self, hash: Id) -> Option<u32> {
         let number = self.catalog.number(hash).filter(|&number| !self.here.has(number))?;
         self.flying.remove(&number);
         self.picker.take(number);

@@ -22,7 +22,6 @@ mod choking;
 mod config;
 mod contacts;
 mod downloads;
-mod example;
 mod exchange;
 mod fetch;
 mod index;
@@ -34,6 +33,7 @@ mod rarest_first;
 mod rendezvous;
 mod request;
 mod request_window;
+mod synthetic_file;
 #[cfg(test)]
 mod tests;
 mod upload;
@@ -80,7 +80,7 @@ pub struct Swarm {
     meetings: rendezvous::Rendezvous,
     banned: BTreeSet<PeerId>,
     epochs: u64,
-    example: example::Outcome,
+    example: synthetic_file::Outcome,
 }
 
 /// The swarm's timers.
@@ -148,17 +148,23 @@ impl Swarm {
     }
 
     /// Handles an exchange's error: bans the peer at fault, or else abandons the content.
-    fn judge(&mut self, cx: &mut Context<'_, Self>, root: Id, from: Option<PeerId>, result: Result<(), ExchangeError>) {
+    fn handle_error(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        root: Id,
+        from: Option<PeerId>,
+        result: Result<(), ExchangeError>,
+    ) {
         match (result, from) {
             (Err(ExchangeError::Liar(why)), Some(peer)) => {
                 if self.banned.len() < BANNED_MAX {
                     self.banned.insert(peer);
                 }
-                self.exchanges.values_mut().for_each(|exchange| exchange.lose(cx, peer));
+                self.exchanges.values_mut().for_each(|exchange| exchange.remove_neighbor(cx, peer));
                 cx.indicate(Indication::Misbehaved { peer, why });
             }
             (Err(ExchangeError::Liar(why) | ExchangeError::Impossible(why)), _) => {
-                for root in self.give_up(root) {
+                for root in self.downloads_including(root) {
                     cx.indicate(Indication::Impossible { root, why });
                     self.forget(cx, root);
                 }
@@ -201,7 +207,7 @@ impl Protocol for Swarm {
         let root = message.root();
         let Some(exchange) = self.exchanges.get_mut(&root) else {
             let others = match message {
-                Message::Hello { .. } => self.meetings.greet(root, from, cx.now, &mut cx.rng),
+                Message::Hello { .. } => self.meetings.announce(root, from, cx.now, &mut cx.rng),
                 _ => Vec::new(),
             };
             if matches!(message, Message::Hello { asks: true, .. } | Message::Status { .. } | Message::Ask { .. }) {
@@ -210,7 +216,7 @@ impl Protocol for Swarm {
             return;
         };
         if matches!(&message, Message::Hello { held, .. } if *held != Held::Nothing) {
-            self.wanted.met(root, from);
+            self.wanted.add_holder_of(root, from);
         }
         let heard = match message {
             Message::Hello { held, asks, others, .. } => exchange.handle_hello(cx, from, held, asks, others),
@@ -219,17 +225,17 @@ impl Protocol for Swarm {
             }
             Message::Block { hash, bytes, .. } => exchange.handle_block(cx, from, hash, bytes.0),
             Message::Ask { blocks, .. } => {
-                self.upload.order(from, root, &blocks, exchange.grants(from));
-                self.upload.go_on(cx, &mut self.exchanges);
+                self.upload.enqueue(from, root, &blocks, exchange.request_limit(from));
+                self.upload.flush(cx, &mut self.exchanges);
                 Ok(())
             }
             Message::Unknown { others, .. } => {
-                exchange.miss(cx, from);
-                exchange.name(cx, others.into_iter().take(OTHERS_MAX));
+                exchange.retry_later(cx, from);
+                exchange.add_contacts(cx, others.into_iter().take(OTHERS_MAX));
                 Ok(())
             }
         };
-        self.judge(cx, root, Some(from), heard);
+        self.handle_error(cx, root, Some(from), heard);
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
@@ -240,13 +246,13 @@ impl Protocol for Swarm {
                 }
             }
             Timer::Look { root, epoch } => {
-                let looked = self.exchanges.get_mut(&root).map_or(Ok(()), |exchange| exchange.look(cx, epoch));
-                self.judge(cx, root, None, looked);
+                let looked = self.exchanges.get_mut(&root).map_or(Ok(()), |exchange| exchange.scan_disk(cx, epoch));
+                self.handle_error(cx, root, None, looked);
             }
-            Timer::Settled { root } => self.settled(cx, root),
+            Timer::Settled { root } => self.on_content_complete(cx, root),
             Timer::Upload => {
-                self.upload.woke();
-                self.upload.go_on(cx, &mut self.exchanges);
+                self.upload.on_timer();
+                self.upload.flush(cx, &mut self.exchanges);
             }
             Timer::Report => self.report(cx),
             Timer::Made => self.share_example(cx),
@@ -258,7 +264,7 @@ impl Protocol for Swarm {
             Request::Store(Bytes(block)) => {
                 let hash = Id::of(&block);
                 if block.len() <= BLOCK_MAX {
-                    block_store::keep_block(cx, hash, block);
+                    block_store::write_block(cx, hash, block);
                     cx.indicate(Indication::Stored { hash });
                 }
             }
@@ -272,13 +278,13 @@ impl Protocol for Swarm {
                     exchange.meet(cx, at);
                 }
             }
-            Request::Drop { root, keep } => self.forget_but(cx, root, &keep),
+            Request::Drop { root, keep } => self.forget_except(cx, root, &keep),
         }
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         if link == Link::Down {
-            self.exchanges.values_mut().for_each(|exchange| exchange.miss(cx, peer));
+            self.exchanges.values_mut().for_each(|exchange| exchange.retry_later(cx, peer));
         }
     }
 }

@@ -103,9 +103,9 @@ impl Neighbor {
     }
 
     /// Removes and returns the requests that have timed out.
-    pub(super) fn take_late(&mut self, now: Instant) -> Vec<Id> {
-        let patience = self.window.timeout();
-        let late = self.asked.extract_if(.., |asked| now.since(asked.at) > patience);
+    pub(super) fn expire_requests(&mut self, now: Instant) -> Vec<Id> {
+        let timeout = self.window.timeout();
+        let late = self.asked.extract_if(.., |asked| now.since(asked.at) > timeout);
         let late: Vec<Asked> = late.collect();
         late.iter().for_each(|asked| self.window.lost(asked.at, now));
         late.into_iter().map(|asked| asked.hash).collect()

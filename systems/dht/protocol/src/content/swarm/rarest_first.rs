@@ -67,7 +67,7 @@ impl Picker {
         if self.class(block) == TAKEN {
             let to = self.rarity(block);
             self.shift(block, TAKEN, to);
-            self.stir(block, to, rng);
+            self.shuffle_within_class(block, to, rng);
         }
     }
 
@@ -83,7 +83,7 @@ impl Picker {
         let to = self.rarity(block);
         if from != TAKEN && from != to {
             self.shift(block, from, to);
-            self.stir(block, to, rng);
+            self.shuffle_within_class(block, to, rng);
         }
     }
 
@@ -100,7 +100,7 @@ impl Picker {
     }
 
     /// Moves a block to a random position in its class. Otherwise all peers would request the block announced last.
-    fn stir(&mut self, block: u32, class: usize, rng: &mut Rng) {
+    fn shuffle_within_class(&mut self, block: u32, class: usize, rng: &mut Rng) {
         let start = class.checked_sub(1).map_or(0, |before| self.ends[before]);
         self.swap(block, start + rng.below(u64::from(self.ends[class] - start)) as u32);
     }
@@ -121,7 +121,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_order_is_always_that_of_rarity(steps in prop::collection::vec((0..4_u8, 0..12_u32), 0..300), seed: u64) {
+        fn blocks_are_picked_rarest_first(steps in prop::collection::vec((0..4_u8, 0..12_u32), 0..300), seed: u64) {
             let mut rng = Rng::new(seed);
             let mut picker = Picker::new(12, &mut rng);
             let (mut holders, mut taken) = ([0_u16; 12], [false; 12]);
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn equally_rare_blocks_come_in_any_order() {
+    fn equally_rare_blocks_are_picked_at_random() {
         let first = |seed| {
             let mut rng = Rng::new(seed);
             let mut picker = Picker::new(100, &mut rng);

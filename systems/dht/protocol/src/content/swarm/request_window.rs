@@ -10,11 +10,11 @@ use rumormill_core::Instant;
 use serde::Serialize;
 
 /// Maximum number of outstanding block requests to one peer.
-pub(super) const BLOCKS_AT_ONCE: usize = 64;
+pub(super) const WINDOW_MAX: usize = 64;
 
 /// The bounds of the window.
-const LEAST: f64 = 2.0;
-const MOST: f64 = BLOCKS_AT_ONCE as f64;
+const LOWER_BOUND: f64 = 2.0;
+const UPPER_BOUND: f64 = WINDOW_MAX as f64;
 
 /// The target queuing delay.
 const TARGET: Duration = Duration::from_millis(200);
@@ -38,7 +38,13 @@ pub(super) struct Window {
 impl Default for Window {
     fn default() -> Self {
         let spread = Duration::from_millis(500);
-        Self { blocks: 2.0 * LEAST, best: Duration::MAX, usual: Duration::ZERO, spread, shrunk_until: Instant::ZERO }
+        Self {
+            blocks: 2.0 * LOWER_BOUND,
+            best: Duration::MAX,
+            usual: Duration::ZERO,
+            spread,
+            shrunk_until: Instant::ZERO,
+        }
     }
 }
 
@@ -57,14 +63,14 @@ impl Window {
         self.spread = (self.spread * 3 + self.usual.abs_diff(after)) / 4;
         self.usual = (self.usual * 7 + after) / 8;
         let waited = (after - self.best).as_secs_f64() / TARGET.as_secs_f64();
-        self.blocks = (self.blocks + (1.0 - waited).max(-1.0) / self.blocks).clamp(LEAST, MOST);
+        self.blocks = (self.blocks + (1.0 - waited).max(-1.0) / self.blocks).clamp(LOWER_BOUND, UPPER_BOUND);
     }
 
     /// Halves the window after the loss of a request sent at `asked`.
     pub(super) fn lost(&mut self, asked: Instant, now: Instant) {
         // Requests that were in flight together count as one loss.
         if asked >= self.shrunk_until {
-            self.blocks = (self.blocks / 2.0).max(LEAST);
+            self.blocks = (self.blocks / 2.0).max(LOWER_BOUND);
             self.shrunk_until = now;
         }
     }
@@ -78,28 +84,28 @@ impl Window {
 mod tests {
     use super::*;
 
-    /// Returns the steady-state window on a link with the round-trip time `way` and the transmission time `each`.
-    fn settles(way: Duration, each: Duration) -> usize {
+    /// Returns the steady-state window on a link with the round-trip time `round_trip` and the transmission time `each`.
+    fn steady_window(round_trip: Duration, each: Duration) -> usize {
         let mut window = Window::default();
         for arrived in 1..2_000 {
             // The first blocks find the queue empty.
             let queued = each * arrived.min(window.blocks() as u32);
-            window.arrived(queued.max(way + each));
+            window.arrived(queued.max(round_trip + each));
         }
         window.blocks()
     }
 
     #[test]
-    fn it_fills_a_long_line_and_leaves_a_slow_one_free() {
+    fn the_window_fills_a_high_latency_link_and_stays_small_on_a_slow_one() {
         let ms = Duration::from_millis;
-        assert_eq!(settles(ms(20), ms(300)), LEAST as usize);
+        assert_eq!(steady_window(ms(20), ms(300)), LOWER_BOUND as usize);
         // Ten blocks fill the 100 ms round trip, and twenty more may queue.
-        assert!((25..=32).contains(&settles(ms(100), ms(10))), "{}", settles(ms(100), ms(10)));
-        assert!(settles(ms(1), Duration::from_micros(30)) >= BLOCKS_AT_ONCE - 1);
+        assert!((25..=32).contains(&steady_window(ms(100), ms(10))), "{}", steady_window(ms(100), ms(10)));
+        assert!(steady_window(ms(1), Duration::from_micros(30)) >= WINDOW_MAX - 1);
     }
 
     #[test]
-    fn losses_at_one_time_count_once() {
+    fn simultaneous_losses_shrink_the_window_once() {
         let mut window = Window { blocks: 40.0, ..Window::default() };
         let at = |seconds: u64| Instant::ZERO + Duration::from_secs(seconds);
         (0..5).for_each(|_| window.lost(at(1), at(3)));

@@ -139,7 +139,7 @@ fn fetch(root: Id, holders: &[u64]) -> Request {
 const LONG: Duration = Duration::from_secs(60);
 
 #[test]
-fn a_directory_comes_with_all_that_is_in_it() {
+fn a_directory_is_downloaded_recursively() {
     let files = [Vec::new(), b"x".to_vec(), bytes(200_000, 1), vec![7; 100_000], b"x".to_vec()];
     let mut blocks = Vec::new();
     let mut entry = |name: &str, kind: EntryKind, bytes: &[u8]| {
@@ -173,7 +173,7 @@ fn a_directory_comes_with_all_that_is_in_it() {
 }
 
 #[test]
-fn after_a_restart_only_the_rest_is_got() {
+fn a_download_resumes_after_a_restart() {
     let (root, blocks) = built(Kind::File, &bytes(3_000_000, 2));
     let total = blocks.len();
     let config = Config { upload_limit: NonZeroU64::new(1_000_000), ..Config::default() };
@@ -193,7 +193,7 @@ fn after_a_restart_only_the_rest_is_got() {
 }
 
 #[test]
-fn who_sends_something_else_is_reported_and_not_asked_again() {
+fn a_peer_that_sends_corrupt_blocks_is_reported_and_banned() {
     let (root, blocks) = built(Kind::File, &bytes(300_000, 3));
     let mut net = Net::new(3, &Config::default());
     net.share(1, root, blocks.clone());
@@ -211,7 +211,7 @@ fn who_sends_something_else_is_reported_and_not_asked_again() {
 }
 
 #[test]
-fn what_two_contents_share_stays_when_one_is_dropped() {
+fn dropping_a_content_keeps_the_blocks_that_another_shares() {
     let one = bytes(100_000, 4);
     let other = [&one[..65_536], b"another end"].concat();
     let ((one, first), (other, second)) = (built(Kind::File, &one), built(Kind::File, &other));
@@ -226,7 +226,7 @@ fn what_two_contents_share_stays_when_one_is_dropped() {
 }
 
 #[test]
-fn a_root_that_no_content_has_is_given_up() {
+fn the_download_of_an_invalid_root_is_abandoned() {
     // The branch declares full children, but the child is shorter.
     let (leaf, mut blocks) = built(Kind::File, b"short");
     let length = 2 * crate::content::DATA_MAX as u64;
@@ -246,7 +246,7 @@ fn a_root_that_no_content_has_is_given_up() {
 }
 
 #[test]
-fn nobody_sends_faster_than_it_may() {
+fn uploads_respect_the_rate_limit() {
     let (root, blocks) = built(Kind::File, &bytes(2_000_000, 5));
     let config = Config { upload_limit: NonZeroU64::new(100_000), ..Config::default() };
     let mut net = Net::new(2, &config);

@@ -7,9 +7,9 @@ use rumormill_core::{Context, Instant, PeerId};
 use serde::Serialize;
 
 use super::exchange::Exchange;
-use super::fetch::BRANCHES_AT_ONCE;
+use super::fetch::BRANCH_REQUESTS_MAX;
 use super::message::{Bytes, Message};
-use super::request_window::BLOCKS_AT_ONCE;
+use super::request_window::WINDOW_MAX;
 use super::{Behavior, Swarm, Timer, block_store};
 use crate::content::is_branch;
 use crate::ring::Id;
@@ -37,17 +37,17 @@ struct BlockRequest {
 
 impl Upload {
     /// Queues at most `most` of the blocks that a peer requested.
-    pub(super) fn order(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
+    pub(super) fn enqueue(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
         let room = (BLOCK_REQUESTS_MAX - self.orders.len()).min(most);
         self.orders.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
     }
 
-    pub(super) const fn woke(&mut self) {
+    pub(super) const fn on_timer(&mut self) {
         self.is_waiting = false;
     }
 
     /// Sends the queued blocks that the upload limit permits, and sets a timer for the rest.
-    pub(super) fn go_on(&mut self, cx: &mut Context<'_, Swarm>, exchanges: &mut BTreeMap<Id, Exchange>) {
+    pub(super) fn flush(&mut self, cx: &mut Context<'_, Swarm>, exchanges: &mut BTreeMap<Id, Exchange>) {
         while self.next <= cx.now
             && let Some(BlockRequest { to, root, hash }) = self.orders.pop_front()
         {
@@ -65,9 +65,9 @@ impl Upload {
 
 impl Exchange {
     /// Returns how many blocks a peer may request in one message.
-    pub(super) fn grants(&self, to: PeerId) -> usize {
+    pub(super) fn request_limit(&self, to: PeerId) -> usize {
         let is_served = self.neighbors.get(&to).is_some_and(|neighbor| neighbor.served);
-        if is_served { BLOCKS_AT_ONCE } else { BRANCHES_AT_ONCE }
+        if is_served { WINDOW_MAX } else { BRANCH_REQUESTS_MAX }
     }
 
     /// Sends a block if the peer is unchoked, or if the block is the root or a branch. Returns the bytes sent.
@@ -78,7 +78,7 @@ impl Exchange {
         };
         let served = self.neighbors.get(&to).is_some_and(|neighbor| neighbor.served);
         if !served && hash != self.root && !is_branch(&bytes) {
-            self.tell(cx, to, Vec::new());
+            self.send_status(cx, to, Vec::new());
             return 0;
         }
         if self.conduct == Behavior::Lying

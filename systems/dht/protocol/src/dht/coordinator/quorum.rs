@@ -9,7 +9,7 @@ use super::{Call, Operation, Outcome, Stage};
 use crate::dht::message::{IS_NEW, OVER_QUOTA, ReplicaState, Route};
 use crate::dht::preference_list::{Nodes, view};
 use crate::dht::range_digest::fingerprint;
-use crate::dht::signed::{Signed, may_lie};
+use crate::dht::signed::{Signed, is_valid_under};
 use crate::dht::version_vector::{CallId, Write};
 use crate::dht::{Config, Content, Dht, Failure, Indication, InjectedBug, Message, Timer, VersionVector, Versions};
 use crate::ring::{Id, Node};
@@ -26,7 +26,7 @@ impl Dht {
         if let (Stage::Writing, Some(full)) = (stage, call.nodes.iter().take(cx.config.copies).position(is_full)) {
             call.nodes.swap(0, full);
         }
-        self.go_on(cx, ticket);
+        self.contact_more_nodes(cx, ticket);
     }
 
     /// Sets the timer after which unresponsive replicas are skipped.
@@ -37,7 +37,7 @@ impl Dht {
     }
 
     /// Contacts as many further nodes as the quorum still needs, disregarding the outstanding requests.
-    fn go_on(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+    fn contact_more_nodes(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         self.wait(cx, ticket);
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let needed = call.needed(cx.config);
@@ -65,7 +65,7 @@ impl Dht {
         let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
         call.asked += next.len();
         for peer in next {
-            self.tell(cx, peer, Message::Read { ticket, key, view: view.take() });
+            self.send_or_handle(cx, peer, Message::Read { ticket, key, view: view.take() });
         }
     }
 
@@ -83,7 +83,7 @@ impl Dht {
                 let to: SmallVec<[PeerId; 4]> = call.next().take(count).collect();
                 call.asked += to.len();
                 for peer in to {
-                    self.tell(cx, peer, Message::Keep { call: (cx.me, ticket), key, copy: copy.clone() });
+                    self.send_or_handle(cx, peer, Message::Keep { call: (cx.me, ticket), key, copy: copy.clone() });
                 }
                 return;
             }
@@ -92,7 +92,7 @@ impl Dht {
         if let Some(&holder) = call.answered.first() {
             let to: Vec<PeerId> = call.next().take(missing).collect();
             call.asked += to.len();
-            return self.tell(cx, holder, Message::Spread { ticket, key, to });
+            return self.send_or_handle(cx, holder, Message::Spread { ticket, key, to });
         }
         let Some(writer) = call.next().next() else { return };
         call.asked += 1;
@@ -102,11 +102,11 @@ impl Dht {
         let again = std::mem::replace(&mut call.is_written, true);
         let write = Write { call: CallId(mix(cx.me.0) ^ ticket), again, seen, value: value.clone() };
         let message = Message::Write { ticket, key, write, others: others.collect() };
-        self.tell(cx, writer, message);
+        self.send_or_handle(cx, writer, message);
     }
 
     /// Handles a replica timeout: contacts further nodes, or restarts the call if none are left.
-    pub(in crate::dht) fn late(&mut self, cx: &mut Context<'_, Self>, ticket: u64, round: u32) {
+    pub(in crate::dht) fn handle_replica_timeout(&mut self, cx: &mut Context<'_, Self>, ticket: u64, round: u32) {
         let Some(call) = self.calls.open.get(&ticket).filter(|call| call.round == round) else { return };
         if cx.now >= call.until {
             let needed = call.needed(cx.config);
@@ -124,15 +124,15 @@ impl Dht {
             Stage::Reading
                 if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.proves_nothing() =>
             {
-                self.have_read(cx, ticket);
+                self.finish_read(cx, ticket);
             }
-            Stage::Reading | Stage::Writing if call.asked < call.nodes.len() => self.go_on(cx, ticket),
+            Stage::Reading | Stage::Writing if call.asked < call.nodes.len() => self.contact_more_nodes(cx, ticket),
             _ => self.locate(cx, ticket),
         }
     }
 
     /// Handles a read response. `whole` says whether the replica's data is complete.
-    pub(in crate::dht) fn handle_have(
+    pub(in crate::dht) fn handle_read_response(
         &mut self,
         cx: &mut Context<'_, Self>,
         (from, ticket): (PeerId, u64),
@@ -143,14 +143,14 @@ impl Dht {
         let (is_new, ticket) = (ticket & IS_NEW != 0, ticket & !IS_NEW);
         let Some(call) = self.calls.open.get_mut(&ticket).filter(|call| call.stage == Stage::Reading) else { return };
         call.has_new_replica |= is_new;
-        if !call.hear(from) {
+        if !call.record_response(from) {
             return;
         }
         let (key, is_owner) = (call.key, call.nodes.first().is_some_and(|owner| owner.peer() == from));
         match route {
-            Route::Changed(territory) if is_owner && territory.range.has(key) => {
-                let nodes = Nodes::from_slice(&territory.nodes);
-                self.routes.learn(territory);
+            Route::Changed(list) if is_owner && list.range.has(key) => {
+                let nodes = Nodes::from_slice(&list.nodes);
+                self.routes.learn(list);
                 if view(&nodes, cx.config.copies) != view(&call.nodes, cx.config.copies) {
                     return self.located(cx, ticket, nodes, true);
                 }
@@ -164,7 +164,7 @@ impl Dht {
         if matches!(call.deed, Operation::GetBlock) {
             return self.handle_block(cx, ticket, versions);
         }
-        if !may_lie(cx, key, versions, Some(&call.found)) {
+        if !is_valid_under(cx, key, versions, Some(&call.found)) {
             // Discard the response, so that other nodes are contacted.
             call.answered.retain(|peer| *peer != from);
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a value that is invalid for this key" });
@@ -173,10 +173,10 @@ impl Dht {
         call.prints.push(fingerprint(call.key, versions));
         call.whole += usize::from(whole);
         let needed = call.needed(cx.config);
-        let (under_way, holders) = (call.pending(), cx.config.copies.min(call.nodes.len()));
+        let (in_flight, holders) = (call.pending(), cx.config.copies.min(call.nodes.len()));
         if call.whole >= needed || call.answered.len() >= holders {
-            self.have_read(cx, ticket);
-        } else if call.whole + under_way < needed && call.asked < holders {
+            self.finish_read(cx, ticket);
+        } else if call.whole + in_flight < needed && call.asked < holders {
             self.read_more(cx, ticket, 1);
         }
     }
@@ -185,22 +185,22 @@ impl Dht {
     fn handle_block(&mut self, cx: &mut Context<'_, Self>, ticket: u64, versions: &Versions) {
         let Some(call) = self.calls.open.get(&ticket) else { return };
         let block = versions.block().filter(|block| Id::of(block) == call.key).cloned();
-        let under_way = call.pending();
-        let is_last = under_way == 0 && call.asked >= call.nodes.len();
+        let in_flight = call.pending();
+        let is_last = in_flight == 0 && call.asked >= call.nodes.len();
         if is_last && block.is_none() && !call.is_fresh {
             // The cached replicas may be stale.
             self.routes.forget(call.key);
             self.locate(cx, ticket);
         } else if block.is_some() || is_last {
             self.finish(cx, ticket, |_| Ok(Outcome::Block(Ok(block))));
-        } else if under_way == 0 {
+        } else if in_flight == 0 {
             let some = cx.config.copies;
             self.read_more(cx, ticket, some);
         }
     }
 
     /// Completes the read phase, once enough replicas have responded.
-    fn have_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+    fn finish_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         if call.proves_nothing() {
             // Its timer asks again.
@@ -221,14 +221,14 @@ impl Dht {
         }
         let right = fingerprint(call.key, &call.found);
         let is_holder = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
-        let behind =
+        let stale =
             call.answered.iter().zip(&call.prints).filter(|(peer, print)| **print != right && is_holder(**peer));
-        let behind: SmallVec<[PeerId; 4]> = behind.map(|(peer, _)| *peer).collect();
-        if !behind.is_empty() {
+        let stale: SmallVec<[PeerId; 4]> = stale.map(|(peer, _)| *peer).collect();
+        if !stale.is_empty() {
             // Read repair: send the merged versions to the stale replicas.
             let (key, copy) = (call.key, ReplicaState { versions: call.found.clone(), now: cx.now });
-            for peer in behind {
-                self.tell(cx, peer, Message::Keep { call: (cx.me, 0), key, copy: copy.clone() });
+            for peer in stale {
+                self.send_or_handle(cx, peer, Message::Keep { call: (cx.me, 0), key, copy: copy.clone() });
             }
         }
         let now = cx.now;
@@ -236,7 +236,7 @@ impl Dht {
     }
 
     /// Handles a write acknowledgement.
-    pub(in crate::dht) fn handle_kept(
+    pub(in crate::dht) fn handle_write_ack(
         &mut self,
         cx: &mut Context<'_, Self>,
         from: PeerId,
@@ -245,13 +245,13 @@ impl Dht {
     ) {
         let Some(call) = self.calls.open.get_mut(&ticket).filter(|call| call.stage == Stage::Writing) else { return };
         call.seen = call.seen.take().or(seen);
-        if call.hear(from) && call.answered.len() >= call.needed(cx.config) {
+        if call.record_response(from) && call.answered.len() >= call.needed(cx.config) {
             self.finish(cx, ticket, |call| Ok(Outcome::Done(Ok(call.seen.clone()))));
         }
     }
 
     /// Handles a write refusal.
-    pub(in crate::dht) fn handle_crowded(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
+    pub(in crate::dht) fn handle_write_refusal(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let failure = if ticket & OVER_QUOTA == 0 { Failure::Crowded } else { Failure::Quota };
         let ticket = ticket & !OVER_QUOTA;
         let was_asked =
@@ -268,7 +268,7 @@ impl Dht {
 impl Call {
     /// Returns the quorum of the current phase, capped at the number of known nodes.
     fn needed(&self, config: &Config) -> usize {
-        let usual = match self.stage {
+        let default = match self.stage {
             Stage::Writing if config.flaw == Some(InjectedBug::AnswersAlone) => 1,
             Stage::Writing => config.write,
             Stage::Locating | Stage::Reading => config.read,
@@ -279,7 +279,7 @@ impl Call {
             (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
             _ => self.quorum,
         };
-        quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
+        quorum.unwrap_or(default).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
     /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would
@@ -305,7 +305,7 @@ impl Call {
     }
 
     /// Records a response. Returns false for a duplicate, or for a peer outside the preference list.
-    fn hear(&mut self, from: PeerId) -> bool {
+    fn record_response(&mut self, from: PeerId) -> bool {
         let is_new = self.nodes.iter().any(|node| node.peer() == from) && !self.answered.contains(&from);
         if is_new {
             self.answered.push(from);

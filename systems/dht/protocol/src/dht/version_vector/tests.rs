@@ -26,7 +26,7 @@ fn values(copy: &Versions) -> Vec<String> {
 }
 
 #[test]
-fn a_write_replaces_what_it_knew_and_stands_beside_what_it_did_not() {
+fn a_write_replaces_its_causal_context_and_keeps_concurrent_values() {
     let mut copy = Versions::default();
     put(&mut copy, 1, &VersionVector::default(), "a");
     let read = copy.seen().clone();
@@ -40,7 +40,7 @@ fn a_write_replaces_what_it_knew_and_stands_beside_what_it_did_not() {
 }
 
 #[test]
-fn clients_that_read_before_they_write_cause_no_explosion() {
+fn alternating_writers_cause_no_sibling_explosion() {
     // Two clients write in turn: the case that plain version vectors with one entry per server get wrong.
     let mut copy = Versions::default();
     let mut read = [VersionVector::default(), VersionVector::default()];
@@ -53,7 +53,7 @@ fn clients_that_read_before_they_write_cause_no_explosion() {
 }
 
 #[test]
-fn there_is_a_bound_to_values_that_nobody_looks_at() {
+fn the_number_of_siblings_is_bounded() {
     let mut copy = Versions::default();
     for turn in 0..SIBLINGS_MAX {
         put(&mut copy, 1, &VersionVector::default(), &turn.to_string());
@@ -65,7 +65,7 @@ fn there_is_a_bound_to_values_that_nobody_looks_at() {
 }
 
 #[test]
-fn times_move_with_the_clock_that_they_are_read_on() {
+fn timestamps_are_converted_to_the_receivers_clock() {
     let mut copy = Versions::default();
     let value = Some(("a".into(), Some(Duration::from_secs(3))));
     copy.write(Actor(1), Write { call: CallId(1), again: false, seen: VersionVector::default(), value }, NOW).unwrap();
@@ -102,7 +102,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 proptest! {
     /// The model records the full causal history of every write.
     #[test]
-    fn copies_hold_exactly_the_writes_that_no_other_knew(steps in steps()) {
+    fn replicas_hold_exactly_the_writes_that_none_supersedes(steps in steps()) {
         use std::collections::{BTreeMap, BTreeSet};
         let mut copies: [Versions; 3] = std::array::from_fn(|_| Versions::default());
         let mut known: [BTreeSet<usize>; 3] = std::array::from_fn(|_| BTreeSet::new());
@@ -130,7 +130,7 @@ proptest! {
                     let theirs = copies[from].clone();
                     let merged = copies[to].merge(&theirs, NOW);
                     prop_assert!(merged || theirs.agrees(&copies[to]) || copies[to].seen().covers(theirs.seen()));
-                    prop_assert!(!copies[to].clone().merge(&theirs, NOW), "twice is once");
+                    prop_assert!(!copies[to].clone().merge(&theirs, NOW), "merging is idempotent");
                     let news = known[from].clone();
                     known[to].extend(news);
                 }
@@ -149,7 +149,7 @@ held.sort();
     }
 
     #[test]
-    fn what_was_seen_comes_back_from_bytes(dots in prop::collection::btree_map(1..9_u64, 1..9_u64, 0..5)) {
+    fn a_version_vector_round_trips(dots in prop::collection::btree_map(1..9_u64, 1..9_u64, 0..5)) {
         let mut seen = VersionVector::default();
         dots.into_iter().for_each(|(actor, count)| seen.see(Dot { actor: Actor(actor), count }));
         prop_assert_eq!(VersionVector::from_bytes(&seen.to_bytes()), Some(seen));
@@ -157,18 +157,18 @@ held.sort();
 }
 
 #[test]
-fn blocks_stay_whatever_is_written_beside_them() {
+fn a_block_survives_writes_to_its_key() {
     let mut copy = Versions::of_block("block".into(), Some(NOW));
     put(&mut copy, 1, &VersionVector::default(), "a");
     let read = copy.seen().clone();
     write(&mut copy, 1, &read, None).unwrap();
     assert_eq!((copy.block(), copy.deleted(), copy.is_sound()), (Some(&"block".into()), Some(NOW), true));
     assert!(!copy.merge(&Versions::of_block("block".into(), None), NOW));
-    assert!(!copy.expire(NOW + Duration::from_secs(9)), "somebody wanted it to stay");
+    assert!(!copy.expire(NOW + Duration::from_secs(9)), "the later expiry wins");
 }
 
 #[test]
-fn a_call_that_two_holders_wrote_is_one_write() {
+fn a_write_retried_at_another_replica_is_deduplicated() {
     let (mut slow, mut quick) = (Versions::default(), Versions::default());
     let first =
         Write { call: CallId(7), again: false, seen: VersionVector::default(), value: Some(("a".into(), None)) };

@@ -56,15 +56,15 @@ impl DisjointPathLookup {
         let mut ask = SmallVec::new();
         for path in 0..self.walks.len() {
             let next = self.walks[path].ask_next();
-            self.go_on(path, next, &mut ask);
+            self.advance_path(path, next, &mut ask);
         }
         self.all(ask)
     }
 
     /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
-        let speaks = if place == from.place() { from } else { Node::new(from.peer(), place) };
-        self.answered(from, |walk| walk.hear(speaks, step))
+        let responder = if place == from.place() { from } else { Node::new(from.peer(), place) };
+        self.answered(from, |walk| walk.hear(responder, step))
     }
 
     /// Handles the timeout of a query.
@@ -78,13 +78,13 @@ impl DisjointPathLookup {
             *is_open = false;
             let path = *path;
             let next = next(&mut self.walks[path]);
-            self.go_on(path, next, &mut ask);
+            self.advance_path(path, next, &mut ask);
         }
         self.all(ask)
     }
 
     /// Advances a path, and skips the nodes that another path has already queried.
-    fn go_on(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<[Node; 3]>) {
+    fn advance_path(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<[Node; 3]>) {
         loop {
             match next {
                 Next::Ask(nodes) => {
@@ -127,32 +127,36 @@ mod tests {
         nodes.sort_by_key(|node| key.distance(node.id()));
         // In ring order from the key: the owner is first, and its predecessor last.
         let (owner, before) = (nodes[0], nodes[39]);
-        let mut fan = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
-        let Next::Ask(first) = fan.begin() else { panic!() };
+        let mut lookup = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
+        let Next::Ask(first) = lookup.begin() else { panic!() };
         assert_eq!(first[..], [nodes[20], nodes[21]]);
         // A liar names an accomplice as the owner.
-        assert_eq!(fan.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
-        assert_eq!(fan.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
-        assert_eq!(fan.hear(nodes[21], 0, Step::Owners(vec![nodes[1]])), Next::Ask(SmallVec::new()), "it has answered");
-        let done = fan.hear(before, 0, Step::Owners(vec![owner, nodes[1]]));
+        assert_eq!(lookup.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
+        assert_eq!(lookup.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
+        assert_eq!(
+            lookup.hear(nodes[21], 0, Step::Owners(vec![nodes[1]])),
+            Next::Ask(SmallVec::new()),
+            "it has answered"
+        );
+        let done = lookup.hear(before, 0, Step::Owners(vec![owner, nodes[1]]));
         assert_eq!(done, Next::Done { before: None, owners: vec![owner, nodes[1], nodes[5], nodes[9]] });
-        assert_eq!((fan.hops(), fan.timeouts()), (2, 0));
+        assert_eq!((lookup.hops(), lookup.timeouts()), (2, 0));
     }
 
     #[test]
     fn a_node_is_on_one_path_only() {
         let key = Id::of(b"key");
         let node = |number| Node::new(PeerId(number), 0);
-        let mut fan = DisjointPathLookup::of(key, 2, [node(1), node(2)]);
-        fan.begin();
+        let mut lookup = DisjointPathLookup::of(key, 2, [node(1), node(2)]);
+        lookup.begin();
         let step = |node| Step::Nearer(vec![node]);
         let nearer = (3..99).map(node).find(|it| {
             let reach = it.id().distance(key);
             [1, 2].iter().all(|&number| reach < node(number).id().distance(key))
         });
         let nearer = nearer.unwrap();
-        assert_eq!(fan.hear(node(1), 0, step(nearer)), Next::Ask(smallvec![nearer]));
-        assert_eq!(fan.hear(node(2), 0, step(nearer)), Next::Ask(SmallVec::new()));
-        assert_eq!(fan.give_up(nearer), Next::Failed);
+        assert_eq!(lookup.hear(node(1), 0, step(nearer)), Next::Ask(smallvec![nearer]));
+        assert_eq!(lookup.hear(node(2), 0, step(nearer)), Next::Ask(SmallVec::new()));
+        assert_eq!(lookup.give_up(nearer), Next::Failed);
     }
 }

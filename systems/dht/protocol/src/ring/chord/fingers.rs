@@ -49,20 +49,20 @@ impl Fingers {
     /// Returns the finger for a power.
     #[must_use]
     pub fn get(&self, power: u32) -> Option<Finger> {
-        Some(self.0[self.place(power).ok()?])
+        Some(self.0[self.index(power).ok()?])
     }
 
-    fn place(&self, power: u32) -> Result<usize, usize> {
+    fn index(&self, power: u32) -> Result<usize, usize> {
         self.0.binary_search_by_key(&power, |finger| finger.power.into())
     }
 
     /// Sets the finger for a power, regardless of latency.
     pub fn set(&mut self, power: u32, node: Node) {
         let finger = Finger { power: power as u16, round_trip_us: u32::MAX, node };
-        match self.place(power) {
-            Ok(place) if self.0[place].node != node => self.0[place] = finger,
+        match self.index(power) {
+            Ok(index) if self.0[index].node != node => self.0[index] = finger,
             Ok(_) => {}
-            Err(place) => self.0.insert(place, finger),
+            Err(index) => self.0.insert(index, finger),
         }
     }
 
@@ -70,12 +70,12 @@ impl Fingers {
     pub fn offer(&mut self, power: u32, node: Node, round_trip: Duration) {
         let round_trip_us = u32::try_from(round_trip.as_micros()).unwrap_or(u32::MAX - 1);
         let finger = Finger { power: power as u16, round_trip_us, node };
-        match self.place(power) {
-            Ok(place) if self.0[place].node == node || round_trip_us < self.0[place].round_trip_us => {
-                self.0[place] = finger;
+        match self.index(power) {
+            Ok(index) if self.0[index].node == node || round_trip_us < self.0[index].round_trip_us => {
+                self.0[index] = finger;
             }
             Ok(_) => {}
-            Err(place) => self.0.insert(place, finger),
+            Err(index) => self.0.insert(index, finger),
         }
     }
 
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fingers_are_by_power() {
+    fn fingers_are_indexed_by_power() {
         let [one, two] = [1, 2].map(|number| Node::new(PeerId(number), 0));
         let mut fingers = Fingers::default();
         fingers.set(200, one);
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn who_answers_sooner_is_the_finger() {
+    fn the_fastest_candidate_becomes_the_finger() {
         let [one, two] = [1, 2].map(|number| Node::new(PeerId(number), 0));
         let mut fingers = Fingers::default();
         fingers.set(200, one);
@@ -128,7 +128,7 @@ mod tests {
             fingers.offer(200, node, span);
             fingers.get(200).map(|finger| finger.node)
         };
-        assert_eq!(after(two, ms(50)), Some(two), "nobody knows how long the first one takes");
+        assert_eq!(after(two, ms(50)), Some(two), "the first finger is unmeasured");
         assert_eq!(after(one, ms(60)), Some(two));
         assert_eq!(after(two, ms(90)), Some(two), "it became slow");
         assert_eq!(after(one, ms(60)), Some(one));

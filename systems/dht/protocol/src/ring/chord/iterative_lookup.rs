@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_is_asked_first_and_the_next_when_it_is_silent() {
+    fn a_lookup_queries_the_nearest_node_and_falls_back_on_timeout() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let mut lookup = IterativeLookup::of(key, None, [near[9], near[5], near[7]]);
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn when_all_before_the_key_are_dead_those_after_it_have_inherited() {
+    fn a_lookup_returns_the_known_successors_if_the_keys_predecessors_are_dead() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let after = [near[39], near[38]];
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn who_leads_nowhere_is_not_followed_for_ever() {
+    fn a_lookup_without_progress_terminates() {
         let key = Id::of(b"key");
         let near = nodes(key);
         let mut lookup = IterativeLookup::of(key, None, [near[9]]);

@@ -44,15 +44,15 @@ struct Circle {
     /// The stable base: members that never fail.
     base: Vec<Node>,
     next: u64,
-    flaw: InjectedBug,
+    bug: InjectedBug,
     /// Whether nodes verify the successors that a neighbor's list omits.
-    doubt: bool,
+    verifies_successors: bool,
     rng: Rng,
 }
 
 impl Circle {
     /// Creates an ideal ring whose `count` members are the stable base.
-    fn new(seed: u64, count: u64, flaw: InjectedBug) -> Self {
+    fn new(seed: u64, count: u64, bug: InjectedBug) -> Self {
         // Each seed gives different identifiers.
         let first = seed * 1_000;
         let base: Vec<Node> = (1..=count).map(|number| Node::new(PeerId(first + number), 0)).collect();
@@ -68,14 +68,22 @@ impl Circle {
             }
             members.insert(me, one);
         }
-        Self { members, pending: VecDeque::new(), base, next: first + count, flaw, doubt: false, rng: Rng::new(seed) }
+        Self {
+            members,
+            pending: VecDeque::new(),
+            base,
+            next: first + count,
+            bug,
+            verifies_successors: false,
+            rng: Rng::new(seed),
+        }
     }
 
-    fn lives(&self, node: Node) -> bool {
+    fn is_live(&self, node: Node) -> bool {
         self.members.contains_key(&node)
     }
 
-    fn anybody(&mut self) -> Node {
+    fn random_member(&mut self) -> Node {
         let all: Vec<Node> = self.members.keys().copied().collect();
         *self.rng.choose(&all).unwrap()
     }
@@ -87,10 +95,10 @@ impl Circle {
             3 | 4 if !self.pending.is_empty() => {
                 let place = self.rng.below(self.pending.len() as u64) as usize;
                 let pending = self.pending.remove(place).unwrap();
-                self.go_on(pending);
+                self.run_pending(pending);
             }
             _ => {
-                let node = self.anybody();
+                let node = self.random_member();
                 self.stabilize(node);
             }
         }
@@ -98,13 +106,13 @@ impl Circle {
 
     /// Finds the predecessor of `me` by following live successors from a random member.
     fn before(&mut self, me: Node) -> Option<Node> {
-        let mut at = self.anybody();
+        let mut at = self.random_member();
         for _ in 0..100 {
             let after = self.members[&at].successors();
             if after.first().is_none_or(|first| me.id().is_between(at.id(), first.id())) {
                 return Some(at);
             }
-            at = *after.iter().find(|node| self.lives(**node))?;
+            at = *after.iter().find(|node| self.is_live(**node))?;
         }
         None
     }
@@ -114,19 +122,19 @@ impl Circle {
         let me = Node::new(PeerId(self.next), 0);
         let Some(before) = self.before(me) else { return };
         let mut list = self.members[&before].successors().to_vec();
-        if self.flaw == InjectedBug::JoinsWithOne {
+        if self.bug == InjectedBug::JoinsWithOne {
             list.truncate(1);
         }
         let mut one = Neighbors::alone(me, WANTED);
-        assert!(one.join(before, &list), "it was found where it belongs");
+        assert!(one.join(before, &list), "the lookup found the right predecessor");
         self.members.insert(me, one);
     }
 
     /// Fails a random member, unless it is in the stable base or is another's last live successor.
     fn fail(&mut self) {
-        let node = self.anybody();
+        let node = self.random_member();
         let is_needed = |other: &Neighbors| {
-            other.me() != node && !other.successors().iter().any(|&next| next != node && self.lives(next))
+            other.me() != node && !other.successors().iter().any(|&next| next != node && self.is_live(next))
         };
         if !self.base.contains(&node) && !self.members.values().any(is_needed) {
             self.members.remove(&node);
@@ -141,7 +149,7 @@ impl Circle {
         self.hear(node, first, asked.successors());
         let me = self.members.get_mut(&node).unwrap();
         match asked.predecessor().filter(|&candidate| me.is_better(candidate)) {
-            Some(candidate) if self.flaw == InjectedBug::Trusts => {
+            Some(candidate) if self.bug == InjectedBug::Trusts => {
                 let list: Vec<Node> = std::iter::once(candidate).chain(me.successors().iter().copied()).collect();
                 me.set(list);
                 self.pending.push_back(Pending::Rectify(candidate, node));
@@ -153,7 +161,7 @@ impl Circle {
 
     fn hear(&mut self, node: Node, successor: Node, list: &[Node]) {
         let me = self.members.get_mut(&node).unwrap();
-        if self.doubt {
+        if self.verifies_successors {
             let missing = me.hear_and_doubt(successor, list);
             self.pending.extend(missing.into_iter().map(|missing| Pending::Check(node, missing)));
         } else {
@@ -161,17 +169,17 @@ impl Circle {
         }
     }
 
-    fn go_on(&mut self, pending: Pending) {
+    fn run_pending(&mut self, pending: Pending) {
         match pending {
             Pending::Check(node, missing) => {
-                let is_dead = !self.lives(missing);
+                let is_dead = !self.is_live(missing);
                 if let Some(me) = self.members.get_mut(&node).filter(|_| is_dead) {
                     me.forget(missing);
                 }
             }
             Pending::Ask(node, candidate) => {
                 let asked = self.members.get(&candidate).cloned();
-                if !self.lives(node) {
+                if !self.is_live(node) {
                     return;
                 }
                 if let Some(asked) = asked {
@@ -183,7 +191,7 @@ impl Circle {
             Pending::Rectify(node, candidate) => {
                 let Some(me) = self.members.get_mut(&node) else { return };
                 if let Rectified::Ask(present) = me.rectify(candidate)
-                    && self.flaw != InjectedBug::KeepsPredecessor
+                    && self.bug != InjectedBug::KeepsPredecessor
                     && !self.members.contains_key(&present)
                 {
                     let me = self.members.get_mut(&node).unwrap();
@@ -197,19 +205,19 @@ impl Circle {
     /// Zave's invariant: each member has a live successor, and enough members are principals, which no list skips.
     fn invariant(&self) -> Result<(), String> {
         for (node, one) in &self.members {
-            if !one.successors().is_empty() && !one.successors().iter().any(|&next| self.lives(next)) {
+            if !one.successors().is_empty() && !one.successors().iter().any(|&next| self.is_live(next)) {
                 return Err(format!("{node:?} has no live successor: {:?}", one.successors()));
             }
         }
-        let is_passed_over = |node: Node| {
+        let is_skipped = |node: Node| {
             self.members.values().any(|one| {
                 let list: Vec<Node> = std::iter::once(one.me()).chain(one.successors().iter().copied()).collect();
                 list.windows(2).any(|pair| node.id().is_between(pair[0].id(), pair[1].id()))
             })
         };
-        let principals = self.members.keys().filter(|node| !is_passed_over(**node)).count();
+        let principals = self.members.keys().filter(|node| !is_skipped(**node)).count();
         if principals <= WANTED {
-            return Err(format!("only {principals} of {} members are passed over by nobody", self.members.len()));
+            return Err(format!("only {principals} of {} members are principals", self.members.len()));
         }
         Ok(())
     }
@@ -220,7 +228,7 @@ impl Circle {
             for node in self.members.keys().copied().collect::<Vec<_>>() {
                 self.stabilize(node);
                 while let Some(pending) = self.pending.pop_front() {
-                    self.go_on(pending);
+                    self.run_pending(pending);
                 }
             }
         }
@@ -238,8 +246,8 @@ impl Circle {
 }
 
 /// Runs one random schedule, and returns the first violation.
-fn judge(seed: u64, flaw: InjectedBug, doubt: bool) -> Result<(), String> {
-    let mut circle = Circle { doubt, ..Circle::new(seed, WANTED as u64 + 1, flaw) };
+fn run_schedule(seed: u64, bug: InjectedBug, verifies_successors: bool) -> Result<(), String> {
+    let mut circle = Circle { verifies_successors, ..Circle::new(seed, WANTED as u64 + 1, bug) };
     for step in 0..STEPS {
         circle.step();
         circle.invariant().map_err(|why| format!("seed {seed}, step {step}: {why}"))?;
@@ -250,16 +258,16 @@ fn judge(seed: u64, flaw: InjectedBug, doubt: bool) -> Result<(), String> {
 #[test]
 fn the_invariant_holds_in_random_schedules() {
     for seed in 1..=rumormill_test_kit::scaled(150, 10_000) {
-        assert_eq!(judge(seed, InjectedBug::None, false), Ok(()));
+        assert_eq!(run_schedule(seed, InjectedBug::None, false), Ok(()));
     }
     for seed in 1..=rumormill_test_kit::scaled(50, 2_000) {
-        assert_eq!(judge(seed, InjectedBug::None, true), Ok(()), "with doubt");
+        assert_eq!(run_schedule(seed, InjectedBug::None, true), Ok(()), "with verified successors");
     }
 }
 
 /// Zave's proof does not cover a stable base that is no larger than a successor list.
 #[test]
-fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
+fn a_ring_that_starts_from_one_node_becomes_ideal() {
     for seed in rumormill_test_kit::seeds(1..=5_000) {
         let mut circle = Circle::new(seed, 1, InjectedBug::None);
         (0..STEPS).for_each(|_| circle.step());
@@ -268,14 +276,14 @@ fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
 }
 
 #[test]
-fn the_mistakes_of_the_first_papers_are_found() {
-    for flaw in [InjectedBug::JoinsWithOne, InjectedBug::Trusts, InjectedBug::KeepsPredecessor] {
-        assert!((1..=10_000).any(|seed| judge(seed, flaw, false).is_err()), "{flaw:?} is not found");
+fn the_bugs_of_the_early_chord_papers_are_found() {
+    for bug in [InjectedBug::JoinsWithOne, InjectedBug::Trusts, InjectedBug::KeepsPredecessor] {
+        assert!((1..=10_000).any(|seed| run_schedule(seed, bug, false).is_err()), "{bug:?} is not found");
     }
 }
 
 #[test]
-fn who_is_not_named_any_more_stays_until_it_is_silent() {
+fn an_omitted_successor_is_kept_until_it_fails_to_respond() {
     let mut nodes: Vec<Node> = (1..=6).map(|number| Node::new(PeerId(number), 0)).collect();
     nodes.sort();
     let [me, first, second, third, friend, last] = nodes[..] else { unreachable!() };
@@ -291,7 +299,7 @@ fn who_is_not_named_any_more_stays_until_it_is_silent() {
 }
 
 #[test]
-fn a_newcomer_is_not_let_in_where_it_does_not_belong() {
+fn a_join_at_the_wrong_position_fails() {
     let mut nodes = [1, 2, 3].map(|number| Node::new(PeerId(number), 0));
     nodes.sort();
     let mut one = Neighbors::alone(nodes[2], WANTED);
@@ -302,10 +310,10 @@ fn a_newcomer_is_not_let_in_where_it_does_not_belong() {
 }
 
 #[test]
-fn two_alone_become_a_ring() {
+fn two_lone_nodes_form_a_ring() {
     let nodes = [1, 2].map(|number| Node::new(PeerId(number), 0));
     let [mut first, mut second] = nodes.map(|node| Neighbors::alone(node, WANTED));
-    assert!(first.owns(nodes[1].id()), "who is alone has all");
+    assert!(first.owns(nodes[1].id()), "a lone node owns every key");
     assert!(second.join(nodes[0], first.successors()));
     assert_eq!(first.rectify(nodes[1]), Rectified::Accepted);
     assert_eq!((first.first(), first.predecessor()), (Some(nodes[1]), Some(nodes[1])));

@@ -52,12 +52,12 @@ impl Buckets {
     /// Records that `node` sent a message. `size` is the capacity of a bucket.
     pub fn hear(&mut self, me: Node, node: Node, size: usize) {
         let Some(power) = me.id().xor(node.id()).power().map(|power| power as u16) else { return };
-        let place = self.0.binary_search_by_key(&power, |bucket| bucket.power);
-        let place = place.unwrap_or_else(|place| {
-            self.0.insert(place, Bucket { power, nodes: Vec::new(), spare: None });
-            place
+        let index = self.0.binary_search_by_key(&power, |bucket| bucket.power);
+        let index = index.unwrap_or_else(|index| {
+            self.0.insert(index, Bucket { power, nodes: Vec::new(), spare: None });
+            index
         });
-        let bucket = &mut self.0[place];
+        let bucket = &mut self.0[index];
         if bucket.nodes.contains(&node) {
             return;
         }
@@ -122,12 +122,12 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_are_those_that_sorting_all_finds() {
+    fn the_nearest_nodes_match_a_full_sort() {
         let all = nodes(300);
         let me = all[77];
         let mut buckets = Buckets::default();
         buckets.begin(me, &all, 300, &mut Rng::new(1));
-        assert_eq!(buckets.nodes().count(), 299, "everybody but itself");
+        assert_eq!(buckets.nodes().count(), 299, "all nodes but itself");
         let mut heard = Buckets::default();
         all.iter().for_each(|&node| heard.hear(me, node, 300));
         assert!(heard.powers().eq(buckets.powers()));
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_there_first_stays_until_it_is_silent() {
+    fn a_full_bucket_keeps_its_oldest_nodes_until_they_fail() {
         let all = nodes(200);
         let (me, mut buckets) = (all[0], Buckets::default());
         all.iter().for_each(|&node| buckets.hear(me, node, 2));
@@ -153,6 +153,6 @@ mod tests {
         let known = |buckets: &Buckets| buckets.nodes().filter(|node| at_power(&node)).collect::<Vec<_>>();
         assert_eq!(known(&buckets), others[..2]);
         buckets.forget(others[0].peer());
-        assert_eq!(known(&buckets), [others[1], *others.last().unwrap()], "the newest other one takes its place");
+        assert_eq!(known(&buckets), [others[1], *others.last().unwrap()], "the cached node replaces it");
     }
 }

@@ -165,19 +165,19 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_are_asked_until_all_of_them_have_answered() {
+    fn a_lookup_ends_when_the_nearest_nodes_have_responded() {
         let key = Id::of(b"key");
         let near = nodes(key, 40);
         let settings = Settings { bucket: 3, alpha: 2, paths: 1 };
-        let mut search = NodeLookup::of(key, [near[20], near[10], near[30]], None, settings);
-        assert_eq!(asked(search.go_on()), [near[10], near[20]]);
-        let next = asked(search.hear(near[10], [near[5], near[2], near[10]]));
-        assert_eq!(next, [near[2], near[5]], "nobody waits for one that is not among the nearest any more");
-        assert_eq!(asked(search.give_up(near[2])), []);
-        assert_eq!(asked(search.hear(near[5], [near[2], near[1]])), [near[1]], "a silent one is not asked again");
-        let done = search.hear(near[1], []);
+        let mut lookup = NodeLookup::of(key, [near[20], near[10], near[30]], None, settings);
+        assert_eq!(asked(lookup.go_on()), [near[10], near[20]]);
+        let next = asked(lookup.hear(near[10], [near[5], near[2], near[10]]));
+        assert_eq!(next, [near[2], near[5]], "a query to a node that left the shortlist frees its slot");
+        assert_eq!(asked(lookup.give_up(near[2])), []);
+        assert_eq!(asked(lookup.hear(near[5], [near[2], near[1]])), [near[1]], "a failed node is not queried again");
+        let done = lookup.hear(near[1], []);
         assert_eq!(done, Next::Done { before: None, owners: vec![near[1], near[5], near[10]] });
-        assert_eq!((search.hops(), search.timeouts()), (2, 1));
+        assert_eq!((lookup.hops(), lookup.timeouts()), (2, 1));
     }
 
     #[test]
@@ -185,27 +185,27 @@ mod tests {
         let key = Id::of(b"key");
         let near = nodes(key, 200);
         let settings = Settings { bucket: 8, alpha: 1, paths: 2 };
-        let mut search = NodeLookup::of(key, near[100..108].iter().copied(), None, settings);
-        let (mut seen, mut open) = (std::collections::BTreeSet::new(), asked(search.go_on()));
+        let mut lookup = NodeLookup::of(key, near[100..108].iter().copied(), None, settings);
+        let (mut seen, mut open) = (std::collections::BTreeSet::new(), asked(lookup.go_on()));
         assert_eq!(open, [near[100], near[101]]);
         while let Some(node) = open.pop() {
             assert!(seen.insert(node), "{node:?} is asked twice");
             // One path is misdirected, and the other one learns the nearest nodes.
             let named = if node == near[100] { &near[150..158] } else { &near[..8] };
-            match search.hear(node, named.iter().copied()) {
+            match lookup.hear(node, named.iter().copied()) {
                 Next::Ask(more) => open.extend(more),
                 Next::Done { owners, .. } => return assert_eq!(owners, near[..8]),
-                Next::Failed => panic!("it found nobody"),
+                Next::Failed => panic!("the lookup failed"),
             }
         }
         panic!("it does not end");
     }
 
     #[test]
-    fn who_is_alone_finds_itself() {
+    fn a_lone_node_finds_itself() {
         let me = Node::new(PeerId(1), 0);
-        let mut search = NodeLookup::of(Id::of(b"key"), [], Some(me), Settings::default());
-        assert_eq!(search.go_on(), Next::Done { before: None, owners: vec![me] });
+        let mut lookup = NodeLookup::of(Id::of(b"key"), [], Some(me), Settings::default());
+        assert_eq!(lookup.go_on(), Next::Done { before: None, owners: vec![me] });
         assert_eq!(NodeLookup::of(me.id(), [], None, Settings::default()).go_on(), Next::Failed);
     }
 }

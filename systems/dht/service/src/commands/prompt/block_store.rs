@@ -17,7 +17,7 @@ use rumormill_cli::output;
 const PIECES_MAX: usize = 4_096;
 
 /// The number of pieces transferred concurrently.
-const AT_ONCE: usize = 8;
+const CONCURRENCY: usize = 8;
 
 /// Maximum number of bytes that the prompt stores locally, or reads into memory for one value.
 const BYTES_MAX: u64 = 256 << 20;
@@ -28,14 +28,14 @@ const PIECE: &str = "piece-";
 /// Content-addressed storage for values.
 pub(super) trait BlockStore: Sync {
     /// Stores a value, and returns its hash.
-    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
+    fn store(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
 
     /// Returns a value with its kind.
     fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)>;
 }
 
 impl BlockStore for Client {
-    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
+    fn store(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
         let written = self.write(Under::Hash, kind, &mut &*bytes)?;
         if written.hash != hash(kind, bytes) {
             bail!("the node stored different content");
@@ -80,7 +80,7 @@ impl Here {
 }
 
 impl BlockStore for Here {
-    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
+    fn store(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
         let (mut all, hash) = (self.all(), hash(kind, bytes));
         let held: usize = all.values().map(|(_, bytes)| bytes.len()).sum();
         if (held + bytes.len()) as u64 > BYTES_MAX {
@@ -107,13 +107,13 @@ fn hash(kind: Kind, bytes: &[u8]) -> Id {
 
 /// Stores a value as separately readable pieces of `size` bytes, and a directory that lists them. Returns the
 /// directory's hash and the number of pieces.
-pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
+pub(super) fn store_in_pieces(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
     let pieces: Vec<&[u8]> = bytes.chunks(size).collect();
     if pieces.len() > PIECES_MAX {
         let least = bytes.len().div_ceil(PIECES_MAX);
         bail!("that gives {} pieces; use at least {least} bytes per piece", output::count(pieces.len() as u64));
     }
-    let roots = each(&pieces, |piece| block_store.keep(Kind::File, piece))?;
+    let roots = parallel_map(&pieces, |piece| block_store.store(Kind::File, piece))?;
     let entry = |(nth, (piece, root)): (usize, (&&[u8], Id))| Entry {
         name: format!("{PIECE}{nth:04}").into_bytes(),
         kind: EntryKind::File,
@@ -122,11 +122,11 @@ pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> an
     };
     let entries = pieces.iter().zip(roots).enumerate().map(entry).collect();
     let entries = list(entries).map_err(|error| anyhow!("{error}"))?;
-    Ok((block_store.keep(Kind::Directory, &entries)?, pieces.len()))
+    Ok((block_store.store(Kind::Directory, &entries)?, pieces.len()))
 }
 
 /// Reads a value, and reassembles it if it was stored in pieces.
-pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<Vec<u8>> {
+pub(super) fn read_whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<Vec<u8>> {
     let (kind, bytes) = block_store.fetch(key)?;
     if kind == Kind::File {
         return Ok(bytes);
@@ -135,12 +135,12 @@ pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<V
     if !entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())) {
         bail!("{key} is a folder with {}; choose a destination: R {key} FOLDER", entries.len());
     }
-    let pieces = each(&entries, |piece| Ok(block_store.fetch(&piece.root.to_string())?.1))?;
+    let pieces = parallel_map(&entries, |piece| Ok(block_store.fetch(&piece.root.to_string())?.1))?;
     Ok(pieces.concat())
 }
 
-/// Returns whether the key holds a value that [`cut`] stored.
-pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
+/// Returns whether the key holds a value that [`store_in_pieces`] stored.
+pub(super) fn is_stored_in_pieces(client: &Client, key: &str) -> anyhow::Result<bool> {
     let incoming = client.read(key, 0)?;
     if incoming.kind == Kind::File {
         return Ok(false);
@@ -151,7 +151,7 @@ pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
 }
 
 /// Applies `act` to all items in parallel, and returns the results in order.
-fn each<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Sync) -> anyhow::Result<Vec<R>> {
+fn parallel_map<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Sync) -> anyhow::Result<Vec<R>> {
     let next = AtomicUsize::new(0);
     let work = || {
         let mut done = Vec::new();
@@ -162,7 +162,7 @@ fn each<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Syn
         }
     };
     let done: anyhow::Result<Vec<Vec<(usize, R)>>> = thread::scope(|scope| {
-        let workers: Vec<_> = (0..AT_ONCE.min(all.len())).map(|_| scope.spawn(work)).collect();
+        let workers: Vec<_> = (0..CONCURRENCY.min(all.len())).map(|_| scope.spawn(work)).collect();
         workers.into_iter().map(|worker| worker.join().map_err(|_| anyhow!("a worker thread panicked"))?).collect()
     });
     let mut done: Vec<(usize, R)> = done?.into_iter().flatten().collect();

@@ -38,7 +38,7 @@ pub(super) const WORDS: [&str; 32] = [
 ];
 
 /// The default file to write, as in BitDrizzle.
-const USUAL_FILE: &str = "test_file.txt";
+const DEFAULT_FILE: &str = "test_file.txt";
 
 /// Maximum number of nodes that one prompt starts.
 const NODES_MAX: usize = 1_000;
@@ -112,7 +112,7 @@ impl Command {
             }),
             "LH" | "LOOKUP" => Self::Lookup(words.next()),
             "W" | "WN" | "WL" => {
-                let file = words.next().unwrap_or_else(|| USUAL_FILE.into());
+                let file = words.next().unwrap_or_else(|| DEFAULT_FILE.into());
                 let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes per piece"));
                 Self::Write(place, file.into(), piece.transpose()?.map(|piece| piece as usize))
             }
@@ -136,8 +136,8 @@ impl Command {
     }
 }
 
-fn number(text: Option<String>, usual: u64, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
-    let Some(text) = text else { return Ok(usual) };
+fn number(text: Option<String>, default: u64, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
+    let Some(text) = text else { return Ok(default) };
     match text.parse() {
         Ok(number) if range.contains(&number) => Ok(number),
         _ => bail!("\"{text}\" is not a valid number of {what}; write one from {} to {}", range.start(), range.end()),
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn letters_and_words_mean_the_same_in_either_case() {
+    fn abbreviations_and_full_commands_parse_case_insensitively() {
         let cases = [
             ("mm", Command::Many(24)),
             ("MM 200", Command::Many(200)),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_said_with_what_does() {
+    fn an_invalid_command_is_reported_with_a_hint() {
         let cases = [
             ("QQ", "H lists"),
             ("MM 0", "from 1 to 1000"),
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn help_tells_all_words() {
+    fn the_help_lists_all_commands() {
         for word in WORDS.iter().filter(|word| !["exit", "quit", "find"].contains(word)) {
             assert!(HELP.contains(word), "{word}");
         }

@@ -26,23 +26,23 @@ use session::Session;
 pub(super) fn prompt() -> CommandResult {
     let mut session = Session::new().map_err(Failure::Run)?;
     let interrupt = Interrupt::listen();
-    let emergency = session.nodes.emergency();
+    let interrupt_handler = session.nodes.interrupt_handler();
     interrupt.tell(move || {
-        emergency();
+        interrupt_handler();
         std::process::exit(130);
     });
-    let is_person = std::io::stdin().is_terminal();
-    if is_person {
+    let is_interactive = std::io::stdin().is_terminal();
+    if is_interactive {
         output::line("a distributed hash table: MM starts 24 nodes, H lists the commands");
     }
-    let failed = converse(&mut session).map_err(Failure::Run)?;
+    let failed = run_loop(&mut session).map_err(Failure::Run)?;
     session.nodes.close().map_err(Failure::from)?;
     // Only a script needs a failing exit code: an interactive user has seen the errors.
-    Ok(if failed && !is_person { Exit::Failed } else { Exit::Success })
+    Ok(if failed && !is_interactive { Exit::Failed } else { Exit::Success })
 }
 
 /// Runs the read-eval-print loop, and returns whether any command failed.
-fn converse(session: &mut Session) -> anyhow::Result<bool> {
+fn run_loop(session: &mut Session) -> anyhow::Result<bool> {
     let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
     let mut editor = Editor::with_history(config.build(), MemHistory::new()).context("cannot open the prompt")?;
     editor.set_helper(Some(Completion(FilenameCompleter::new())));
@@ -65,13 +65,13 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
         }
         let _ = editor.add_history_entry(&line);
         let began = Instant::now();
-        let granted = match Command::of(&line) {
+        let result = match Command::of(&line) {
             Ok(Command::Exit) => return Ok(failed),
             Ok(command) => session.execute(&command),
             Err(error) => Err(error),
         };
         let took = output::seconds(began.elapsed().as_secs_f64());
-        match granted {
+        match result {
             Ok(None) => output::line(&output::quiet(&took)),
             Ok(Some(words)) => output::line(&output::quiet(&format!("{words}, {took}"))),
             Err(error) => {

@@ -19,16 +19,16 @@ use rumormill_cli::bar::Bar;
 use rumormill_cli::temp_dir;
 
 /// The number of nodes that join concurrently.
-const AT_ONCE: usize = 4;
+const CONCURRENCY: usize = 4;
 
 /// The timeout for one node to join the ring.
-const READY_WITHIN: Duration = Duration::from_secs(40);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The timeout for all nodes to appear in the ring's member list.
-const WHOLE_WITHIN: Duration = Duration::from_secs(60);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The timeout for a leaving node to hand off its keys.
-const LEAVE_WITHIN: Duration = Duration::from_secs(45);
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Maximum length of a node's ready line.
 const LINE_BYTES_MAX: u64 = 4 << 10;
@@ -74,7 +74,7 @@ impl Nodes {
     }
 
     /// Returns an interrupt handler that kills all node processes and removes their data.
-    pub(super) fn emergency(&self) -> impl Fn() + Send + 'static {
+    pub(super) fn interrupt_handler(&self) -> impl Fn() + Send + 'static {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
         move || {
             pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| signal(pid, Signal::KILL));
@@ -91,7 +91,7 @@ impl Nodes {
     /// Drops the nodes that have exited, and returns the number left.
     pub(super) fn count(&mut self) -> usize {
         self.running.retain_mut(|node| matches!(node.child.try_wait(), Ok(None)));
-        self.note();
+        self.update_pids();
         self.running.len()
     }
 
@@ -117,20 +117,20 @@ impl Nodes {
         let bar = Bar::new();
         while self.count() < count {
             let join = self.running.last().map(|node| node.contact).or(entry);
-            let more = if join.is_some() { AT_ONCE.min(count - self.running.len()) } else { 1 };
+            let more = if join.is_some() { CONCURRENCY.min(count - self.running.len()) } else { 1 };
             let starting: Vec<Starting> = (0..more).map(|_| self.start(join)).collect::<Result<_, _>>()?;
             for one in starting {
                 self.running.push(one.ready()?);
                 bar.set(self.running.len() as u64, count as u64, || "starting nodes".into());
             }
-            self.note();
+            self.update_pids();
         }
         bar.clear();
-        self.is_whole(Instant::now() + WHOLE_WITHIN)
+        self.wait_until_all_joined(Instant::now() + CONVERGENCE_TIMEOUT)
     }
 
     /// Waits until the ring lists all nodes.
-    fn is_whole(&mut self, until: Instant) -> anyhow::Result<()> {
+    fn wait_until_all_joined(&mut self, until: Instant) -> anyhow::Result<()> {
         loop {
             let Some(client) = self.first().cloned() else { bail!("all nodes have died") };
             let peers = client.peers();
@@ -165,12 +165,12 @@ impl Nodes {
         command.process_group(0);
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().context("cannot start a node")?;
         self.pids.lock().unwrap_or_else(PoisonError::into_inner).push(child.id());
-        let (tell, line) = mpsc::channel();
+        let (sender, line) = mpsc::channel();
         if let Some(out) = child.stdout.take() {
             thread::spawn(move || {
                 let mut line = String::new();
                 let _ = BufReader::new(out.take(LINE_BYTES_MAX)).read_line(&mut line);
-                let _ = tell.send(line);
+                let _ = sender.send(line);
             });
         }
         Ok(Starting { child: Some(child), line })
@@ -181,7 +181,7 @@ impl Nodes {
         self.count();
         let Some(mut node) = self.running.pop() else { bail!("no node of this prompt is on a ring; JN starts one") };
         node.client.leave()?;
-        let until = Instant::now() + LEAVE_WITHIN;
+        let until = Instant::now() + LEAVE_TIMEOUT;
         while matches!(node.child.try_wait(), Ok(None)) {
             if Instant::now() >= until {
                 bail!("the node did not hand over all its keys, and was killed");
@@ -205,7 +205,7 @@ impl Nodes {
         Ok(())
     }
 
-    fn note(&self) {
+    fn update_pids(&self) {
         let pids = self.running.iter().map(|node| node.child.id()).collect();
         *self.pids.lock().unwrap_or_else(PoisonError::into_inner) = pids;
     }
@@ -214,7 +214,7 @@ impl Nodes {
 impl Starting {
     /// Waits until the node has joined the ring.
     fn ready(mut self) -> anyhow::Result<Running> {
-        let line = self.line.recv_timeout(READY_WITHIN).context("a node did not join the ring in time")?;
+        let line = self.line.recv_timeout(JOIN_TIMEOUT).context("a node did not join the ring in time")?;
         // A node that fails to start prints the reason itself.
         let ready: Ready = serde_json::from_str(&line).context("a node did not start")?;
         let client = Client::at(&ready.http).map_err(super::why)?;

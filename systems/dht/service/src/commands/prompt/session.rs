@@ -15,8 +15,8 @@ use super::nodes::Nodes;
 use super::why;
 use crate::commands::args::JoinTarget;
 use crate::commands::client::{Client, ClientError, Under};
-use crate::commands::files::Mover;
-use crate::commands::{one, seeds, watch};
+use crate::commands::files::Transfer;
+use crate::commands::{requests, seeds, watch};
 use rumormill_cli::output;
 
 /// How long a killed process may still appear to be alive.
@@ -47,8 +47,8 @@ impl Session {
     pub(super) fn execute(&mut self, command: &Command) -> CommandResult {
         let done = self.act(command.clone());
         let is_silent = |error: &anyhow::Error| matches!(error.downcast_ref(), Some(ClientError::Silent { .. }));
-        let is_question = !matches!(command, Command::Many(_) | Command::Find(_) | Command::Join(_) | Command::Leave);
-        if !is_question || !done.as_ref().is_err_and(is_silent) {
+        let is_retryable = !matches!(command, Command::Many(_) | Command::Find(_) | Command::Join(_) | Command::Leave);
+        if !is_retryable || !done.as_ref().is_err_and(is_silent) {
             return done;
         }
         // Give the operating system time to report that the process has exited.
@@ -83,11 +83,13 @@ impl Session {
             Command::Dump(Where::Here) => dump(self.here.list().iter().map(|(key, bytes)| (key.as_str(), bytes))),
             Command::Dump(Where::Ring) => self.held()?,
             Command::Put(key, text) => {
-                let moved = Mover::new(&self.client()?).put_bytes(text.as_bytes(), &key)?;
+                let moved = Transfer::new(&self.client()?).put_bytes(text.as_bytes(), &key)?;
                 self.last = Some(key);
-                return Ok(Some(one::amount(&moved)));
+                return Ok(Some(requests::amount(&moved)));
             }
-            Command::Peers => self.client()?.peers()?.iter().for_each(|member| output::line(&one::place(member))),
+            Command::Peers => {
+                self.client()?.peers()?.iter().for_each(|member| output::line(&requests::format_member(member)))
+            }
             Command::Watch(span) => watch::watch(span, false, || self.client())?,
             Command::Exit => {}
         }
@@ -160,7 +162,7 @@ impl Session {
         let key = self.key(key)?;
         let owners = self.client()?.lookup(&key)?;
         output::line(&format!("{} is at", owners.key));
-        owners.owners.iter().for_each(|member| output::line(&format!("  {}", one::place(member))));
+        owners.owners.iter().for_each(|member| output::line(&format!("  {}", requests::format_member(member))));
         Ok(())
     }
 
@@ -174,17 +176,17 @@ impl Session {
     fn write(&mut self, place: Where, file: &Path, piece: Option<usize>) -> CommandResult {
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
         if let (Some(client), None) = (&ring, piece) {
-            let moved = Mover::new(client).put(file, Under::Hash)?;
+            let moved = Transfer::new(client).put(file, Under::Hash)?;
             output::line(&moved.key);
-            let summary = one::amount(&moved);
+            let summary = requests::amount(&moved);
             self.last = Some(moved.key);
             return Ok(Some(summary));
         }
         let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         let place = self.block_store(&ring);
         let (root, pieces) = match piece {
-            Some(size) => block_store::cut(place, &bytes, size)?,
-            None => (place.keep(Kind::File, &bytes)?, 1),
+            Some(size) => block_store::store_in_pieces(place, &bytes, size)?,
+            None => (place.store(Kind::File, &bytes)?, 1),
         };
         output::line(&root.to_string());
         self.last = Some(root.to_string());
@@ -196,11 +198,11 @@ impl Session {
         let key = self.key(key)?;
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
         if let (Some(client), Some(file)) = (&ring, file)
-            && !block_store::is_cut(client, &key)?
+            && !block_store::is_stored_in_pieces(client, &key)?
         {
-            return Ok(Some(one::amount(&Mover::new(client).get(&key, file)?)));
+            return Ok(Some(requests::amount(&Transfer::new(client).get(&key, file)?)));
         }
-        let bytes = block_store::whole(self.block_store(&ring), &key)?;
+        let bytes = block_store::read_whole(self.block_store(&ring), &key)?;
         let summary = output::plural(bytes.len() as u64, "byte");
         match (file, std::str::from_utf8(&bytes)) {
             (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
@@ -260,10 +262,14 @@ fn info(about: &About, form: Form) {
         return output::line(&format!("{port},{},{},{}", fields(&own), fields(before), fields(after)));
     }
     for (name, member) in [("node", &own), ("predecessor", before), ("successors", after)] {
-        output::line(&format!("{name:<10} {}", one::place(member)));
+        output::line(&format!("{name:<10} {}", requests::format_member(member)));
     }
     if form == Form::Full {
-        about.successors.iter().skip(1).for_each(|member| output::line(&format!("{:<10} {}", "", one::place(member))));
+        about
+            .successors
+            .iter()
+            .skip(1)
+            .for_each(|member| output::line(&format!("{:<10} {}", "", requests::format_member(member))));
         output::line(&format!(
             "{:<10} {}, {}",
             "stores",

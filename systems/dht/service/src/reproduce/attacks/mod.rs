@@ -42,7 +42,7 @@ const DEFENCES: [(&str, &str, bool, u64); 5] = [
 const ECLIPSES: [(&str, bool); 2] = [("no defence", false), ("successors verified", true)];
 
 /// The rate limit per peer in bytes per second, in the run that has one.
-const INTAKE: u64 = 1_000;
+const RATE_LIMIT: u64 = 1_000;
 
 const NOTES: [&str; 5] = [
     "A read is correct if it returns the node's own last write. No node attacks while the ring forms, and attackers \
@@ -66,30 +66,36 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let answers = SHARES.iter().flat_map(|&share| {
         DEFENCES.map(|(_, attack, signed, copies)| Setting { attack, share, signed, copies, ..Setting::new(peers) })
     });
-    let eclipses = SHARES
-        .iter()
-        .flat_map(|&share| ECLIPSES.map(|(_, doubt)| Setting { share, eclipse: true, doubt, ..Setting::new(peers) }));
-    let floods = [0, INTAKE].map(|intake| Setting { attack: "flood", share: 0.05, intake, ..Setting::new(60) });
-    let orders = answers.chain(eclipses).chain(floods).map(|setting| setting.ordered()).collect();
+    let eclipses = SHARES.iter().flat_map(|&share| {
+        ECLIPSES.map(|(_, verifies_successors)| Setting {
+            share,
+            eclipse: true,
+            verifies_successors,
+            ..Setting::new(peers)
+        })
+    });
+    let floods =
+        [0, RATE_LIMIT].map(|rate_limit| Setting { attack: "flood", share: 0.05, rate_limit, ..Setting::new(60) });
+    let orders = answers.chain(eclipses).chain(floods).map(|setting| setting.order_and_tally()).collect();
     let mut tallies = session.measure(&experiment, orders)?;
     let mut hidden = tallies.split_off(SHARES.len() * DEFENCES.len());
     let flooded = hidden.split_off(SHARES.len() * ECLIPSES.len());
-    let tables = vec![answered(&tallies), eclipsed(&hidden), ring::among_liars(session)?, kept(&flooded)];
+    let tables = vec![reads_table(&tallies), eclipse_table(&hidden), ring::misrouting_table(session)?, kept(&flooded)];
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
 /// Tabulates the correct reads under forging and dropping attacks.
-fn answered(tallies: &[Tally]) -> Table {
+fn reads_table(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(DEFENCES.map(|(name, ..)| (name, Unit::Number)));
     let mut table = Table::new("Correct reads under attack", &columns);
     let (mut signed, mut copies) = (true, true);
     for (share, runs) in SHARES.iter().zip(tallies.chunks(DEFENCES.len())) {
-        let rights: Vec<f64> = runs.iter().map(Tally::right).collect();
+        let fractions: Vec<f64> = runs.iter().map(Tally::right).collect();
         // With half of the nodes attacking, majority quorums do not help.
-        signed &= rights[1] > rights[0] && (rights[3] >= rights[2] || *share >= 0.5);
-        copies &= rights[4] >= rights[3] || *share >= 0.5;
-        table.row([*share].into_iter().chain(rights).map(Cell::from));
+        signed &= fractions[1] > fractions[0] && (fractions[3] >= fractions[2] || *share >= 0.5);
+        copies &= fractions[4] >= fractions[3] || *share >= 0.5;
+        table.row([*share].into_iter().chain(fractions).map(Cell::from));
     }
     table.claim("signed values are correct more often", signed);
     table.claim("more replicas outvote dropping nodes", copies);
@@ -97,15 +103,15 @@ fn answered(tallies: &[Tally]) -> Table {
 }
 
 /// Tabulates the correct successors of honest nodes under an eclipse attack.
-fn eclipsed(tallies: &[Tally]) -> Table {
+fn eclipse_table(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(ECLIPSES.map(|(name, ..)| (name, Unit::Number)));
     let mut table = Table::new("Correct successors at honest nodes under an eclipse attack", &columns);
     let mut helps = true;
     for (share, runs) in SHARES.iter().zip(tallies.chunks(ECLIPSES.len())) {
-        let rights: Vec<f64> = runs.iter().map(Tally::right_successors).collect();
-        helps &= rights[1] > 0.99 && rights[0] < rights[1];
-        table.row([*share].into_iter().chain(rights).map(Cell::from));
+        let fractions: Vec<f64> = runs.iter().map(Tally::correct_successors).collect();
+        helps &= fractions[1] > 0.99 && fractions[0] < fractions[1];
+        table.row([*share].into_iter().chain(fractions).map(Cell::from));
     }
     table.claim("verifying omitted successors almost eliminates the attack", helps);
     table

@@ -15,23 +15,32 @@ pub(super) struct Setting {
     /// Whether the attackers mount an eclipse attack.
     pub(super) eclipse: bool,
     /// Whether nodes verify the successors that a neighbor's list omits.
-    pub(super) doubt: bool,
+    pub(super) verifies_successors: bool,
     /// Whether values are signed.
     pub(super) signed: bool,
     /// The replication factor. Quorums are majorities.
     pub(super) copies: u64,
     /// The rate limit per peer in bytes per second; 0 is unlimited.
-    pub(super) intake: u64,
+    pub(super) rate_limit: u64,
 }
 
 impl Setting {
     /// Returns a run without attackers.
     pub(super) const fn new(peers: u32) -> Self {
-        Self { peers, attack: "none", share: 0.0, eclipse: false, doubt: false, signed: false, copies: 3, intake: 0 }
+        Self {
+            peers,
+            attack: "none",
+            share: 0.0,
+            eclipse: false,
+            verifies_successors: false,
+            signed: false,
+            copies: 3,
+            rate_limit: 0,
+        }
     }
 
     /// Returns the run request and its tally.
-    pub(super) fn ordered(&self) -> (Order, Tally) {
+    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("attacks");
         let quorum = self.copies / 2 + 1;
         let values: [(&str, Value); 10] = [
@@ -39,12 +48,12 @@ impl Setting {
             ("attack", self.attack.into()),
             ("attackers", if self.attack == "none" { 0.0 } else { self.share }.into()),
             ("eclipsers", if self.eclipse { self.share } else { 0.0 }.into()),
-            ("verify_successors", self.doubt.into()),
+            ("verify_successors", self.verifies_successors.into()),
             ("signed", self.signed.into()),
             ("replication_factor", self.copies.into()),
             ("read_quorum", quorum.into()),
             ("write_quorum", quorum.into()),
-            ("rate_limit", self.intake.into()),
+            ("rate_limit", self.rate_limit.into()),
         ];
         order.values.extend(values.map(|(name, value)| (name.to_string(), value)));
         let honest = self.peers - (f64::from(self.peers) * self.share) as u32;

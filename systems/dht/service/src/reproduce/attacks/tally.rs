@@ -30,7 +30,7 @@ impl Tally {
     }
 
     /// Returns the fraction of correct entries in the honest nodes' successor lists.
-    pub(super) fn right_successors(&self) -> f64 {
+    pub(super) fn correct_successors(&self) -> f64 {
         let mut circle: Vec<Node> = (1..=self.peers).map(|number| Node::new(PeerId(number.into()), 0)).collect();
         circle.sort_unstable();
         let (mut known, mut right) = (0, 0);
@@ -102,8 +102,8 @@ mod tests {
         let place = circle.iter().position(|node| node.peer() == PeerId(1)).unwrap();
         let [next, last] = [1, 2].map(|further| circle[(place + further) % 3].peer().0);
         tell(&mut tally, 1, Kind::Related, "successor", 0, &format!("{next} {last}"));
-        assert_eq!(tally.right_successors(), 1.0);
+        assert_eq!(tally.correct_successors(), 1.0);
         tell(&mut tally, 1, Kind::Related, "successor", 0, &format!("{last} {next}"));
-        assert_eq!(tally.right_successors(), 0.0);
+        assert_eq!(tally.correct_successors(), 0.0);
     }
 }

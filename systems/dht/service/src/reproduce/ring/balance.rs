@@ -8,7 +8,7 @@ const PAPER: [(u64, Option<(f64, &str)>); 5] =
     [(1, Some((4.6, "Figure 8"))), (2, None), (5, None), (10, None), (20, Some((1.6, "remembered")))];
 
 /// The tolerated deviation from the paper's value.
-const NEAR: f64 = 0.3;
+const TOLERANCE: f64 = 0.3;
 
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let peers = if quick { 2_000 } else { 10_000 };
@@ -32,7 +32,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
         let mean = 1e9 / f64::from(setting.peers);
         let mut shares: Vec<f64> = tally.shares.values().map(|&share| share as f64 / mean).collect();
         let top = percentile(&mut shares, 0.99);
-        near &= paper.is_none_or(|(paper, _)| (top - paper).abs() <= NEAR);
+        near &= paper.is_none_or(|(paper, _)| (top - paper).abs() <= TOLERANCE);
         tops.push(top);
         table.row([
             Cell::from(places),
@@ -44,7 +44,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
             percentile(&mut shares, 1.0).into(),
         ]);
     }
-    table.claim(&format!("the 99th percentile is within {NEAR} of the paper's"), near);
+    table.claim(&format!("the 99th percentile is within {TOLERANCE} of the paper's"), near);
     table.claim("more virtual nodes balance the load better", tops.is_sorted_by(|one, other| one > other));
     table
 }

@@ -1,6 +1,6 @@
 //! Lookups under churn: nodes fail and join continuously.
 
-use super::{Lookup, Run, Setting, lookups, mean, wrong};
+use super::{Lookup, Run, Setting, failure_rate, lookups, mean};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
 /// Failures per second, and as many joins: a sample of the range of figure 12 of SIGCOMM 2001, including its ends.
@@ -59,7 +59,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
             Cell::from(rate),
             (all.len() as u64 + missed).into(),
             share(&|lookup| lookup.timeouts > 0).into(),
-            (100.0 * wrong(runs)).into(),
+            (100.0 * failure_rate(runs)).into(),
             theirs.into(),
             (100.0 * rate * ROUND * PATH / f64::from(PEERS)).into(),
             if rate == RATES[RATES.len() - 1] { PAPER.into() } else { Cell::Nothing },

@@ -1,6 +1,6 @@
 //! Lookups after many simultaneous node failures.
 
-use super::{Run, Setting, lookups, mean, percentile, spread, wrong};
+use super::{Run, Setting, failure_rate, lookups, mean, percentile, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
 /// Table II of ToN 2003, from memory: the fraction of failed nodes, the mean path length and the mean number of
@@ -9,7 +9,7 @@ const PAPER: [(f64, f64, f64); 6] =
     [(0.0, 3.84, 0.0), (0.1, 4.03, 0.60), (0.2, 4.22, 1.17), (0.3, 4.44, 2.02), (0.4, 4.69, 3.23), (0.5, 5.09, 5.10)];
 
 /// The tolerated deviation from the paper's mean path length, in percent.
-const NEAR: f64 = 5.0;
+const TOLERANCE: f64 = 5.0;
 
 /// Returns the runs for each fraction and seed.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
@@ -40,14 +40,14 @@ pub(super) fn table(measured: &[Run]) -> Table {
         let mut each: Vec<f64> = all.iter().map(|lookup| lookup.timeouts as f64).collect();
         let over: u64 = runs.iter().map(|(_, tally)| tally.over()).sum();
         let off = deviation(ours, path);
-        near &= off.abs() <= NEAR;
-        found &= wrong(runs) == 0.0;
+        near &= off.abs() <= TOLERANCE;
+        found &= failure_rate(runs) == 0.0;
         waits.push(wait);
         table.row([
             Cell::from(fail),
             over.into(),
             ours.into(),
-            spread(runs, |lookup| lookup.hops as f64).into(),
+            standard_error(runs, |lookup| lookup.hops as f64).into(),
             path.into(),
             off.into(),
             wait.into(),
@@ -56,7 +56,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
             (over - all.iter().filter(|lookup| lookup.is_right).count() as u64).into(),
         ]);
     }
-    table.claim(&format!("the mean path is within {NEAR} % of the paper's"), near);
+    table.claim(&format!("the mean path is within {TOLERANCE} % of the paper's"), near);
     table.claim("timeouts grow with the number of failed nodes", waits.is_sorted());
     table.claim("no lookup fails, even when half of all nodes do", found);
     table

@@ -1,6 +1,6 @@
 //! The effect of recursive lookups and proximity neighbor selection on latency.
 
-use super::{Run, Setting, lookups, mean, spread};
+use super::{Run, Setting, lookups, mean, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
 /// The name, lookup style and number of proximity candidates of each variant.
@@ -46,7 +46,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
             (all.len() as u64).into(),
             mean(&all, |lookup| lookup.hops as f64).into(),
             (*time).into(),
-            spread(runs, |lookup| lookup.took).into(),
+            standard_error(runs, |lookup| lookup.took).into(),
             (time / times[0]).into(),
         ]);
     }

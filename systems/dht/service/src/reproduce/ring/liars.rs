@@ -1,6 +1,6 @@
 //! Lookups with malicious or failed nodes, over one path and over several disjoint paths.
 
-use super::{Run, Setting, lookups, mean, wrong};
+use super::{Run, Setting, failure_rate, lookups, mean};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
 /// The numbers of disjoint paths.
@@ -37,13 +37,13 @@ pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
     let mut table = Table::new(title, &columns);
     let (mut eight, mut helps) = (0.0, true);
     for (runs, share) in measured.chunks(PATHS.len()).zip(SHARES) {
-        let rights: Vec<f64> = runs.iter().map(|run| 1.0 - wrong(std::slice::from_ref(run))).collect();
+        let fractions: Vec<f64> = runs.iter().map(|run| 1.0 - failure_rate(std::slice::from_ref(run))).collect();
         let messages = |run: &Run| run.1.sent as f64 / run.1.over().max(1) as f64;
-        helps &= rights.last() >= rights.first();
+        helps &= fractions.last() >= fractions.first();
         if share == 0.2 {
-            eight = rights.last().copied().unwrap_or_default();
+            eight = fractions.last().copied().unwrap_or_default();
         }
-        let cells = std::iter::once(share).chain(rights.iter().copied());
+        let cells = std::iter::once(share).chain(fractions.iter().copied());
         let costs = runs.first().into_iter().chain(runs.last()).map(messages);
         table.row(cells.chain(costs).map(Cell::from));
     }

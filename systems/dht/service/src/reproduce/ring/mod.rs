@@ -34,7 +34,7 @@ fn measure<const TABLES: usize>(
     tables: [Vec<Setting>; TABLES],
 ) -> Result<[Vec<Run>; TABLES], Halt> {
     let experiment = Experiment::read("ring", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
-    let orders = tables.iter().flatten().map(Setting::ordered).collect();
+    let orders = tables.iter().flatten().map(Setting::order_and_tally).collect();
     let mut tallies = session.measure(&experiment, orders)?.into_iter();
     Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
 }
@@ -49,7 +49,7 @@ fn tables(session: &Session<'_>, names: &[&str], parts: &[Part]) -> Result<Vec<T
 }
 
 /// Measures Chord's lookups under a misrouting attack.
-pub(super) fn among_liars(session: &Session<'_>) -> Result<Table, Halt> {
+pub(super) fn misrouting_table(session: &Session<'_>) -> Result<Table, Halt> {
     let [measured] = measure(session, [liars::runs("chord", "liars", session.quick)])?;
     Ok(liars::table("liars", 0.9, &measured))
 }
@@ -63,7 +63,7 @@ fn mean<T>(of: &[T], what: impl Fn(&T) -> f64) -> f64 {
 }
 
 /// Returns the standard error of the mean, from the means of several runs.
-fn spread(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
+fn standard_error(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
     let means: Vec<f64> = runs.iter().map(|(_, tally)| mean(&tally.lookups, &what)).collect();
     let middle = mean(&means, |mean| *mean);
     let squares = mean(&means, |mean| (mean - middle) * (mean - middle));
@@ -78,7 +78,7 @@ fn percentile(values: &mut [f64], part: f64) -> f64 {
 }
 
 /// Returns the fraction of finished lookups that failed or found the wrong owner.
-fn wrong(runs: &[Run]) -> f64 {
+fn failure_rate(runs: &[Run]) -> f64 {
     let over: u64 = runs.iter().map(|(_, tally)| tally.over()).sum();
     let right = lookups(runs).iter().filter(|lookup| lookup.is_right).count();
     1.0 - right as f64 / over.max(1) as f64
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_values() {
+    fn a_percentile_is_one_of_the_values() {
         let mut values: Vec<f64> = (0..100).rev().map(f64::from).collect();
         assert_eq!([0.0, 0.01, 0.99, 1.0].map(|part| percentile(&mut values, part)), [0.0, 1.0, 99.0, 99.0]);
         assert_eq!(percentile(&mut [], 0.5), 0.0);

@@ -1,10 +1,10 @@
 //! Path length as a function of the number of nodes.
 
-use super::{Run, Setting, lookups, mean, percentile, spread};
+use super::{Run, Setting, lookups, mean, percentile, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
 /// The tolerated deviation from ½·log2 N in percent. It is doubled for a small ring, where a fifth of a hop exceeds it.
-const NEAR: f64 = 5.0;
+const TOLERANCE: f64 = 5.0;
 const SMALL: u32 = 256;
 
 /// The runs for each ring size, and their total number of lookups.
@@ -40,14 +40,14 @@ pub(super) fn table(measured: &[Run]) -> Table {
         let (length, expected) = (mean(&all, |lookup| lookup.hops as f64), f64::from(peers).log2() / 2.0);
         let mut hops: Vec<f64> = all.iter().map(|lookup| lookup.hops as f64).collect();
         let off = deviation(length, expected);
-        near &= off.abs() <= if peers < SMALL { 2.0 * NEAR } else { NEAR };
+        near &= off.abs() <= if peers < SMALL { 2.0 * TOLERANCE } else { TOLERANCE };
         right &= all.iter().all(|lookup| lookup.is_right);
         means.push(length);
         table.row([
             Cell::from(u64::from(peers)),
             (all.len() as u64).into(),
             length.into(),
-            spread(runs, |lookup| lookup.hops as f64).into(),
+            standard_error(runs, |lookup| lookup.hops as f64).into(),
             expected.into(),
             off.into(),
             percentile(&mut hops, 0.01).into(),
@@ -57,12 +57,15 @@ pub(super) fn table(measured: &[Run]) -> Table {
     let steps = (means.len().max(2) - 1) as f64;
     let growth = means.last().zip(means.first()).map_or(0.0, |(last, first)| (last - first) / steps);
     table.claim(
-        &format!("within {NEAR} % of ½·log2 N for at least {SMALL} nodes, and within {} % for fewer", 2.0 * NEAR),
+        &format!(
+            "within {TOLERANCE} % of ½·log2 N for at least {SMALL} nodes, and within {} % for fewer",
+            2.0 * TOLERANCE
+        ),
         near,
     );
     table.claim(
-        &format!("each doubling adds half a hop, within {} %", 2.0 * NEAR),
-        deviation(growth, 0.5).abs() <= 2.0 * NEAR,
+        &format!("each doubling adds half a hop, within {} %", 2.0 * TOLERANCE),
+        deviation(growth, 0.5).abs() <= 2.0 * TOLERANCE,
     );
     table.claim("every lookup finds the key's successor", right);
     table

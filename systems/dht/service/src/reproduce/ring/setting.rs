@@ -35,7 +35,7 @@ impl Setting {
     }
 
     /// Returns the run request and its tally.
-    pub(super) fn ordered(&self) -> (Order, Tally) {
+    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("ring");
         order.values.insert("peers".into(), self.peers.into());
         order.values.extend(self.values.iter().map(|(name, value)| ((*name).into(), value.clone())));

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lookup_is_right_when_it_finds_who_is_up() {
+    fn a_lookup_is_correct_if_it_finds_the_first_live_successor() {
         let mut tally = Tally::new(false, 9, false);
         (1..=9).for_each(|peer| told(&mut tally, peer, Kind::Indicated, "Joined", 0, ""));
         let mut order: Vec<Node> = (1..=9).map(|peer| Node::new(PeerId(peer), 0)).collect();

@@ -27,7 +27,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
 const EXPERIMENT: &str = include_str!("../../../experiments/swarm.star");
 
 /// The tolerated ratio of the distribution time to its lower bound.
-const NEAR: f64 = 1.3;
+const TOLERANCE: f64 = 1.3;
 
 const NOTES: [&str; 3] = [
     "The bound is max(F/u_s, N·F/(u_s + Σu)): the source, with upload rate u_s, sends each of the F bytes at least \
@@ -41,7 +41,7 @@ const NOTES: [&str; 3] = [
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let experiment = Experiment::read("swarm", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
     let settings = setting::all(session.quick);
-    let tallies = session.measure(&experiment, settings.iter().map(Setting::ordered).collect())?;
+    let tallies = session.measure(&experiment, settings.iter().map(Setting::order_and_tally).collect())?;
     let tables = vec![table(&settings, &tallies)];
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
@@ -66,7 +66,7 @@ fn table(settings: &[Setting], tallies: &[Tally]) -> Table {
         let (last, bound) = (tally.last(), setting.bound());
         worst = worst.max(last / bound);
         table.row([
-            Cell::from(u64::from(setting.wanting)),
+            Cell::from(u64::from(setting.downloaders)),
             setting.mib.into(),
             setting.source.into(),
             setting.upload.into(),
@@ -77,6 +77,6 @@ fn table(settings: &[Setting], tallies: &[Tally]) -> Table {
             (tally.bytes as f64 / setting.wanted_bytes()).into(),
         ]);
     }
-    table.claim(&format!("at most {NEAR} times the bound"), worst > 0.0 && worst <= NEAR);
+    table.claim(&format!("at most {TOLERANCE} times the bound"), worst > 0.0 && worst <= TOLERANCE);
     table
 }

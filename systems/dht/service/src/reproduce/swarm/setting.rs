@@ -8,7 +8,7 @@ use super::tally::Tally;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
     /// The number of downloaders, besides the one seed.
-    pub(super) wanting: u32,
+    pub(super) downloaders: u32,
     pub(super) mib: u64,
     /// The seed's upload rate in Mbit/s; `upload` is each downloader's.
     pub(super) source: u64,
@@ -17,18 +17,18 @@ pub(super) struct Setting {
 
 pub(super) fn all(quick: bool) -> Vec<Setting> {
     // With a smaller file, the startup phase would dominate.
-    let of = |(wanting, source, upload)| Setting { wanting, mib: 64, source, upload };
-    let crowds = [2, 4, 8, 16, 32].map(|wanting| (wanting, 20, 20));
-    let lines = [(8, 5, 20), (8, 100, 20), (8, 20, 5)];
-    crowds.into_iter().chain(lines).filter(|&(wanting, ..)| !quick || wanting <= 8).map(of).collect()
+    let of = |(downloaders, source, upload)| Setting { downloaders, mib: 64, source, upload };
+    let sizes = [2, 4, 8, 16, 32].map(|downloaders| (downloaders, 20, 20));
+    let rates = [(8, 5, 20), (8, 100, 20), (8, 20, 5)];
+    sizes.into_iter().chain(rates).filter(|&(downloaders, ..)| !quick || downloaders <= 8).map(of).collect()
 }
 
 impl Setting {
     /// Returns the run request and its tally.
-    pub(super) fn ordered(&self) -> (Order, Tally) {
+    pub(super) fn order_and_tally(&self) -> (Order, Tally) {
         let mut order = Order::new("swarm");
         let mut set = |name: &str, value: u64| _ = order.values.insert(name.into(), value.into());
-        set("peers", u64::from(self.wanting) + 1);
+        set("peers", u64::from(self.downloaders) + 1);
         set("kib", self.mib << 10);
         set("source", self.source);
         set("upload", self.upload);
@@ -37,12 +37,12 @@ impl Setting {
 
     /// Returns the total bytes that the downloaders receive.
     pub(super) fn wanted_bytes(&self) -> f64 {
-        (self.mib << 20) as f64 * f64::from(self.wanting)
+        (self.mib << 20) as f64 * f64::from(self.downloaders)
     }
 
     /// Returns the lower bound in seconds: the seed sends each byte once, and all peers send one copy per downloader.
     pub(super) fn bound(&self) -> f64 {
-        let all = self.source + u64::from(self.wanting) * self.upload;
+        let all = self.source + u64::from(self.downloaders) * self.upload;
         let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;
         once.max(self.wanted_bytes() * 8.0 / (all * 1_000_000) as f64)
     }
@@ -53,8 +53,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_slower_of_two_limits_counts() {
-        let bound = |wanting, source, upload| Setting { wanting, mib: 125, source, upload }.bound();
+    fn the_bound_is_the_larger_of_the_seed_and_swarm_times() {
+        let bound = |downloaders, source, upload| Setting { downloaders, mib: 125, source, upload }.bound();
         let file = f64::from(125 << 23) / 1e6;
         assert_eq!(bound(8, 10, 1_000), file / 10.0);
         assert_eq!(bound(8, 100, 25), 8.0 * file / 300.0);

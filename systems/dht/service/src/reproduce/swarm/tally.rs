@@ -16,16 +16,16 @@ pub(super) struct Tally {
 impl Tally {
     /// Returns when the last downloader completed, in seconds; 0 if none did.
     pub(super) fn last(&self) -> f64 {
-        self.wanting().fold(0.0, f64::max)
+        self.downloaders().fold(0.0, f64::max)
     }
 
     /// Returns when the first downloader completed, in seconds.
     pub(super) fn first(&self) -> f64 {
-        self.wanting().reduce(f64::min).unwrap_or_default()
+        self.downloaders().reduce(f64::min).unwrap_or_default()
     }
 
     /// Returns the completion times of the downloaders, which are all peers but the first.
-    fn wanting(&self) -> impl Iterator<Item = f64> {
+    fn downloaders(&self) -> impl Iterator<Item = f64> {
         self.done.iter().filter(|(peer, _)| peer.0 != 1).map(|(_, time)| time.as_secs_f64())
     }
 }
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_had_it_from_the_beginning_does_not_count() {
+    fn the_seed_is_excluded_from_completion_times() {
         let mut tally = Tally::default();
         for (peer, second) in [(1, 1), (2, 7), (3, 5)] {
             let at = Instant::from_nanos(second * 1_000_000_000);

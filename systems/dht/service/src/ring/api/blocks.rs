@@ -11,7 +11,7 @@ use rumormill_service::problem::Problem;
 
 use super::ApiState;
 use super::errors::{BadBatch, Unavailable};
-use super::keys::{Binary, whole};
+use super::keys::{Binary, read_body};
 use crate::ring::Id;
 
 /// Maximum number of blocks in one request.
@@ -46,7 +46,7 @@ pub(crate) fn frames(mut body: &[u8]) -> Option<Vec<&[u8]>> {
     responses((status = 204, description = "The blocks are on the disks of all their replicas."), BadBatch, Unavailable),
 )]
 pub(super) async fn write(State(ApiState { node, .. }): State<ApiState>, body: Body) -> Result<StatusCode, Problem> {
-    let body = whole(body, BATCH_BLOCKS * (4 + BLOCK_MAX)).await?;
+    let body = read_body(body, BATCH_BLOCKS * (4 + BLOCK_MAX)).await?;
     let is_block = |bytes: &&[u8]| Expected::from(Id::of(bytes)).open(bytes).is_ok();
     let blocks = frames(&body).filter(|blocks| blocks.iter().all(is_block));
     let blocks =
@@ -73,7 +73,7 @@ pub(super) async fn missing(State(ApiState { node, .. }): State<ApiState>, body:
 }
 
 async fn hashes(body: Body) -> Result<Vec<Id>, Problem> {
-    let body = whole(body, BATCH_BLOCKS * 32).await?;
+    let body = read_body(body, BATCH_BLOCKS * 32).await?;
     let (hashes, []) = body.as_chunks() else { return Err(Problem::bad("body", "a hash has 32 bytes")) };
     Ok(hashes.iter().map(|hash| Id::from_bytes(*hash)).collect())
 }

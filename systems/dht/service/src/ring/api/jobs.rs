@@ -14,7 +14,7 @@ use utoipa::IntoParams;
 
 use super::ApiState;
 use super::errors::{Absent, Unavailable};
-use super::keys::{Binary, KEY_PARAMETER, whole};
+use super::keys::{Binary, KEY_PARAMETER, read_body};
 use crate::ring::jobs::{self, FUEL_MAX, Input, MODULE_BYTES_MAX, Split};
 use crate::ring::{Content, Value, key_of};
 
@@ -53,7 +53,7 @@ pub(super) async fn map(
     options: Result<Query<Options>, QueryRejection>,
     body: Body,
 ) -> Result<Body, Problem> {
-    let wasm = whole(body, MODULE_BYTES_MAX).await?;
+    let wasm = read_body(body, MODULE_BYTES_MAX).await?;
     let Query(Options { split, fuel }) = options.map_err(|error| Problem::address(&error))?;
     if fuel > FUEL_MAX {
         return Err(Problem::bad("fuel", format!("must be at most {FUEL_MAX}")));

@@ -18,8 +18,8 @@ use tokio::time::timeout;
 use utoipa::{IntoParams, ToSchema};
 
 use super::ApiState;
-use super::about::digits;
 use super::errors::{Absent, BadHash, BadRead, BadUpload, Immutable, Unavailable};
+use super::status::digits;
 use crate::ring::{Node, Reading, RingError, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
@@ -242,7 +242,7 @@ pub(super) async fn write(
     options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Key { key: key_of(&name), may_be_hash: name.parse::<Id>().is_ok() }, options, body).await
+    write_value(&node, Under::Key { key: key_of(&name), may_be_hash: name.parse::<Id>().is_ok() }, options, body).await
 }
 
 /// Write a signed value, under a key that only this node can write.
@@ -261,7 +261,7 @@ pub(super) async fn sign(
     options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Name(Id::of(name.as_bytes())), options, body).await
+    write_value(&node, Under::Name(Id::of(name.as_bytes())), options, body).await
 }
 
 /// Delete a signed value.
@@ -292,7 +292,7 @@ pub(super) async fn add(
     options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Hash, options, body).await
+    write_value(&node, Under::Hash, options, body).await
 }
 
 /// Write content under no key, as part of a folder.
@@ -312,7 +312,7 @@ pub(super) async fn add_content(
     options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Nothing, options, body).await
+    write_value(&node, Under::Nothing, options, body).await
 }
 
 /// Delete a value.
@@ -356,7 +356,7 @@ enum Under {
     Nothing,
 }
 
-async fn keep(
+async fn write_value(
     node: &Node,
     under: Under,
     options: Result<Address<UploadOptions>, QueryRejection>,
@@ -424,17 +424,17 @@ pub(super) async fn next(
 }
 
 /// Reads a whole body of at most `limit` bytes.
-pub(super) async fn whole(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
-    let mut whole = Vec::with_capacity(limit.min(axum::body::HttpBody::size_hint(&body).lower() as usize));
+pub(super) async fn read_body(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
+    let mut all = Vec::with_capacity(limit.min(axum::body::HttpBody::size_hint(&body).lower() as usize));
     let mut body = body.into_data_stream();
     while let Some(bytes) = next(&mut body).await? {
-        whole.extend_from_slice(&bytes);
-        if whole.len() > limit {
+        all.extend_from_slice(&bytes);
+        if all.len() > limit {
             return Err(Problem::new(
                 StatusCode::PAYLOAD_TOO_LARGE,
                 format!("the body may have at most {limit} bytes"),
             ));
         }
     }
-    Ok(whole)
+    Ok(all)
 }

@@ -11,7 +11,7 @@ use rumormill_service::problem::Problem;
 
 use super::ApiState;
 use super::errors::{BadBatch, Immutable, Unavailable};
-use super::keys::{KEY_PARAMETER, whole};
+use super::keys::{KEY_PARAMETER, read_body};
 use crate::ring::{Id, Node, RingError, key_of};
 
 /// Maximum size of a set in bytes.
@@ -37,7 +37,7 @@ pub(super) async fn add(
     if name.parse::<Id>().is_ok() {
         return Err(Problem::new(StatusCode::CONFLICT, "lines can be added only under a name, not under a hash"));
     }
-    let (lines, _upload) = (whole(body, BYTES_MAX).await?, node.begin_upload());
+    let (lines, _upload) = (read_body(body, BYTES_MAX).await?, node.begin_upload());
     for _ in 0..ATTEMPTS {
         if merge(&node, key_of(&name), &lines).await? {
             return Ok(StatusCode::NO_CONTENT);

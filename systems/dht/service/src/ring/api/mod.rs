@@ -1,6 +1,5 @@
 //! A node's HTTP API: values as raw bytes, and everything else as JSON. `GET /openapi.json` describes it.
 
-mod about;
 mod access;
 mod admin;
 mod blocks;
@@ -11,6 +10,7 @@ mod jobs;
 mod keys;
 mod lines;
 mod shared;
+mod status;
 
 use std::net::SocketAddr;
 
@@ -25,7 +25,6 @@ use super::Node;
 use rumormill_service::auth::AccessToken;
 use rumormill_service::{http, openapi};
 
-pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{InvitationRequest, Invited, Revocation};
 pub(crate) use admin::{BACKUP_KIND, Left};
 pub(crate) use blocks::{BATCH_BLOCKS, frames, write_frame};
@@ -33,6 +32,7 @@ pub(crate) use gc::Room;
 pub(crate) use keys::VALUES;
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
+pub use status::{About, Held, HeldKey, Member, Owners, Peers};
 
 /// A node's HTTP server, which runs until it is dropped.
 pub struct Api(http::Server);
@@ -83,10 +83,10 @@ fn routes() -> OpenApiRouter<ApiState> {
     #[cfg(feature = "jobs")]
     let api = api.routes(routes!(jobs::map));
     api.routes(routes!(index))
-        .routes(routes!(about::ring))
-        .routes(routes!(about::peers))
-        .routes(routes!(about::lookup))
-        .routes(routes!(about::held))
+        .routes(routes!(status::ring))
+        .routes(routes!(status::peers))
+        .routes(routes!(status::lookup))
+        .routes(routes!(status::held))
         .routes(routes!(admin::leave))
         .routes(routes!(admin::backup))
         .routes(routes!(gc::collect))

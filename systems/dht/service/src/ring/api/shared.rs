@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::ApiState;
-use super::about::digits;
 use super::errors::{BadHash, BadUpload, NotShared};
 use super::keys::{Binary, UploadOptions, Written, next};
+use super::status::digits;
 use crate::ring::Shared;
 use rumormill_service::problem::Problem;
 

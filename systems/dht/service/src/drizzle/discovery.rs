@@ -6,7 +6,7 @@ use tokio::time::{sleep, timeout};
 use super::contact::Contact;
 use super::error::DrizzleError;
 use super::message::Message;
-use super::peer::{DONE_WITHIN, PAUSE, Peer};
+use super::peer::{OPERATION_TIMEOUT, PAUSE, Peer};
 use super::ring::Phase;
 
 impl Peer {
@@ -47,6 +47,6 @@ impl Peer {
                 }
             }
         };
-        timeout(DONE_WITHIN, counted).await.map_err(|_| DrizzleError::Unanswered(self.me().id.into()))
+        timeout(OPERATION_TIMEOUT, counted).await.map_err(|_| DrizzleError::Unanswered(self.me().id.into()))
     }
 }

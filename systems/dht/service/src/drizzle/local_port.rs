@@ -13,7 +13,7 @@ use super::values::Found;
 pub const PIECE_BYTES_MAX: usize = 2_004;
 
 /// The response timeout. Rumormill nodes always respond sooner, but BitDrizzle's may never respond.
-const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Splits a text at character boundaries into pieces of at most [`PIECE_BYTES_MAX`] bytes. An empty text is one piece.
 pub fn pieces(text: &str) -> impl Iterator<Item = &str> {
@@ -79,7 +79,7 @@ impl LocalPort {
     }
 
     async fn tell(&self, command: &str, is_whole: impl Fn(&str) -> bool) -> Result<String, DrizzleError> {
-        let answer = exchange(&self.0.ip().to_string(), self.0.port(), command, ANSWER_WITHIN, is_whole).await;
+        let answer = exchange(&self.0.ip().to_string(), self.0.port(), command, RESPONSE_TIMEOUT, is_whole).await;
         answer.map_err(|_| DrizzleError::NoNetwork(self.0.to_string()))
     }
 }

@@ -4,7 +4,7 @@ use rumormill_core::{Context, Instant, Seat};
 use serde::Serialize;
 
 use super::config::Behavior;
-use super::downloads::SOON;
+use super::downloads::DURABILITY_POLL;
 use super::{Swarm, TARGET, Timer, block_store};
 use crate::content::{Builder, Built, DATA_MAX, Kind, Reader};
 use crate::ring::Id;
@@ -79,9 +79,9 @@ impl Swarm {
         let (root, length) = (example.root, example.length);
         cx.progress(TARGET, 0, length.div_ceil(DATA_MAX as u64).max(1));
         if !block_store::is_complete(cx, root) && seat.peerid <= example.holders && cx.now < BOOTSTRAP_END {
-            build(length, |block| block_store::keep_block(cx, block.hash, block.bytes));
-            block_store::keep_complete(cx, root, Kind::File, length);
-            cx.set_timer(SOON, Timer::Made);
+            build(length, |block| block_store::write_block(cx, block.hash, block.bytes));
+            block_store::mark_complete(cx, root, Kind::File, length);
+            cx.set_timer(DURABILITY_POLL, Timer::Made);
             return;
         }
         self.fetch(cx, root, cx.neighbors.to_vec());
@@ -90,7 +90,7 @@ impl Swarm {
     /// Starts seeding the file once it is durable.
     pub(super) fn share_example(&mut self, cx: &mut Context<'_, Self>) {
         match &cx.config.example {
-            Some(example) if !block_store::is_complete(cx, example.root) => cx.set_timer(SOON, Timer::Made),
+            Some(example) if !block_store::is_complete(cx, example.root) => cx.set_timer(DURABILITY_POLL, Timer::Made),
             _ => self.boot(cx),
         }
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::args::{Allowed, AskArgs, GetArgs, InviteArgs, KeyArgs, PutArgs, RevokeArgs};
 use super::client::{Client, ClientError, Under};
-use super::files::{Moved, Mover, hash_in};
+use super::files::{Moved, Transfer, hash_in};
 use super::share;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
@@ -18,7 +18,7 @@ pub(super) fn put(args: &PutArgs) -> CommandResult {
         (None, Some(name)) => Under::Name(name),
         (None, None) => Under::Hash,
     };
-    let moved = Mover::new(&client).put(&args.file, under)?;
+    let moved = Transfer::new(&client).put(&args.file, under)?;
     if args.ask.json.json {
         output::json(&moved);
     } else {
@@ -34,16 +34,16 @@ pub(super) fn get(args: &GetArgs) -> CommandResult {
     }
     let client = Client::find(args.ask.server.as_deref())?;
     let get = || {
-        let mut mover = Mover::new(&client);
-        mover.nth = args.nth;
+        let mut transfer = Transfer::new(&client);
+        transfer.nth = args.nth;
         match &args.output {
-            Some(output) => mover.get(&args.key, output),
-            None => mover.get_into(&args.key, &mut std::io::stdout().lock()),
+            Some(output) => transfer.get(&args.key, output),
+            None => transfer.get_into(&args.key, &mut std::io::stdout().lock()),
         }
     };
     let hash = hash_in(&args.key);
     // If the node is still downloading this content from the swarm, wait for it.
-    if let Some(hash) = hash.filter(|hash| client.shared().is_ok_and(|all| share::is_coming(&all, *hash))) {
+    if let Some(hash) = hash.filter(|hash| client.shared().is_ok_and(|all| share::is_downloading(&all, *hash))) {
         share::fetch(&client, hash)?;
     }
     let moved = match (get(), hash) {
@@ -76,7 +76,7 @@ pub(super) fn lookup(args: &KeyArgs) -> CommandResult {
         return Ok(Exit::Success);
     }
     output::line(&format!("{} is at", owners.key));
-    owners.owners.iter().for_each(|member| output::line(&format!("  {}", place(member))));
+    owners.owners.iter().for_each(|member| output::line(&format!("  {}", format_member(member))));
     Ok(Exit::Success)
 }
 
@@ -85,7 +85,7 @@ pub(super) fn peers(args: &AskArgs) -> CommandResult {
     if args.json.json {
         output::json(&json!({ "peers": peers }));
     } else {
-        peers.iter().for_each(|member| output::line(&place(member)));
+        peers.iter().for_each(|member| output::line(&format_member(member)));
     }
     Ok(Exit::Success)
 }
@@ -129,7 +129,7 @@ pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
 }
 
 /// Formats a member's address and identifier.
-pub(super) fn place(member: &Member) -> String {
+pub(super) fn format_member(member: &Member) -> String {
     let address = member.contact.map_or_else(|| "(address unknown)".into(), |contact| contact.address.to_string());
     format!("{address:<21} {}", member.id)
 }
