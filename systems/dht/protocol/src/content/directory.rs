@@ -2,8 +2,7 @@
 //!
 //! An entry consists of its kind (1 byte), the name's length (1), the content's length (8, little-endian), the root
 //! hash (32) and the name. Names are sorted bytewise, so equal directories have equal roots. Symbolic links are not
-//! supported, because their target may not exist on another machine or may be private to it; packing a directory
-//! rejects them.
+//! supported, because their target may not exist on another machine or may be private to it.
 
 use super::block::{Expected, Kind, Refused};
 use crate::ring::Id;
