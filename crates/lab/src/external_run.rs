@@ -1,5 +1,4 @@
-//! An external run, which executes elsewhere and reports its events to the lab: its entry in the run manager, its
-//! recording, its clock and its end.
+//! External runs, which execute elsewhere and report their events to the lab.
 
 use std::sync::Arc;
 use std::time::{Instant as Wall, SystemTime};
@@ -15,10 +14,8 @@ use crate::view::{RunLine, State};
 /// Why an external run could not be started.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExternalRunError {
-    /// There are as many runs as may be at once.
     #[error(transparent)]
     Full(#[from] TooManyRuns),
-    /// It cannot be recorded.
     #[error(transparent)]
     Record(#[from] RecordError),
 }
@@ -31,7 +28,7 @@ pub(crate) struct ExternalRun {
 }
 
 impl ExternalRun {
-    /// Begins a run, recorded if wanted; the file says what it is. Writes files: not for a thread that others wait for.
+    /// Starts the run that `file` describes, and optionally records it. Blocks on file I/O.
     pub fn begin(manager: &RunManager, file: RunFile, is_recorded: bool) -> Result<Self, ExternalRunError> {
         let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
         let mut file = RunFile { mode: Mode::Reporter, started, ..file };
@@ -53,17 +50,16 @@ impl ExternalRun {
         Ok(Self { run, began: Wall::now(), recorder })
     }
 
-    /// The run on the bench.
     pub const fn run(&self) -> &Arc<LiveRun> {
         &self.run
     }
 
-    /// What its clock shows.
+    /// Returns the time since the run started.
     pub fn now(&self) -> Instant {
         Instant::ZERO + self.began.elapsed()
     }
 
-    /// Shows how the time goes by.
+    /// Advances the view's clock to the current time.
     pub fn tick(&self) {
         let (now, wall_seconds) = (self.now(), self.began.elapsed().as_secs_f64());
         let mut view = self.run.view.lock();
@@ -71,14 +67,14 @@ impl ExternalRun {
         view.set_run(|run| run.wall_seconds = wall_seconds);
     }
 
-    /// Somebody publishes a statechart that peers follow.
+    /// Adds a statechart descriptor to the recording.
     pub fn publish(&mut self, chart: &Chart) {
         if let Some(recorder) = &mut self.recorder {
             recorder.publish(chart);
         }
     }
 
-    /// It is over, once: what comes later is passed over.
+    /// Ends the run and finishes its recording. Later events are not recorded.
     pub fn end(&mut self, outcome: Outcome, error: Option<String>) {
         self.run.set_writing(self.recorder.is_some());
         let wall_seconds = self.began.elapsed().as_secs_f64();
@@ -97,7 +93,7 @@ impl ExternalRun {
     }
 }
 
-/// Whoever told it has panicked, unless it is over.
+/// Fails the run if it has not ended, which means that its event source panicked.
 impl Drop for ExternalRun {
     fn drop(&mut self) {
         if !self.run.has_ended() {
@@ -118,7 +114,7 @@ impl Sink for ExternalRun {
     }
 }
 
-/// Closes the recording in a thread of its own: it waits for the disk.
+/// Finishes the recording on a separate thread, because that blocks on disk I/O.
 fn finish(recorder: Recorder, line: RunLine, run: Arc<LiveRun>) {
     let file = RunFile {
         peers: line.peers,

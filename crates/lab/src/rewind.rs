@@ -10,46 +10,40 @@ use rumormill_trace::RunFile;
 
 use rumormill_run::settings_of;
 
-/// The most runs that are kept to go back in; the one not looked at for longest goes.
+/// Maximum number of runs open for rewinding; the least recently used is evicted.
 const OPEN_MAX: usize = 2;
 
-/// The runs that somebody goes back in.
 #[derive(Default)]
 pub(crate) struct Rewinds(Mutex<VecDeque<Open>>);
 
 struct Open {
     run: String,
-    /// As it was when the run was run again. What is done by hand adds to it, and then all begins anew.
+    /// The plan that was re-executed. A manual fault changes the run's plan, which invalidates this entry.
     plan: Plan,
     rewind: Arc<Mutex<Box<dyn Rewind>>>,
 }
 
-/// Why a run cannot be gone back in.
+/// Why a run cannot be rewound.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum RewindStartError {
-    /// It was no simulation.
     #[error("{run} ran as {mode}, and only a simulation can be re-executed to show its state")]
     NotSimulated {
-        /// The run.
         run: String,
-        /// How it ran.
         mode: rumormill_trace::Mode,
     },
-    /// Its protocol is not known here.
+    /// The run's protocol is unknown to this program.
     #[error(transparent)]
     Protocol(#[from] rumormill_experiment::Problem),
-    /// This program cannot run it.
     #[error("this program cannot re-execute the run: {0}")]
     Simulate(#[from] SimulateError),
 }
 
 impl Rewinds {
-    /// The run of this id, which was asked for by this file; run again from its beginning when nobody did
-    /// yet.
+    /// Returns the cached re-execution of `run`, or starts a new one from `file`.
     ///
     /// # Errors
-    /// When it cannot be run again.
+    /// Fails if the run cannot be re-executed.
     pub fn open(
         &self,
         run: &str,
@@ -77,13 +71,13 @@ impl Rewinds {
         Ok(rewind)
     }
 
-    /// Forgets a run that was deleted.
+    /// Evicts a deleted run.
     pub fn forget(&self, run: &str) {
         self.lock().retain(|known| known.run != run);
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<Open>> {
-        // Whoever panicked left a list behind that is whole.
+        // A panic under this lock leaves the list consistent.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -12,28 +12,28 @@ use crate::view::log::LogLine;
 pub use settings::SettingDiff;
 pub use totals::Total;
 
-/// Runs that are compared at once, at most.
+/// Maximum number of runs in one comparison.
 pub const RUNS_MAX: usize = 8;
 
-/// Runs beside each other.
+/// The result of comparing runs.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Compared {
-    /// The runs; the first is what the others are compared with.
+    /// The runs; the first is the baseline.
     pub runs: Vec<RunLine>,
-    /// Figures of each run, and their ratios to those of the first.
+    /// Each run's totals, and their ratios to the baseline's.
     pub totals: Vec<Total>,
-    /// The first event that differs between the first run and the first of the others that differs from it.
+    /// The first divergence from the baseline, in the first run that diverges.
     pub difference: Option<Difference>,
-    /// The same for each of the other runs, in order: `null` for one that does not differ.
+    /// The first divergence of each other run, in order; `null` for a run that does not diverge.
     pub differences: Vec<Option<Difference>>,
-    /// Events that agree with those of the first run, for each of the other runs, in order.
+    /// Number of events that match the baseline, for each other run, in order.
     pub same: Vec<u64>,
-    /// How the events of each of the other runs were put beside those of the first.
+    /// How each other run's events were aligned with the baseline's.
     pub aligned: Vec<Aligned>,
-    /// What was asked that is not the same for all.
+    /// The settings that differ between the runs.
     pub parameters: Vec<SettingDiff>,
-    /// Sentences about what was not compared, and why.
+    /// Notes on what was not compared, and why.
     pub notes: Vec<String>,
 }
 
@@ -41,25 +41,25 @@ pub struct Compared {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Difference {
-    /// The run that differs from the first.
+    /// The ID of the run that diverges from the baseline.
     pub with: String,
-    /// Events that agree before it: of the whole run, or of its peer.
+    /// Number of matching events before it, in the whole run or at its peer.
     pub n: u64,
-    /// When, in seconds of the first run; of the other one where the first has no such event.
+    /// The time in seconds: of the baseline's event, or of the other run's if the baseline has none.
     pub t: f64,
-    /// The first run's event; `null` when it has no more.
+    /// The baseline's event; `null` if its trace has ended.
     pub left: Option<LogLine>,
-    /// The other run's event; `null` when it has no more.
+    /// The other run's event; `null` if its trace has ended.
     pub right: Option<LogLine>,
-    /// The last events before it that agree, as the first run has them.
+    /// The last matching events before it, taken from the baseline.
     pub before: Vec<LogLine>,
-    /// Events that agree: up to the difference, or of all peers together.
+    /// Number of matching events: up to the divergence, or summed over all peers.
     pub same: u64,
-    /// How the events were put beside each other.
+    /// How the events were aligned.
     pub aligned: Aligned,
 }
 
-/// Compares recorded runs; each comes with its numbers over time. Takes a while: all events are read.
+/// Compares recorded runs, given one meter per run. Slow, because it reads all events.
 #[must_use]
 pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
     let mut compared = Compared {

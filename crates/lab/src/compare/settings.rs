@@ -8,20 +8,19 @@ use serde_json::{Value, json};
 
 use crate::view::RunLine;
 
-/// Faults that are named one by one, at most.
+/// Maximum number of faults listed individually.
 const FAULTS_SHOWN: usize = 8;
 
 /// A setting whose value differs between the compared runs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct SettingDiff {
-    /// What.
+    /// The setting's name.
     pub name: String,
-    /// Each run's, as a person reads it; `null` where it was not asked.
+    /// Each run's value, formatted for display; `null` where it is not set.
     pub values: Vec<Value>,
 }
 
-/// What is not the same for all runs.
 pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
     let files: Vec<&RunFile> = runs.iter().map(|(_, run)| run.file()).collect();
     let mut all: Vec<SettingDiff> = Vec::new();
@@ -58,12 +57,12 @@ pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
     all
 }
 
-/// The value as it was typed.
+/// Returns the parameter's value as the user entered it.
 fn typed<'a>(file: &'a RunFile, name: &str) -> Option<&'a Value> {
     file.values.get(name).filter(|value| !value.is_null())
 }
 
-/// What came of it.
+/// Returns the parameter's resolved value.
 fn resolved(file: &RunFile, name: &str) -> Value {
     json!(file.parameters.0.get(name).map(ToString::to_string))
 }

@@ -7,23 +7,22 @@ use serde::Serialize;
 
 use crate::view::RunLine;
 
-/// A figure that runs have in common.
+/// One metric, totalled for each compared run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Total {
-    /// What it is.
+    /// The metric's name.
     pub name: String,
     /// Its unit; empty for a plain number.
     pub unit: &'static str,
-    /// Each run's; `null` where it has none.
+    /// Each run's value; `null` where it has none.
     pub values: Vec<Option<f64>>,
-    /// Each value to the first run's; `null` where one of them is missing, or the first is 0 and this is not.
+    /// Each value divided by the first run's; `null` if either is missing, or if only the first run's is 0.
     pub ratios: Vec<Option<f64>>,
 }
 
 type Figure<'a> = dyn Fn(&RunFile, &Metrics) -> Option<f64> + 'a;
 
-/// The figures of these runs.
 pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     let metrics: Vec<Metrics> = meters.iter_mut().map(|meter| meter.metrics(1, None)).collect();
     let total = |name: &str, unit, figure: &Figure<'_>| {
@@ -62,7 +61,7 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     totals
 }
 
-/// The parts of ids that any run has, in order.
+/// Returns the names that `part` extracts from the series IDs of all runs.
 fn names(metrics: &[Metrics], part: impl Fn(&Series) -> Option<&str>) -> BTreeSet<String> {
     metrics.iter().flat_map(|metrics| &metrics.series).filter_map(|series| part(series).map(str::to_owned)).collect()
 }
@@ -71,10 +70,10 @@ fn series<'a>(metrics: &'a Metrics, id: &str) -> Option<&'a Series> {
     metrics.series.iter().find(|series| series.id == id)
 }
 
-/// All that was counted: values of a rate times the width of the one column.
+/// Returns a counter's total: its rate times the width of the single column.
 fn counted(metrics: &Metrics, id: &str) -> Option<f64> {
     let rates = series(metrics, id)?.values.iter().flatten();
-    // It was a whole number before it was divided.
+    // The count is an integer; rounding removes the error of the division.
     Some((rates.sum::<f64>() * metrics.dt).round())
 }
 

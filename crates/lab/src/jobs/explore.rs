@@ -12,13 +12,13 @@ use super::Job;
 use rumormill_experiment::Values;
 use rumormill_run::{Failure, Order, Search, Size, Step, Workbench};
 
-/// The most seeds of one job.
+/// Maximum number of seeds per job.
 pub(crate) const SEEDS_MAX: u64 = 10_000;
 
-/// The letter of a seed that has not been tried.
+/// The status letter of a seed that has not been tried.
 const NOT_YET: u8 = b'.';
 
-/// What is known of an exploration.
+/// The state of an exploration job.
 pub(crate) struct Exploring {
     values: Values,
     seeds: (u64, u64),
@@ -41,32 +41,30 @@ struct Shrink {
     is_over: bool,
 }
 
-/// Where an exploration leaves what it finds.
+/// The output directories of an exploration.
 pub(crate) struct Places {
-    /// The folder of experiments.
     pub(crate) experiments: PathBuf,
-    /// The folder of recorded runs.
     pub(crate) runs: PathBuf,
 }
 
 impl Exploring {
-    /// An exploration of these seeds, at most [`SEEDS_MAX`], that has not begun.
+    /// Prepares an exploration of the inclusive range `seeds`, of at most [`SEEDS_MAX`] seeds.
     pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
         let told = ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
         Self { values, seeds, told: Mutex::new(told) }
     }
 
-    /// Seeds tried, and seeds asked for.
+    /// Returns the numbers of tried and requested seeds.
     pub(crate) fn progress(&self) -> (u64, u64) {
         let told = self.lock();
         (told.done, told.outcomes.len() as u64)
     }
 
-    /// Goes through all seeds, shrinks the lowest failing one, records and keeps it.
+    /// Runs all seeds, then shrinks, records and saves the lowest failing one.
     ///
     /// # Errors
-    /// Says why it could not go on.
+    /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
     pub(crate) fn go(&self, job: &Job, workbench: &Workbench, order: &Order, places: &Places) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
         let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
@@ -102,7 +100,7 @@ impl Exploring {
         }
     }
 
-    /// Records the small run, so that it can be opened at the event that shows what is wrong.
+    /// Records the shrunk run, so that the page can open it at the violating event.
     fn show(&self, job: &Job, workbench: &Workbench, failure: &Failure, places: &Places) {
         let order = Order {
             seed: failure.seed,
@@ -135,7 +133,7 @@ impl Exploring {
         }));
     }
 
-    /// What a page is told.
+    /// Returns the job's status for the page.
     pub(crate) fn json(&self, job: &Job) -> Value {
         let told = self.lock();
         let failing = |(&letter, seed): (&u8, u64)| (letter != NOT_YET && letter != b'c').then_some(seed);

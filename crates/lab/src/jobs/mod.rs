@@ -16,10 +16,10 @@ use serde::Serialize;
 use explore::Exploring;
 use sweep::Sweeping;
 
-/// The most jobs at work at once. A further one is refused.
+/// Maximum number of concurrent jobs; further ones are refused.
 pub(crate) const LIVE_MAX: usize = 4;
 
-/// The most jobs that are remembered; the oldest that has ended is forgotten.
+/// Maximum number of retained jobs; the oldest finished job is evicted first.
 pub(crate) const KEPT_MAX: usize = 16;
 
 /// The limit on concurrent jobs is reached.
@@ -27,7 +27,6 @@ pub(crate) const KEPT_MAX: usize = 16;
 #[error("the limit of {LIVE_MAX} concurrent jobs is reached")]
 pub(crate) struct TooManyJobs;
 
-/// The jobs of a lab.
 #[derive(Default)]
 pub(crate) struct Jobs {
     known: Mutex<JobTable>,
@@ -39,44 +38,38 @@ struct JobTable {
     jobs: BTreeMap<u64, Arc<Job>>,
 }
 
-/// A job, at work or over.
+/// A running or finished job.
 pub(crate) struct Job {
     id: String,
     experiment: String,
     started: String,
     cancel: AtomicBool,
     status: Mutex<JobStatus>,
-    /// What it is about.
     pub(crate) work: Work,
 }
 
-/// The current status of a job.
 struct JobStatus {
     state: State,
     error: Option<String>,
 }
 
-/// How far a job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
-    /// At work.
     Running,
-    /// It came to its end.
+    /// The job ran to completion.
     Ended,
-    /// A person stopped it, or it could not go on.
+    /// The job was cancelled or failed.
     Stopped,
 }
 
-/// What a job is about.
+/// The state specific to each kind of job.
 pub(crate) enum Work {
-    /// Many seeds.
     Explore(Exploring),
-    /// One parameter over several values.
     Sweep(Sweeping),
 }
 
-/// A job in the list of jobs.
+/// An entry in the job list.
 #[derive(Debug, Serialize)]
 pub(crate) struct Line {
     job: String,
@@ -85,18 +78,17 @@ pub(crate) struct Line {
     experiment: String,
     started: String,
     state: State,
-    /// Runs done.
+    /// Number of completed runs.
     done: u64,
-    /// Runs asked for.
+    /// Number of requested runs.
     total: u64,
 }
 
 impl Jobs {
-    /// Starts a job of this experiment on a thread of its own, which does `go`; what that returns is why it
-    /// could not go on.
+    /// Starts a job that runs `go` on its own thread. An error from `go` becomes the job's error.
     ///
     /// # Errors
-    /// When there are [`LIVE_MAX`] at work.
+    /// Fails if [`LIVE_MAX`] jobs are running.
     pub(crate) fn start(
         &self,
         experiment: String,
@@ -127,22 +119,21 @@ impl Jobs {
         Ok(job)
     }
 
-    /// The job of this id.
+    /// Returns the job with this ID or link name.
     pub(crate) fn find(&self, id: &str) -> Option<Arc<Job>> {
         self.lock().jobs.values().find(|job| job.id == id || job.link() == id).cloned()
     }
 
-    /// All of them, newest first.
+    /// Lists all jobs, newest first.
     pub(crate) fn list(&self) -> Vec<Line> {
         self.lock().jobs.values().rev().map(|job| job.line()).collect()
     }
 
-    /// Tells all of them to stop.
     pub(crate) fn stop_all(&self) {
         self.lock().jobs.values().for_each(|job| job.stop());
     }
 
-    /// Is none at work?
+    /// Whether no job is running.
     pub(crate) fn is_idle(&self) -> bool {
         self.lock().jobs.values().all(|job| job.state() != State::Running)
     }
@@ -153,7 +144,7 @@ impl Jobs {
 }
 
 impl JobTable {
-    /// Makes room for one more.
+    /// Evicts the oldest finished jobs to make room for a new one.
     fn forget_old(&mut self) {
         let over: Vec<u64> =
             self.jobs.iter().filter(|(_, job)| job.state() != State::Running).map(|(&number, _)| number).collect();
@@ -179,32 +170,29 @@ impl Job {
         }
     }
 
-    /// Its name in addresses.
+    /// Returns the ID used in URLs.
     pub(crate) fn id(&self) -> &str {
         &self.id
     }
 
-    /// Name of the experiment.
     pub(crate) fn experiment(&self) -> &str {
         &self.experiment
     }
 
-    /// How far it is.
     pub(crate) fn state(&self) -> State {
         self.status().state
     }
 
-    /// Why it could not go on.
     pub(crate) fn error(&self) -> Option<String> {
         self.status().error.clone()
     }
 
-    /// Tells it to stop; it does so a moment later.
+    /// Requests cancellation; the job stops asynchronously.
     pub(crate) fn stop(&self) {
         self.cancel.store(true, Ordering::SeqCst);
     }
 
-    /// Set when it was told to stop.
+    /// Returns the cancellation flag.
     pub(crate) fn cancel(&self) -> &AtomicBool {
         &self.cancel
     }
@@ -238,7 +226,7 @@ impl Job {
     }
 }
 
-/// Threads for a job: one is left for the lab and its pages.
+/// Returns the number of worker threads for a job, leaving one core for the lab and its pages.
 pub(crate) fn threads() -> u32 {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     u32::try_from(cores).unwrap_or(u32::MAX).saturating_sub(1).max(1)

@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use super::Job;
 use rumormill_run::{RunOfSweep, Sweep, Workbench};
 
-/// The most points of one job.
+/// Maximum number of points per sweep.
 pub(crate) const POINTS_MAX: usize = 200;
 
-/// What is known of a sweep.
+/// The state of a sweep job.
 pub(crate) struct Sweeping {
     sweep: Sweep,
     /// Runs done, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).
@@ -18,28 +18,27 @@ pub(crate) struct Sweeping {
 }
 
 impl Sweeping {
-    /// A sweep that has not begun.
     pub(crate) fn new(sweep: Sweep) -> Self {
         Self { sweep, runs: Mutex::default() }
     }
 
-    /// Runs done, and runs asked for.
+    /// Returns the numbers of completed and requested runs.
     pub(crate) fn progress(&self) -> (u64, u64) {
         let seeds = (self.sweep.seeds.end() - self.sweep.seeds.start()).saturating_add(1);
         (self.lock().len() as u64, seeds.saturating_mul(self.sweep.points.len() as u64))
     }
 
-    /// Runs it all.
+    /// Runs the sweep.
     ///
     /// # Errors
-    /// Says why it could not go on.
+    /// Fails if the sweep cannot run.
     pub(crate) fn go(&self, job: &Job, workbench: &Workbench) -> Result<(), String> {
         let hear = |run: &RunOfSweep| self.lock().push(run.clone());
         workbench.sweep(&self.sweep, super::threads(), hear, job.cancel()).map_err(|problems| problems.to_string())?;
         Ok(())
     }
 
-    /// What a page is told.
+    /// Returns the job's status for the page.
     pub(crate) fn json(&self, job: &Job) -> Value {
         let runs = self.lock().clone();
         let swept = self.sweep.summary(&runs, job.state() == super::State::Stopped);
@@ -52,7 +51,7 @@ impl Sweeping {
         told
     }
 
-    /// The runs so far as a table.
+    /// Returns the completed runs as CSV.
     pub(crate) fn csv(&self) -> String {
         let runs = self.lock().clone();
         self.sweep.csv(&runs)

@@ -17,22 +17,22 @@ use crate::external_run::ExternalRun;
 use crate::run_manager::RunManager;
 use rumormill_run::{REORDER_WINDOW, ReorderBuffer};
 
-/// How often a run's clock is shown, and events that have waited for earlier ones go on.
+/// The interval at which the run's clock advances and the reorder buffer releases events.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Why a network is not joined.
+/// Why a network could not be joined.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum JoinError {
-    /// There are as many runs as may be at once, or this one cannot be recorded.
+    /// The limit on concurrent runs is reached, or the run cannot be recorded.
     #[error("{0}")]
     Run(String),
-    /// The system gives no thread.
+    /// The network's thread or runtime could not be started.
     #[error("cannot start the network's thread: {0}")]
     Thread(#[from] std::io::Error),
 }
 
-/// Joins a network; returns the id of its run. Writes files: not for a thread that others wait for.
+/// Joins a network and returns the ID of its run. Blocks on file I/O.
 pub(crate) fn join(manager: &RunManager, network: Box<dyn Network>) -> Result<String, JoinError> {
     let NetworkInfo { name, title, facts, recorded_max } = network.about();
     let facts = facts.into_iter().map(|(name, fact)| (name.to_string(), fact.into()));
@@ -74,13 +74,13 @@ impl NetworkSink {
         Self(Rc::new(RefCell::new(SinkState { external, began, reorder_buffer: ReorderBuffer::default() })))
     }
 
-    /// When the run's clock showed 0.
+    /// Returns the wall-clock time at which the run started.
     #[must_use]
     pub fn began(&self) -> SystemTime {
         self.0.borrow().began
     }
 
-    /// A statechart that peers follow: those whose events have its name as their community.
+    /// Publishes a statechart. It applies to the events whose community is the chart's name.
     pub fn publish(&self, chart: &Chart) {
         self.heard().external.publish(chart);
     }
@@ -89,7 +89,7 @@ impl NetworkSink {
         self.0.borrow_mut()
     }
 
-    /// Time goes by.
+    /// Releases the events older than the reorder window, and advances the run's clock.
     fn tick(&self) {
         let heard = &mut *self.heard();
         let until = heard.external.now().since(Instant::ZERO).saturating_sub(REORDER_WINDOW);
@@ -115,7 +115,7 @@ impl SinkState {
 impl Sink for NetworkSink {
     fn event(&mut self, event: &Event) {
         let heard = &mut *self.heard();
-        // Others' clocks may be ahead of this one.
+        // The sender's clock may be ahead of ours.
         let time = event.time.min(heard.external.now());
         heard.reorder_buffer.push(Event { time, ..event.clone() });
     }

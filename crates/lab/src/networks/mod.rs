@@ -20,10 +20,10 @@ pub use follow::{JoinError, NetworkSink};
 
 /// Resolves a user's join request to an external network.
 pub trait Networks: Send + Sync {
-    /// Reads where a network is, and with which key. Nothing begins before it is [heard](Network::hear).
+    /// Parses a network's address and key. Nothing connects until the lab [listens](Network::hear).
     ///
     /// # Errors
-    /// All that is wrong with it, each with its field.
+    /// Returns every problem with the request, each with its field.
     fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems>;
 }
 
@@ -37,19 +37,19 @@ pub trait Network: Send {
     fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
 }
 
-/// How large the recording of a network gets, in bytes, unless somebody wants it otherwise.
+/// The default size limit of a network's recording, in bytes.
 pub const RECORDED_MAX: u64 = 1_000_000_000;
 
 /// The user-visible description of a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetworkInfo {
-    /// What such runs are called in addresses.
+    /// The name of such runs in URLs.
     pub name: &'static str,
-    /// What they are called for a person.
+    /// The display name of such runs.
     pub title: &'static str,
-    /// Where it is and so on, name by name.
+    /// Named details, such as the network's address.
     pub facts: Vec<(&'static str, String)>,
-    /// Bytes of the recording, at most: nobody knows how long a network will be looked at, and then the oldest part goes.
+    /// The recording's size limit in bytes. A network may be watched indefinitely, so the oldest part is then dropped.
     pub recorded_max: u64,
 }
 
@@ -69,7 +69,7 @@ pub struct JoinRequest {
     #[doc(alias = "mode")]
     #[serde(default)]
     pub hears: SnoopMode,
-    /// Its key.
+    /// The network's key.
     pub key: Secret,
 }
 
@@ -77,27 +77,27 @@ pub struct JoinRequest {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SnoopMode {
-    /// Which event led from which state to which.
+    /// The trace network: each transition, with its event, source state and target state.
     Trace,
-    /// Everything that a state was asked.
+    /// The spy network: every call of a state handler.
     Spy,
-    /// Both, mixed.
+    /// Both networks, interleaved.
     #[default]
     Both,
 }
 
-/// What nobody is shown.
+/// A string that is redacted in debug output and error messages.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Keeps a text secret.
+    /// Wraps a string.
     #[must_use]
     pub const fn new(text: String) -> Self {
         Self(text)
     }
 
-    /// The text, for whoever needs it.
+    /// Returns the secret string.
     #[must_use]
     pub fn reveal(&self) -> &str {
         &self.0
@@ -112,7 +112,7 @@ impl fmt::Debug for Secret {
 
 impl<'de> Deserialize<'de> for Secret {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // What is no text is not shown in the error either.
+        // Serde's own type error would quote the value.
         let text = Option::<String>::deserialize(deserializer).ok().flatten();
         text.map(Self).ok_or_else(|| serde::de::Error::custom("expected a string"))
     }

@@ -8,43 +8,42 @@ use rumormill_trace::EventPosition;
 
 use crate::view::View;
 
-/// The most checkpoints of a recording.
+/// Maximum number of checkpoints per recording.
 const COUNT_MAX: usize = 96;
 
-/// The most bytes of a recording's checkpoints, about.
+/// Approximate memory limit for the checkpoints of one recording.
 const BYTES_MAX: usize = 320 << 20;
 
-/// Events between two checkpoints, to begin with.
+/// Initial number of events between checkpoints.
 const SPACING: u64 = 4_000;
 
-/// What a run looked like at one moment.
+/// A snapshot of the view at one position in the recording.
 #[derive(Debug)]
 pub(super) struct Checkpoint {
-    /// Where reading goes on.
+    /// The position at which reading resumes.
     pub place: EventPosition,
     /// The time of the last event before it.
     pub time: Instant,
-    /// What the run looked like.
     pub view: View,
 }
 
 impl Checkpoint {
-    /// What the view shows now; the two share what does not change.
+    /// Snapshots the view; the two share their unchanged parts.
     pub fn new(place: EventPosition, view: &mut View) -> Self {
         view.share();
         Self { place, time: view.clock(), view: view.snapshot() }
     }
 }
 
-/// A checkpoint, and its bytes, about, that it does not share with the one before.
+/// A checkpoint and its approximate size, excluding memory shared with the previous checkpoint.
 #[derive(Debug)]
 struct Kept {
     checkpoint: Arc<Checkpoint>,
     bytes: usize,
 }
 
-/// Checkpoints of a recording, about equally many events apart. When they become too many or too large,
-/// every second one goes, and those to come are twice as far apart.
+/// The roughly evenly spaced checkpoints of a recording. When they exceed the count or memory limit, every
+/// second one is dropped and the spacing doubles.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
     kept: Vec<Kept>,
@@ -52,22 +51,22 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    /// None yet of a recording of about so many events.
+    /// Creates an empty list for a recording of about `events` events.
     pub fn new(events: u64) -> Self {
         let mut spacing = SPACING;
-        // They would become too many.
+        // Start with a spacing that stays within the count limit.
         while events / spacing > COUNT_MAX as u64 {
             spacing *= 2;
         }
         Self { kept: Vec::new(), spacing }
     }
 
-    /// Should there be one behind so many events?
+    /// Whether a checkpoint is due after `events` events.
     pub fn is_due(&self, events: u64) -> bool {
         events >= self.kept.last().map_or(0, |last| last.checkpoint.place.count()) + self.spacing
     }
 
-    /// Adds one that lies behind all others.
+    /// Appends a checkpoint, which must be later than all others.
     pub fn add(&mut self, checkpoint: Checkpoint) {
         let last = self.kept.last().map(|last| &last.checkpoint);
         debug_assert!(last.is_none_or(|last| last.place.count() < checkpoint.place.count()));
@@ -78,7 +77,7 @@ impl Checkpoints {
         }
     }
 
-    /// Lets every second one go.
+    /// Drops every second checkpoint and doubles the spacing.
     fn thin(&mut self) {
         self.spacing = self.spacing.saturating_mul(2);
         let mut before: Option<Arc<Checkpoint>> = None;
@@ -96,24 +95,24 @@ impl Checkpoints {
         self.kept.iter().map(|one| one.bytes).sum()
     }
 
-    /// The last one that lies before so many events.
+    /// Returns the last checkpoint that covers at most `events` events.
     pub fn before_count(&self, events: u64) -> Option<Arc<Checkpoint>> {
         self.last_of(self.kept.partition_point(|one| one.checkpoint.place.count() <= events))
     }
 
-    /// The last one of which every event happened at this time or earlier.
+    /// Returns the last checkpoint that covers no event after `time`.
     pub fn before_time(&self, time: Instant) -> Option<Arc<Checkpoint>> {
         self.last_of(self.kept.partition_point(|one| one.checkpoint.time <= time))
     }
 
-    /// The last one that lies before this event, and the number of events before the next one, if there is
-    /// one: the event lies between the two.
+    /// Returns the last checkpoint before this event, and the event count of the next checkpoint, if any. The event
+    /// lies between the two.
     pub fn before_event(&self, id: EventId) -> (Option<Arc<Checkpoint>>, Option<u64>) {
         let behind = self.kept.partition_point(|one| !one.checkpoint.view.has_seen(id));
         (self.last_of(behind), self.kept.get(behind).map(|next| next.checkpoint.place.count()))
     }
 
-    /// Forgets what lies behind this time: events turned up there that nobody had seen.
+    /// Drops the checkpoints at or after `time`, which late events have invalidated.
     pub fn forget_behind(&mut self, time: Instant) {
         self.kept.retain(|one| one.checkpoint.time < time);
     }

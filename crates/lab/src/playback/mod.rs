@@ -27,7 +27,7 @@ pub(crate) use player::{Player, Target, Ticked};
 
 /// A recording that is open for playback.
 pub(crate) struct Playback {
-    /// What the run looks like at the end of what has been read of it.
+    /// The view after the last event read so far.
     pub view: SharedView,
     shared: Mutex<Shared>,
     is_closed: AtomicBool,
@@ -39,7 +39,7 @@ struct Shared {
 }
 
 impl Playback {
-    /// Opens a recording, and reads it in a thread of its own; pages can look meanwhile.
+    /// Opens a recording and reads it on a background thread. Pages can watch while it loads.
     pub fn open(run: Run) -> Arc<Self> {
         let past = Self::new(run);
         let reader = std::thread::Builder::new().name("reads a recording".into());
@@ -66,17 +66,17 @@ impl Playback {
         })
     }
 
-    /// What was asked: parameters, plan and so on.
+    /// Returns the run's parameters, plan and input values.
     pub fn asked(&self) -> Value {
         asked(self.lock().run.file())
     }
 
-    /// The recording, as far as it is known to go.
+    /// Returns the recording as of its last refresh.
     pub fn run(&self) -> Run {
         self.lock().run.clone()
     }
 
-    /// Its reader, if it still reads, may stop.
+    /// Signals the reader thread to stop.
     pub fn close(&self) {
         self.is_closed.store(true, Ordering::Relaxed);
     }
@@ -85,12 +85,12 @@ impl Playback {
         self.is_closed.load(Ordering::Relaxed)
     }
 
-    /// What the run looked like before its first event.
+    /// Returns the view before the first event.
     fn beginning(&self) -> View {
         beginning(&self.lock().run)
     }
 
-    /// More of the run is known.
+    /// Replaces the recording with a refreshed one, and updates the view's run summary.
     fn set_run(&self, run: Run) {
         let line = line(&run);
         let mut view = self.view.lock();
@@ -104,12 +104,12 @@ impl Playback {
     }
 
     fn lock(&self) -> MutexGuard<'_, Shared> {
-        // Whoever panicked left whole checkpoints behind.
+        // A panic under this lock leaves the checkpoints consistent.
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// What was asked of a run, for the page.
+/// Returns a run's parameters, plan and input values for the page.
 pub(crate) fn asked(file: &RunFile) -> Value {
     json!({ "parameters": file.parameters, "plan": random_draws::plan(file), "values": file.values })
 }

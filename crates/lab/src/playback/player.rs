@@ -14,59 +14,58 @@ use crate::view::log::LogLine;
 use crate::view::playhead::Playhead;
 use crate::view::{RunLine, View};
 
-/// The longest that playing may take of a frame's time; when the events of that time take longer, the clock
-/// goes slower than asked.
+/// The time budget for replaying events in one frame. Beyond it, playback falls below the requested speed.
 const TICK_MAX: Duration = Duration::from_millis(40);
 
-/// Events after which the clock is looked at.
+/// Number of events read between deadline checks.
 const LOOK: u64 = 64;
 
-/// Where to go.
+/// The target of a seek.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Target {
-    /// Behind every event up to this time.
+    /// After all events up to this time.
     Time(Instant),
-    /// Behind so many events.
+    /// After this number of events.
     Count(u64),
-    /// So many events on, or back.
+    /// This number of events forward, or back if negative.
     Step(i64),
-    /// Right behind this event.
+    /// Immediately after this event.
     Event(EventId),
 }
 
-/// What came of playing on for a moment.
+/// The result of one playback tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ticked {
-    /// It goes on, or stands still.
+    /// Playback continues, or is paused.
     Here,
-    /// It has reached the end of what is recorded of a run that still goes on.
+    /// Playback has caught up with the recording of a run that is still executing.
     Present,
 }
 
-/// One page's place in a run's past.
+/// One page's playback position in a recording.
 pub(crate) struct Player {
     past: Arc<Playback>,
-    /// The run as the page knows it.
+    /// The run's summary, under the ID that the page uses.
     line: RunLine,
     view: View,
     page: usize,
     events: Events,
-    /// How many events were recorded when `events` was made.
+    /// The length of the recording when `events` was created.
     known: u64,
     /// The last event that was read.
     event: Event,
     focus: Vec<u32>,
     speed: f64,
-    /// It stands at a time: what is recorded late of that time still belongs to it.
+    /// Whether the position is a time rather than an event, so that late events up to that time are still applied.
     holds_time: bool,
-    /// The page has not been greeted yet.
+    /// Whether a `hello` message is due.
     is_new: bool,
-    /// Where the page believes to be.
+    /// The position last sent to the page.
     told: Option<Playhead>,
 }
 
 impl Player {
-    /// At the beginning of a run that the page knows by this line.
+    /// Creates a player at the start of the run.
     pub fn new(past: Arc<Playback>, line: RunLine) -> Self {
         let (view, run) = (past.beginning(), past.run());
         let mut player = Self {
@@ -87,17 +86,17 @@ impl Player {
         player
     }
 
-    /// Goes there.
+    /// Seeks to `target`.
     ///
     /// # Errors
-    /// When there is no such event: the player may have moved.
+    /// Fails if there is no such event; the player may have moved nevertheless.
     pub fn seek(&mut self, target: Target) -> Result<(), String> {
         match target {
             Target::Time(time) => {
                 let end = self.end();
                 let checkpoint = self.past.lock().checkpoints.before_time(time);
                 self.approach(checkpoint, time < self.view.clock());
-                // While a recording is being read, nobody knows its very end: the last event may lie behind.
+                // While the recording loads, its end is not known yet: events may lie beyond `end`.
                 self.read_until_time(if time < end { time } else { Instant::MAX }, None);
                 self.view.set_clock(time.min(end));
                 self.holds_time = true;
@@ -131,7 +130,7 @@ impl Player {
         Err(format!("the recording has no event {}", id.0))
     }
 
-    /// Goes to the checkpoint when that is nearer than where the player is, or when the way leads back.
+    /// Restores the checkpoint if the seek goes backward, or if the checkpoint is ahead of the current position.
     fn approach(&mut self, checkpoint: Option<Arc<Checkpoint>>, is_back: bool) {
         let count = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.place.count());
         if !is_back && count <= self.events.passed() {
@@ -148,7 +147,7 @@ impl Player {
         self.begin();
     }
 
-    /// A page begins to watch a new view.
+    /// Subscribes the page to a newly restored view.
     fn begin(&mut self) {
         self.view.set_playback(self.line.clone());
         self.page = self.view.open();
@@ -156,17 +155,16 @@ impl Player {
         (self.told, self.is_new) = (None, true);
     }
 
-    /// From now on the clock goes so many seconds in a second; 0 stands still.
+    /// Sets the speed, in run seconds per wall-clock second; 0 pauses.
     pub fn play(&mut self, speed: f64) {
         self.speed = speed;
     }
 
-    /// Does its clock go?
     pub fn is_playing(&self) -> bool {
         self.speed > 0.0
     }
 
-    /// So much time has passed for the person who looks.
+    /// Advances playback by `passed` of wall-clock time.
     pub fn tick(&mut self, passed: Duration) -> Ticked {
         if !self.is_playing() {
             return Ticked::Here;
@@ -189,19 +187,18 @@ impl Player {
         Ticked::Here
     }
 
-    /// The page looks into these groups of peers.
+    /// Sets the peer groups that the page has expanded.
     pub fn focus(&mut self, groups: &[u32]) {
         self.focus = groups.iter().copied().take(crate::view::FOCUS_MAX).collect();
         self.view.focus(self.page, &self.focus);
     }
 
-    /// The greeting, in JSON, when the page has to begin anew: it will be told everything, instead of what
-    /// changed.
+    /// Returns the `hello` message as JSON if the page must reset. The following frames then carry the full state.
     pub fn hello(&mut self) -> Option<String> {
         std::mem::take(&mut self.is_new).then(|| self.view.hello())
     }
 
-    /// What is new, in JSON, as far as it fits into one frame; `None` when there is nothing.
+    /// Returns the next frame of changes as JSON, or `None` if nothing has changed.
     pub fn frame(&mut self) -> Option<String> {
         if self.holds_time && !self.is_playing() {
             self.read_until_time(self.view.clock(), Some(Wall::now() + TICK_MAX));
@@ -213,7 +210,6 @@ impl Player {
         frame
     }
 
-    /// Where it is.
     pub fn place(&self) -> Playhead {
         let n = self.events.passed();
         Playhead {
@@ -226,13 +222,13 @@ impl Player {
         }
     }
 
-    /// The end of what is known of the run.
+    /// Returns the latest known time of the run.
     fn end(&self) -> Instant {
         let file_end = Duration::try_from_secs_f64(self.past.lock().run.file().virtual_seconds).unwrap_or_default();
         self.past.view.lock().clock().max(Instant::ZERO + file_end)
     }
 
-    /// Reads on up to this time; `false` when that was not reached by the deadline.
+    /// Reads all events up to `time`. Returns `false` if the deadline passes first.
     fn read_until_time(&mut self, time: Instant, deadline: Option<Wall>) -> bool {
         loop {
             for _ in 0..LOOK {
@@ -247,7 +243,7 @@ impl Player {
         }
     }
 
-    /// The time of the next event. Looks at what was recorded since, when there seems to be none.
+    /// Returns the time of the next event. At the end of `events`, checks whether the recording has grown.
     fn peek(&mut self) -> Option<Instant> {
         let next = self.events.peek_time();
         if next.is_some() || self.past.lock().run.len() <= self.known {
@@ -259,7 +255,7 @@ impl Player {
         self.events.peek_time()
     }
 
-    /// Reads one event; what cannot be read is passed over. `false` at the end.
+    /// Applies the next event to the view. Returns `false` at the end, or after skipping an unreadable event.
     fn read_one(&mut self) -> bool {
         let is_read = self.peek().is_some() && matches!(self.events.next_into(&mut self.event), Some(Ok(())));
         if is_read {

@@ -5,11 +5,10 @@ use rumormill_trace::RunFile;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Peers that the draws of a plan name, at most, all draws together; what is drawn beyond stays unnamed.
+/// Maximum number of peers listed across all draws of a plan; draws that exceed it are left unresolved.
 const PEERS_MAX: usize = 100_000;
 
-/// The plan, in which each `random` says beside its `count` and `draw` which `peers` these are: those that the
-/// simulator and real peers take.
+/// Returns the plan as JSON, adding to each `random` selection the `peers` that it resolves to in the run.
 pub(super) fn plan(file: &RunFile) -> Value {
     let mut plan = serde_json::to_value(&file.plan).unwrap_or_default();
     let mut room = PEERS_MAX;
@@ -19,7 +18,7 @@ pub(super) fn plan(file: &RunFile) -> Value {
     plan
 }
 
-/// What a plan says of a draw.
+/// The fields of a `random` selection.
 #[derive(Deserialize)]
 struct Draw {
     count: u32,

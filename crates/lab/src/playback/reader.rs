@@ -1,5 +1,4 @@
-//! Reads a recording into a view, with one thread decoding and one aggregating. Follows a run that is still being
-//! recorded.
+//! Reads a recording into a view with one decoding and one aggregating thread, and follows it while it grows.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
@@ -12,32 +11,32 @@ use rumormill_trace::{EventPosition, Events, Run, State};
 use super::Playback;
 use super::checkpoints::Checkpoint;
 
-/// So many events are put into a view before pages may look at it again.
+/// Number of events applied per acquisition of the view's lock.
 const BATCH_EVENTS: usize = 1_000;
 
-/// Batches that are decoded ahead, at most.
+/// Maximum number of batches decoded ahead.
 const BATCHES_AHEAD: usize = 4;
 
-/// How often a run that goes on is looked at again.
+/// The polling interval for a recording that is still being written.
 const FOLLOW: Duration = Duration::from_millis(300);
 
-/// An event to be written over.
+/// Returns a placeholder event to decode into.
 pub(super) fn blank() -> Event {
     Event::new(EventId(0), Instant::ZERO, PeerId(0), Kind::Note)
 }
 
-/// Some events, and where reading stands behind them. Goes round between the two threads.
+/// Decoded events and the position after them. The two threads recycle batches.
 #[derive(Default)]
 struct Batch {
     events: Vec<Event>,
-    /// How many of them are good; the others are memory to be used again.
+    /// Number of valid events; the rest are kept to reuse their allocations.
     count: usize,
     place: EventPosition,
     damage: Vec<String>,
 }
 
 impl Playback {
-    /// Reads until all is read of a run that has ended, or nobody looks any more.
+    /// Reads until the run has ended and is fully read, or until the playback is closed.
     pub(super) fn read(&self) {
         let mut run = self.run();
         let mut damage: Vec<String> =
@@ -64,7 +63,7 @@ impl Playback {
         }
     }
 
-    /// Reads what is there behind this place; returns the place behind it.
+    /// Reads all available events after `place`, and returns the new position.
     pub(super) fn read_from(&self, run: &Run, place: &EventPosition, damage: &mut Vec<String>) -> EventPosition {
         let total = run.len().max(1) as f64;
         let mut last = place.clone();
@@ -77,7 +76,7 @@ impl Playback {
                 self.take(&mut batch.events[..batch.count], &batch.place, total);
                 damage.append(&mut batch.damage);
                 last.clone_from(&batch.place);
-                // Nobody takes it when all is decoded.
+                // The send fails once the decoder has finished.
                 let _ = spent.send(batch);
             }
         });
@@ -96,8 +95,8 @@ impl Playback {
         }
     }
 
-    /// Events turned up that happened at this time, earlier than others that were read: reading goes on at
-    /// the last checkpoint before.
+    /// Rolls the view back to the last checkpoint before `late`, the time of an event that arrived out of order.
+    /// Returns the position at which reading resumes.
     pub(super) fn go_back(&self, late: Instant) -> EventPosition {
         let mut shared = self.lock();
         shared.checkpoints.forget_behind(late);
@@ -114,7 +113,7 @@ impl Playback {
     }
 }
 
-/// Reads events in batches, until there are no more or nobody wants them.
+/// Decodes events in batches until the recording ends or the playback is closed.
 fn decode(mut events: Events, to: &SyncSender<Batch>, used: &Receiver<Batch>, is_closed: &AtomicBool) {
     while !is_closed.load(Ordering::Relaxed) {
         let mut batch = used.try_recv().unwrap_or_default();

@@ -24,7 +24,7 @@ fn recorder(runs: &tempfile::TempDir, mode: Mode) -> Recorder {
     Recorder::create(runs.path(), file).unwrap()
 }
 
-/// Ends a recording; returns its folder.
+/// Finishes a recording and returns its directory.
 fn finish(recorder: Recorder) -> PathBuf {
     let (folder, file) = (recorder.folder().to_path_buf(), recorder.file().clone());
     recorder.finish(file).unwrap();
@@ -79,7 +79,7 @@ fn events_that_turn_up_late_take_their_place() {
     assert_eq!(place.count(), 10_000);
     assert!(watcher.frame().unwrap().contains(r#""sent":10000"#));
 
-    // Peer 3 was frozen, and tells only now that it booted, and that it crashed.
+    // Peer 3 was paused, so its start and crash are reported late.
     recorder.event(&event(3, 90_000, 4_500, Kind::Started));
     recorder.event(&event(3, 90_001, 9_000, Kind::Crashed));
     recorder.event(&event(4, 90_000, 20_000, Kind::Started));
@@ -103,14 +103,14 @@ fn events_that_turn_up_late_take_their_place() {
     assert_eq!(again.lock().checkpoints.counts(), past.lock().checkpoints.counts());
 }
 
-/// What a page that comes now is told of the view, all of it.
+/// Returns all frames that a newly connected page receives.
 fn told(view: &mut View) -> Vec<String> {
     let page = view.open();
     view.focus(page, &[0, 7, 999]);
     std::iter::from_fn(|| view.frame(page, None, false)).collect()
 }
 
-/// The edges among what a page is told, by link.
+/// Returns the edges in these frames, sorted by link.
 fn edges(frames: &[String]) -> Vec<Vec<u64>> {
     let frames = frames.iter().map(|frame| serde_json::from_str::<Value>(frame).unwrap());
     let mut edges: Vec<Vec<u64>> = frames
@@ -120,7 +120,7 @@ fn edges(frames: &[String]) -> Vec<Vec<u64>> {
     edges
 }
 
-/// The events of a run of so many peers: each boots, sends, gets on and crashes, in an order of chance.
+/// Records pseudo-random starts, sends, drops, progress and crashes of `peers` peers.
 fn lively(recorder: &mut Recorder, peers: u32, events: u64) {
     let mut counts = vec![0; peers as usize + 1];
     for number in 0..events {

@@ -16,22 +16,21 @@ use super::parser::{BadRecord, Parser, Record};
 use super::session::Client;
 use crate::run_manager::RunManager;
 
-/// The most clients at once; further ones are turned away.
+/// Maximum number of concurrent clients; further ones are refused.
 pub const CLIENTS_MAX: usize = 1_000;
 
-/// Bytes that are read at a time.
 const CHUNK_BYTES: usize = 8 * 1024;
 
-/// How often a run's clock is shown.
+/// The interval at which the run's clock advances.
 const TICK: Duration = Duration::from_millis(200);
 
 /// The delay after a failed `accept`, for example because of too many open files.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
-/// A client that takes the `OK` no sooner gets none.
+/// The timeout for each step of closing a connection: writing `OK`, shutting down and draining.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
 
-/// A socket that programs report to. Dropping it closes it and every client's connection.
+/// The listener that programs report to. Dropping it closes the socket and all client connections.
 pub(crate) struct Reporter {
     address: SocketAddr,
     task: JoinHandle<()>,
@@ -42,12 +41,12 @@ pub(crate) struct Reporter {
 struct Shared {
     manager: Arc<RunManager>,
     is_recorded: bool,
-    /// The run that clients report to now.
+    /// The current session.
     live_session: tokio::sync::Mutex<Option<Arc<LiveSession>>>,
 }
 
 impl Reporter {
-    /// Takes clients; their runs go to this bench, and are recorded if wanted.
+    /// Starts accepting clients. Their runs are registered with `manager`, and optionally recorded.
     pub fn start(listener: TcpListener, manager: Arc<RunManager>, is_recorded: bool) -> io::Result<Self> {
         let address = listener.local_addr()?;
         let shared = Arc::new(Shared { manager, is_recorded, live_session: tokio::sync::Mutex::default() });
@@ -56,7 +55,6 @@ impl Reporter {
         Ok(Self { address, task, _closing: closing })
     }
 
-    /// Where it listens.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
@@ -121,9 +119,9 @@ impl Shared {
 struct Connection {
     client: Client,
     shared: Arc<Shared>,
-    /// The run that it reports to, once it has said something.
+    /// The session that the client joined with its first record.
     live_session: Option<Arc<LiveSession>>,
-    /// Has it said END?
+    /// Whether the client has sent END.
     has_ended: bool,
 }
 
@@ -131,7 +129,7 @@ impl Connection {
     async fn serve(mut self, mut socket: TcpStream) -> io::Result<()> {
         let mut parser = Parser::default();
         let mut chunk = vec![0; CHUNK_BYTES];
-        // Nothing is over before it has begun: the sender lives as long as this visit.
+        // A placeholder until the client joins a session. Its sender stays alive so that `end` keeps waiting.
         let (_nothing, mut over) = watch::channel(None);
         loop {
             tokio::select! {
@@ -168,17 +166,17 @@ impl Connection {
             if !is_new {
                 return Ok(());
             }
-            // The run ended in the moment between: the client belongs to the next one.
+            // The session ended in the meantime, so the client joins the next one.
         }
     }
 
-    /// The run is over: who has said END hears `OK`, and everybody's connection closes.
+    /// Closes the connection at the end of the run, after sending `OK` if the client has sent END.
     async fn answer(self, mut socket: TcpStream) -> io::Result<()> {
         if self.has_ended {
             tokio::time::timeout(ANSWER_TIME, socket.write_all(b"OK")).await??;
         }
         tokio::time::timeout(ANSWER_TIME, socket.shutdown()).await??;
-        // What a client still says is read, so that its system does not throw the answer away unread.
+        // Drain the socket: closing it with unread data resets the connection, which can discard the `OK`.
         let mut rest = [0; 1024];
         let drained = async {
             while socket.read(&mut rest).await? > 0 {}
@@ -188,7 +186,7 @@ impl Connection {
     }
 }
 
-/// Waits until the run is over.
+/// Waits until the run has ended.
 async fn end(over: &mut watch::Receiver<Option<Outcome>>) {
     let _ = over.wait_for(Option::is_some).await;
 }

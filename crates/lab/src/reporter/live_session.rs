@@ -10,7 +10,7 @@ use super::session::{Client, Session};
 use crate::external_run::{ExternalRun, ExternalRunError};
 use crate::run_manager::RunManager;
 
-/// What such runs are called.
+/// The experiment name of reporter runs.
 const NAME: &str = "reporter";
 
 /// The session has ended; a new client belongs to the next one.
@@ -30,7 +30,7 @@ struct Inner {
 }
 
 impl LiveSession {
-    /// Begins a run, recorded if wanted. Writes files: not for a thread that others wait for.
+    /// Starts a run, and optionally records it. Blocks on file I/O.
     pub fn begin(manager: &RunManager, is_recorded: bool) -> Result<Arc<Self>, ExternalRunError> {
         let file = RunFile { experiment: NAME.into(), title: "Reporting programs".into(), ..RunFile::default() };
         let external = ExternalRun::begin(manager, file, is_recorded)?;
@@ -46,12 +46,12 @@ impl LiveSession {
         Ok(live_session)
     }
 
-    /// Tells how the run ends, once it does.
+    /// Subscribes to the run's outcome.
     pub fn over(&self) -> tokio::sync::watch::Receiver<Option<Outcome>> {
         self.over.subscribe()
     }
 
-    /// A client said something.
+    /// Handles a record from a client.
     pub fn say(&self, client: Client, said: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
         let mut inner = self.lock();
         if inner.is_over {
@@ -67,7 +67,7 @@ impl LiveSession {
         Ok(())
     }
 
-    /// A client has gone.
+    /// Handles a client's disconnection.
     pub fn left(&self, client: Client) {
         let mut inner = self.lock();
         if !inner.is_over {
@@ -77,7 +77,7 @@ impl LiveSession {
         }
     }
 
-    /// Shows how the time goes by.
+    /// Advances the run's clock.
     pub fn tick(&self) {
         let inner = self.lock();
         if !inner.is_over {
@@ -85,7 +85,6 @@ impl LiveSession {
         }
     }
 
-    /// Is it over?
     pub fn is_over(&self) -> bool {
         self.lock().is_over
     }

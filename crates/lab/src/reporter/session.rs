@@ -8,16 +8,16 @@ use rumormill_core::{Instant, Outcome, PeerId};
 use super::parser::{BadRecord, Record};
 use crate::view::LABEL;
 
-/// The most peers of a run; records of further ones are passed over.
+/// Maximum number of peers per run; records of further peers are skipped.
 pub const PEERS_MAX: usize = 10_000;
 
-/// The most notes about flaws in one run; more are only counted.
+/// Maximum number of notes about skipped records per run; further ones are only counted.
 const NOTES_MAX: u64 = 100;
 
-/// Dispersy's abstract base class: peers report it, but it is no community.
+/// Dispersy's abstract base class, which peers report although it is not a community.
 const NO_COMMUNITY: &str = "ABCMeta";
 
-/// Names a client, that is, a connection.
+/// Identifies a client connection.
 pub type Client = u64;
 
 /// The state of one run of reporting programs.
@@ -26,25 +26,25 @@ pub struct Session {
     peers: Vec<Peer>,
     numbers: BTreeMap<i64, u32>,
     clients: BTreeMap<Client, Ids>,
-    /// Peers that somebody speaks for and that have neither ended nor crashed.
+    /// Number of claimed peers that have neither ended nor crashed.
     open: u32,
-    /// Peers that said END.
+    /// Number of peers that sent END.
     ended: u32,
     network_events: u64,
     flaws: u64,
 }
 
-/// The numbers of the peers that a client speaks for.
+/// The numbers of the peers that a client has claimed.
 type Ids = BTreeSet<u32>;
 
 #[derive(Debug, Default)]
 struct Peer {
     events: u64,
-    /// Somebody speaks for it, rather than just naming it as a receiver.
+    /// Whether a client reports for this peer, rather than only naming it as a receiver.
     spoken_for: bool,
-    /// It said END.
+    /// Whether it sent END.
     ended: bool,
-    /// Its client left without END.
+    /// Whether its client disconnected without END.
     crashed: bool,
 }
 
@@ -55,13 +55,13 @@ impl Peer {
 }
 
 impl Session {
-    /// How many peers there are.
+    /// Returns the number of peers.
     #[must_use]
     pub fn peers(&self) -> u32 {
         self.peers.len() as u32
     }
 
-    /// A client said something at this time of the run.
+    /// Handles a record that a client sent at run time `now`.
     pub fn record(&mut self, client: Client, now: Instant, record: &Record, out: &mut impl Sink) {
         match record {
             Record::Joined { id, community } => {
@@ -102,7 +102,7 @@ impl Session {
         self.pass_over(now, bad_record.to_string(), out);
     }
 
-    /// A client has gone. Its peers that did not say END count as crashed and hold up nobody.
+    /// Handles a client's disconnection. Its peers that have not sent END count as crashed.
     pub fn left(&mut self, client: Client, now: Instant, out: &mut impl Sink) {
         for number in self.clients.remove(&client).unwrap_or_default() {
             if !self.change(number, |peer| peer.ended || std::mem::replace(&mut peer.crashed, true)) {
@@ -111,7 +111,7 @@ impl Session {
         }
     }
 
-    /// How the run ended: known once every peer that somebody speaks for has said END or has crashed.
+    /// Returns the run's outcome once every claimed peer has sent END or crashed.
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         let anybody = self.peers.iter().any(|peer| peer.spoken_for);
@@ -119,7 +119,7 @@ impl Session {
         (self.open == 0 && anybody).then_some(outcome)
     }
 
-    /// Assigns a peer to this client and returns the peer's index.
+    /// Assigns a peer to this client and returns the peer's number.
     fn claim_peer(&mut self, client: Client, id: i64, now: Instant, out: &mut impl Sink) -> Option<u32> {
         let number = self.number(id, now, out)?;
         self.clients.entry(client).or_default().insert(number);

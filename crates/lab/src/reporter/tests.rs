@@ -31,7 +31,7 @@ impl Lab {
         TcpStream::connect(self.reporter.address()).await.unwrap()
     }
 
-    /// The runs, once they are as they should be.
+    /// Polls the run list until it satisfies `holds`.
     async fn until(&self, what: &str, holds: impl Fn(&[RunLine]) -> bool) -> Vec<RunLine> {
         let began = Instant::now();
         loop {
@@ -45,7 +45,7 @@ impl Lab {
     }
 }
 
-/// Says it in chunks of so many bytes.
+/// Writes `text` in chunks of `chunk` bytes.
 async fn say(socket: &mut TcpStream, text: &str, chunk: usize) {
     for part in text.as_bytes().chunks(chunk) {
         socket.write_all(part).await.unwrap();

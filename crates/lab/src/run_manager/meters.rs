@@ -7,32 +7,31 @@ use std::time::{Duration, Instant};
 
 use rumormill_trace::{Meter, OpenError, Run, State};
 
-/// Recordings whose numbers are kept: at most some megabytes each.
+/// Maximum number of cached meters, each of at most a few megabytes.
 const KEPT_MAX: usize = 8;
 
 /// A recording that another process is still writing is read again no sooner than this multiple of the last read's
 /// duration.
 const REREAD_FACTOR: u32 = 5;
 
-/// And never sooner than that.
+/// A fixed delay added to that interval.
 const FRESH: Duration = Duration::from_secs(1);
 
-/// Numbers of recordings.
 #[derive(Default)]
 pub(crate) struct Meters {
-    /// The one that was asked for last is the last.
+    /// Ordered from least to most recently used.
     known: Mutex<VecDeque<Arc<Known>>>,
 }
 
 struct Known {
     name: String,
-    /// Locked while it is read, so that two who ask at once read once.
+    /// Locked during the read, so that concurrent requests read the recording only once.
     read: Mutex<Option<Read>>,
 }
 
 struct Read {
     meter: Meter,
-    /// Events that the recording had.
+    /// The length of the recording when it was read.
     events: u64,
     is_ended: bool,
     when: Instant,
@@ -50,18 +49,17 @@ impl Read {
         Self { meter, events: run.len(), is_ended, when, took: when.elapsed() }
     }
 
-    /// Is it as good as reading the recording again?
+    /// Whether the meter can be used without checking the recording again.
     fn is_fresh(&self) -> bool {
         self.is_ended || self.when.elapsed() < self.took * REREAD_FACTOR + FRESH
     }
 }
 
 impl Meters {
-    /// Does something with the numbers of this recording, which are read when they are not known. Takes a
-    /// while then.
+    /// Calls `work` with the recording's meter. Slow on a cache miss, which reads the whole recording.
     ///
     /// # Errors
-    /// When there is no such recording.
+    /// Fails if there is no such recording.
     pub fn with<T>(&self, runs: &Path, name: &str, work: impl FnOnce(&mut Meter) -> T) -> Result<T, OpenError> {
         let known = self.known(name);
         let mut read = known.read.lock().unwrap_or_else(PoisonError::into_inner);
@@ -76,7 +74,7 @@ impl Meters {
         Ok(work(&mut read.insert(good).meter))
     }
 
-    /// A recording is deleted, or another has got its name.
+    /// Evicts a recording that was deleted or replaced.
     pub fn forget(&self, name: &str) {
         self.lock().retain(|known| known.name != name);
     }

@@ -19,10 +19,10 @@ use meters::Meters;
 use recorded::Recordings;
 use rumormill_run::{InjectError, RunController};
 
-/// The most runs at once.
+/// Maximum number of concurrent runs.
 pub const RUNS_MAX: usize = 8;
 
-/// The most ended runs that are kept in memory; of older ones there is what was recorded.
+/// Maximum number of ended runs kept in memory; older ones remain available only as recordings.
 const ENDED_MAX: usize = 8;
 
 /// The limit on concurrent runs is reached.
@@ -44,49 +44,45 @@ struct Live {
     runs: BTreeMap<u64, Arc<LiveRun>>,
 }
 
-/// A run of this lab, under way or ended.
+/// An active or ended run that this lab started.
 pub(crate) struct LiveRun {
-    /// What it looks like.
     pub view: SharedView,
-    /// What was asked and what was done by hand; `None` before it is known.
+    /// The run's description, including manual faults; `None` until it is known.
     file: Mutex<Option<RunFile>>,
     meter: Mutex<Meter>,
     stop: OnceLock<Box<dyn Fn() + Send + Sync>>,
     controller: OnceLock<RunController>,
     stop_asked: AtomicBool,
-    /// Its end is still being written to disk.
+    /// Whether the recording is still being finalized.
     is_writing: AtomicBool,
 }
 
-/// A run by its id.
+/// The result of looking up a run.
 pub(crate) enum Found {
-    /// One of this lab's own.
+    /// A run that this lab started.
     Live(Arc<LiveRun>),
-    /// A recording.
     Recorded(Arc<Playback>),
 }
 
 impl RunManager {
-    /// The runs of a lab that records into this folder.
     pub fn new(runs_dir: PathBuf) -> Self {
         let recordings = Recordings::new(runs_dir.clone());
         Self { recordings, runs_dir, live: Mutex::default(), meters: Meters::default() }
     }
 
-    /// Where runs are recorded.
     pub fn runs_dir(&self) -> &Path {
         &self.runs_dir
     }
 
-    /// Numbers over time of recordings.
+    /// Returns the cache of the recordings' metrics.
     pub fn meters(&self) -> &Meters {
         &self.meters
     }
 
-    /// Makes room for a run that is about to start.
+    /// Registers a run that is about to start.
     ///
     /// # Errors
-    /// When there are [`RUNS_MAX`].
+    /// Fails if [`RUNS_MAX`] runs are active.
     pub fn begin(&self, line: RunLine) -> Result<Arc<LiveRun>, TooManyRuns> {
         let mut live = self.lock();
         if live.runs.values().filter(|run| !run.has_ended()).count() >= RUNS_MAX {
@@ -100,10 +96,10 @@ impl RunManager {
         Ok(run)
     }
 
-    /// The run of this id.
+    /// Looks up a run by ID, link name or recording name.
     ///
     /// # Errors
-    /// When there is none, or its recording cannot be read.
+    /// Fails if there is no such run, or if its recording cannot be read.
     pub fn find(&self, id: &str) -> Result<Found, OpenError> {
         if let Some(run) = self.own().into_iter().find(|run| run.is_named(id)) {
             return Ok(Found::Live(run));
@@ -111,7 +107,7 @@ impl RunManager {
         self.recordings.open(id).map(Found::Recorded)
     }
 
-    /// All runs: this lab's own first, then the recorded ones, each newest first.
+    /// Lists this lab's runs, then the recorded ones, each newest first.
     pub fn list(&self) -> Vec<RunLine> {
         let live: Vec<Arc<LiveRun>> = self.lock().runs.values().rev().cloned().collect();
         let mut lines: Vec<RunLine> = live.iter().map(|run| run.view.lock().run().clone()).collect();
@@ -122,10 +118,10 @@ impl RunManager {
         lines
     }
 
-    /// The past of a run, as far as it is recorded; `None` when it is not.
+    /// Opens a run's recording for playback. Returns `None` if the run is not recorded.
     ///
     /// # Errors
-    /// When its recording cannot be read.
+    /// Fails if the recording cannot be read.
     pub fn past(&self, found: &Found) -> Result<Option<Arc<Playback>>, OpenError> {
         match found {
             Found::Recorded(past) => Ok(Some(Arc::clone(past))),
@@ -137,14 +133,14 @@ impl RunManager {
         }
     }
 
-    /// Forgets a run that has ended, and what is recorded of it.
+    /// Removes an ended run, and evicts its recording from the caches.
     pub fn forget(&self, id: &str) {
         self.lock().runs.retain(|_, run| !run.is_named(id));
         self.recordings.forget(id);
         self.meters.forget(id);
     }
 
-    /// This lab's own runs: those under way, and the last that ended.
+    /// Returns this lab's active and recently ended runs.
     pub fn own(&self) -> Vec<Arc<LiveRun>> {
         self.lock().runs.values().cloned().collect()
     }
@@ -156,13 +152,13 @@ impl RunManager {
         self.recordings.close();
     }
 
-    /// Has every run ended, and is all of it on disk?
+    /// Whether every run has ended and its recording is complete.
     pub fn is_idle(&self) -> bool {
         self.lock().runs.values().all(|run| run.has_ended() && !run.is_writing.load(Ordering::SeqCst))
     }
 
     fn lock(&self) -> MutexGuard<'_, Live> {
-        // Whoever panicked left a map behind that is whole.
+        // A panic under this lock leaves the map consistent.
         self.live.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -191,9 +187,8 @@ impl LiveRun {
         }
     }
 
-    /// Its numbers over time.
     pub fn meter(&self) -> MutexGuard<'_, Meter> {
-        // Whoever panicked left at worst one event half counted.
+        // A panic under this lock leaves at most one event partly counted.
         self.meter.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -207,7 +202,6 @@ impl LiveRun {
         self.controller.get()
     }
 
-    /// Is it over?
     pub fn has_ended(&self) -> bool {
         self.view.lock().run().state == State::Ended
     }
@@ -217,7 +211,7 @@ impl LiveRun {
         let _ = self.controller.set(controller);
     }
 
-    /// Says how the run is stopped; at once when somebody has asked for it already.
+    /// Registers the callback that stops the run, and calls it at once if a stop was already requested.
     pub fn on_stop(&self, stop: impl Fn() + Send + Sync + 'static) {
         let _ = self.stop.set(Box::new(stop));
         if self.stop_asked.load(Ordering::SeqCst) {
@@ -225,7 +219,7 @@ impl LiveRun {
         }
     }
 
-    /// Asks the run to stop; it ends a moment later.
+    /// Requests a stop; the run ends asynchronously.
     pub fn stop(&self) {
         self.stop_asked.store(true, Ordering::SeqCst);
         if let Some(stop) = self.stop.get() {
@@ -233,25 +227,24 @@ impl LiveRun {
         }
     }
 
-    /// Does something to the run by hand; returns when that happened.
+    /// Injects a manual fault, and returns it with the time at which it took effect.
     ///
     /// # Errors
-    /// When the run cannot have it, or is over.
+    /// Fails if the run has not started, has ended or does not accept the fault.
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
         self.controller.get().ok_or(InjectError::Early)?.inject(fault)
     }
 
-    /// What was asked of the run, with what was done by hand; `None` before it is known.
+    /// Returns the run's description, including manual faults, or `None` until it is known.
     pub fn file(&self) -> Option<RunFile> {
         self.lock_file().clone()
     }
 
-    /// This is what was asked of it.
     pub fn set_file(&self, file: RunFile) {
         *self.lock_file() = Some(file);
     }
 
-    /// Somebody did this by hand.
+    /// Adds a manual fault to the run's plan and view.
     pub fn planned(&self, timed: &Timed) {
         if let Some(file) = &mut *self.lock_file() {
             file.plan.faults.push(timed.clone());
@@ -263,16 +256,16 @@ impl LiveRun {
     }
 
     fn lock_file(&self) -> MutexGuard<'_, Option<RunFile>> {
-        // Whoever panicked left a whole file behind.
+        // A panic under this lock leaves the description consistent.
         self.file.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Its end is being written to disk, or is written.
+    /// Sets whether the recording is still being finalized.
     pub fn set_writing(&self, is_writing: bool) {
         self.is_writing.store(is_writing, Ordering::SeqCst);
     }
 
-    /// The run could not go on.
+    /// Ends the run as failed.
     pub fn fail(&self, why: impl Into<String>) {
         let why = why.into();
         self.view.lock().set_run(|run| {
@@ -284,7 +277,6 @@ impl LiveRun {
 }
 
 impl Found {
-    /// What the run looks like.
     pub fn view(&self) -> &SharedView {
         match self {
             Self::Live(run) => &run.view,
@@ -292,7 +284,7 @@ impl Found {
         }
     }
 
-    /// What was asked: parameters, plan and so on.
+    /// Returns the run's parameters, plan and input values.
     pub fn asked(&self) -> Value {
         match self {
             Self::Live(run) => run.file().as_ref().map(asked).unwrap_or_default(),

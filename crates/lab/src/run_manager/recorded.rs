@@ -11,29 +11,27 @@ use crate::playback::Playback;
 use crate::view::RunLine;
 use crate::view::log::{Answer, Filter, Question};
 
-/// The most recordings that are kept in memory.
+/// Maximum number of recordings kept in memory.
 const OPEN_MAX: usize = 4;
 
-/// The recordings of a folder.
+/// The recordings in a directory.
 pub(crate) struct Recordings {
     runs_dir: PathBuf,
-    /// Those that somebody looked at, by name, last one last: at most [`OPEN_MAX`].
+    /// The open recordings by name, from least to most recently used; at most [`OPEN_MAX`].
     open: Mutex<VecDeque<(String, Arc<Playback>)>>,
-    /// What was last read of each in the list: as many as the folder has.
+    /// The cached list entry of each ended recording in the directory.
     lines: Mutex<HashMap<PathBuf, (Version, RunLine)>>,
 }
 
-/// What tells that a file has changed: when, and its length.
+/// A file's modification time and length, used to detect changes.
 type Version = (SystemTime, u64);
 
 impl Recordings {
-    /// The recordings of this folder.
     pub fn new(runs_dir: PathBuf) -> Self {
         Self { runs_dir, open: Mutex::default(), lines: Mutex::default() }
     }
 
-    /// All of them, newest first. Of those that have ended, only what has changed since the last time is
-    /// read.
+    /// Lists all recordings, newest first. An ended recording is read again only if its description has changed.
     pub fn list(&self) -> Vec<RunLine> {
         let mut known = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         let mut seen = HashMap::new();
@@ -56,10 +54,10 @@ impl Recordings {
         lines
     }
 
-    /// The recording of this name. Its events are read in a thread; pages can watch meanwhile.
+    /// Opens the named recording. Its events load on a background thread, and pages can watch meanwhile.
     ///
     /// # Errors
-    /// When there is none, or its description cannot be read.
+    /// Fails if there is no such recording, or if its description cannot be read.
     pub fn open(&self, name: &str) -> Result<Arc<Playback>, OpenError> {
         let mut open = self.lock();
         let known = open.iter().position(|(known, _)| known == name).and_then(|place| open.remove(place));
@@ -74,7 +72,7 @@ impl Recordings {
         Ok(past)
     }
 
-    /// A recording is about to be deleted.
+    /// Closes a recording that is about to be deleted.
     pub fn forget(&self, name: &str) {
         self.lock().retain(|(known, past)| {
             if known == name {
@@ -84,7 +82,7 @@ impl Recordings {
         });
     }
 
-    /// Nobody looks any more.
+    /// Closes all open recordings.
     pub fn close(&self) {
         self.lock().drain(..).for_each(|(_, past)| past.close());
     }
@@ -94,16 +92,16 @@ impl Recordings {
     }
 }
 
-/// When a run's description was last written, and how long it is.
+/// Returns the version of a run's description file.
 fn version(folder: &Path) -> Option<Version> {
     let about = folder.join("run.json").metadata().ok()?;
     Some((about.modified().ok()?, about.len()))
 }
 
-/// The newest lines of the recording in this folder that the filter lets through.
+/// Returns the newest log lines that match `filter` from the recording in `folder`.
 ///
 /// # Errors
-/// When there is no recording.
+/// Fails if there is no recording.
 pub(crate) fn ask(folder: &Path, filter: Filter, before: Option<u64>, limit: usize) -> Result<Answer, OpenError> {
     let run = Run::at(folder)?;
     let mut question = Question::new(filter, before, limit);
@@ -116,7 +114,7 @@ pub(crate) fn ask(folder: &Path, filter: Filter, before: Option<u64>, limit: usi
     Ok(question.answer())
 }
 
-/// A recording in the list; one that cannot be read says why.
+/// Returns a recording's list entry, which carries the error if the recording is unreadable.
 fn line(listed: Listed) -> RunLine {
     let folder = listed.folder.display().to_string();
     match listed.run {

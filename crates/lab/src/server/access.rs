@@ -16,7 +16,7 @@ use subtle::ConstantTimeEq;
 
 use super::error::ApiError;
 
-/// What lets a request in.
+/// The port and token that requests are checked against.
 #[derive(Debug)]
 pub(crate) struct Access {
     port: u16,
@@ -24,10 +24,10 @@ pub(crate) struct Access {
 }
 
 impl Access {
-    /// A fresh token of 32 random bytes for the lab at this address.
+    /// Generates a token of 32 random bytes for the lab at this address.
     ///
     /// # Errors
-    /// When the system gives no randomness.
+    /// Fails if the operating system provides no randomness.
     pub fn new(address: SocketAddr) -> Result<Self, getrandom::Error> {
         let mut bytes = [0; 32];
         getrandom::fill(&mut bytes)?;
@@ -35,12 +35,11 @@ impl Access {
         Ok(Self { port: address.port(), token })
     }
 
-    /// The token.
     pub fn token(&self) -> &str {
         &self.token
     }
 
-    /// Names under which a browser on this machine reaches the lab.
+    /// Returns the `Host` values under which a local browser reaches the lab.
     pub fn hosts(&self) -> impl Iterator<Item = String> {
         ["127.0.0.1", "localhost", "[::1]"].into_iter().map(|name| format!("{name}:{}", self.port))
     }
@@ -55,7 +54,7 @@ impl Access {
         hosts.next().is_none() && host.is_some_and(|host| self.hosts().any(|own| own.eq_ignore_ascii_case(host)))
     }
 
-    /// A browser names the page that a request comes from; other programs name none.
+    /// Whether the request is same-origin. Only browsers send `Origin`, so a request without it passes.
     fn is_own_page(&self, headers: &HeaderMap) -> bool {
         let own = |origin: &str| self.hosts().any(|host| origin.strip_prefix("http://") == Some(host.as_str()));
         headers.get_all(ORIGIN).iter().all(|origin| origin.to_str().is_ok_and(own))
@@ -86,7 +85,7 @@ impl Access {
     }
 }
 
-/// Lets a request through, or says why not.
+/// The middleware that checks each request's host, origin and token.
 pub(crate) async fn guard(State(access): State<Arc<Access>>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let (is_page, is_api) = (path == "/", path == "/api" || path.starts_with("/api/") || path == "/metrics");

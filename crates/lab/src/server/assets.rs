@@ -14,10 +14,10 @@ struct Page;
 /// The cache policy of files with a content hash in their name, which never change.
 const CACHE_IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
-/// Everything else is asked for anew; an unchanged file is answered with 304.
+/// The cache policy of all other files: revalidate on every use, with a 304 response if unchanged.
 const ASK_AGAIN: HeaderValue = HeaderValue::from_static("no-cache");
 
-/// A file of the page.
+/// Serves an embedded file.
 pub(crate) async fn file(uri: Uri, headers: HeaderMap) -> Response {
     let path = uri.path().trim_start_matches('/');
     let path = if path.is_empty() { "index.html" } else { path };

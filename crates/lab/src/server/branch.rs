@@ -20,10 +20,10 @@ use super::state::{Known, event_id};
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Change, Order};
 
-/// The most faults that one branch begins with.
+/// Maximum number of initial faults of a branch.
 const FAULTS_MAX: usize = 100;
 
-/// Where to branch off, and what to do there.
+/// The request body: the branch point, and the changes to apply there.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct New {
@@ -70,7 +70,7 @@ impl New {
     }
 }
 
-/// `POST /api/runs/{id}/branch`: starts it.
+/// `POST /api/runs/{id}/branch`: starts a branch of the run.
 pub(super) async fn branch(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

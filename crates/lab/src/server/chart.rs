@@ -13,7 +13,7 @@ use super::Lab;
 use super::error::ApiError;
 use super::history::{given, moment};
 
-/// Peers whose states are told one by one, at most; the others are counted.
+/// Maximum number of peers whose states are listed; the others are only counted.
 const PEERS_MAX: usize = 10_000;
 
 /// The query parameters that select a chart and a time.
@@ -24,7 +24,7 @@ pub(super) struct ChartParams {
     t: Option<String>,
 }
 
-/// `GET /api/runs/{id}/chart`: the charts of a run, as they were at a moment.
+/// `GET /api/runs/{id}/chart`: the run's statecharts at a given time.
 pub(super) async fn chart(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -44,7 +44,7 @@ pub(super) async fn chart(
     .await?
 }
 
-/// Adds what the protocol publishes, when this lab knows the protocol and its peers tell of states at all.
+/// Adds the protocol's published chart, if the lab knows the protocol and it has one.
 fn publish(lab: &Lab, run: &Run, charts: &mut Charts) {
     let file = run.file();
     let Some(chart) = lab.workbench.registry.get(&file.protocol).and_then(|protocol| protocol.chart()) else { return };

@@ -8,21 +8,20 @@ use std::time::Duration;
 use crate::playback::{Player, Target};
 use crate::view::FOCUS_MAX;
 
-/// How fast a run's past can be played: seconds of the run in a second.
+/// The range of playback speeds, in run seconds per wall-clock second.
 const SPEED: std::ops::RangeInclusive<f64> = 0.01..=1000.0;
 
 /// A request from a page that watches a run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum ClientMessage {
-    /// To go somewhere in the run's time.
+    /// Seeks or steps to a position.
     Go(Target),
-    /// That the clock goes so fast.
+    /// Plays at this speed.
     Play(f64),
-    /// That the clock stands still.
     Pause,
-    /// To follow the run.
+    /// Leaves playback and follows the live run.
     Live,
-    /// To see the peers of these groups one by one.
+    /// Expands these groups into individual peers.
     Focus(Vec<u32>),
 }
 
@@ -38,11 +37,10 @@ struct RawMessage {
     groups: Option<Vec<u32>>,
 }
 
-/// What there is to wish for.
+/// The hint for a malformed message.
 const TYPES: &str = "expected seek (t or event), step (by), play (speed), pause, live or focus (groups)";
 
 impl ClientMessage {
-    /// Reads a wish, or says what is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
         let sent: RawMessage = serde_json::from_str(text).map_err(|error| format!("{error}; {TYPES}"))?;
         Ok(match (sent.r#type.clone().as_str(), sent) {
@@ -67,17 +65,17 @@ impl ClientMessage {
         })
     }
 
-    /// Does it lead to a moment that does not depend on where the page is?
+    /// Whether the message moves to an absolute position.
     pub fn is_jump(&self) -> bool {
         matches!(self, Self::Go(Target::Time(_) | Target::Event(_) | Target::Count(_)) | Self::Live)
     }
 
-    /// Does it lead on from where the page is?
+    /// Whether the message moves relative to the current position.
     pub fn is_step(&self) -> bool {
         matches!(self, Self::Go(Target::Step(_)))
     }
 
-    /// Does it, in the run's past.
+    /// Applies the message to a player.
     pub fn go(self, player: &mut Player) -> Result<(), String> {
         match self {
             Self::Go(target) => player.seek(target)?,

@@ -22,7 +22,7 @@ pub(super) struct CompareParams {
     runs: Option<String>,
 }
 
-/// `GET /api/compare?runs=a,b`: totals, what was asked differently, the first event that differs.
+/// `GET /api/compare?runs=a,b`: the runs' totals, differing settings and first divergence.
 pub(super) async fn runs(
     State(lab): State<Arc<Lab>>,
     wanted: Result<Query<CompareParams>, QueryRejection>,
@@ -44,7 +44,7 @@ pub(super) async fn runs(
     .await?
 }
 
-/// The run's recording, under the id that it has in this lab.
+/// Returns the run's summary in this lab, and its recording.
 fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
     let line = lab.manager.find(id)?.view().lock().run().clone();
     let folder = line.folder.as_deref().ok_or_else(|| {
@@ -55,7 +55,7 @@ fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
     Ok((line, run))
 }
 
-/// Its numbers over time, which the lab may have already.
+/// Returns the run's meter, from the live run or the cache.
 fn meter(lab: &Lab, id: &str) -> Result<Meter, ApiError> {
     match lab.manager.find(id)? {
         Found::Live(run) => Ok(run.meter().clone()),

@@ -17,7 +17,6 @@ pub struct ApiError {
     problems: Vec<ProblemJson>,
 }
 
-/// One problem as JSON.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct ProblemJson {
     message: String,
@@ -63,7 +62,7 @@ impl ApiError {
 
 impl From<Problem> for ProblemJson {
     fn from(problem: Problem) -> Self {
-        // A file's name belongs to the message: the page's form has no field for it.
+        // The page's form has no field for a file name, so it goes into the message.
         let message = match &problem.file {
             Some(file) => format!("{file}: {}", problem.message),
             None => problem.message,

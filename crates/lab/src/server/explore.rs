@@ -17,7 +17,6 @@ use crate::jobs::{Job, TooManyJobs, Work};
 use rumormill_experiment::{Problem, Problems, Values};
 use rumormill_run::Order;
 
-/// What a page wants explored.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewExploration {
@@ -37,7 +36,7 @@ impl NewExploration {
     }
 }
 
-/// `POST /api/explore`: starts one.
+/// `POST /api/explore`: starts an exploration.
 pub(super) async fn start(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<NewExploration>, JsonRejection>,
@@ -68,7 +67,7 @@ fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, A
     Ok(lab.jobs.start(experiment.experiment.name, work, go)?)
 }
 
-/// `GET /api/explore/{job}`: how far it is and what it found.
+/// `GET /api/explore/{job}`: the exploration's progress and findings.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     let job = find(&lab, &id)?;
     match &job.work {
@@ -77,7 +76,7 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
     }
 }
 
-/// `POST /api/explore/{job}/stop` and `POST /api/sweeps/{job}/stop`: it ends a moment later.
+/// `POST /api/explore/{job}/stop` and `POST /api/sweeps/{job}/stop`: cancels the job asynchronously.
 pub(super) async fn stop(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     find(&lab, &id)?.stop();
     Ok(Json(json!({ "ok": true })))
@@ -88,7 +87,6 @@ pub(super) async fn jobs(State(lab): State<Arc<Lab>>) -> Json<Value> {
     Json(json!({ "jobs": lab.jobs.list() }))
 }
 
-/// The job of this id.
 pub(super) fn find(lab: &Lab, id: &str) -> Result<Arc<Job>, ApiError> {
     let missing = || {
         ApiError::not_found(format!("there is no job {id}: it has expired, or the lab that ran it has exited"))
@@ -97,7 +95,7 @@ pub(super) fn find(lab: &Lab, id: &str) -> Result<Arc<Job>, ApiError> {
     lab.jobs.find(id).ok_or_else(missing)
 }
 
-/// Are these seeds, first and last, in order and few enough?
+/// Checks that an inclusive seed range is non-empty and has at most `most` seeds.
 pub(super) fn seeds((first, last): (u64, u64), most: u64) -> Result<(), Problem> {
     let wrong = |message: String| Err(Problem::field("seeds", message).next("for example: [1, 100]"));
     match last.checked_sub(first) {
@@ -107,7 +105,7 @@ pub(super) fn seeds((first, last): (u64, u64), most: u64) -> Result<(), Problem>
     }
 }
 
-/// Seconds as a time limit.
+/// Converts seconds to a time limit, which must be positive.
 pub(super) fn time_limit(seconds: f64) -> Result<Duration, Problem> {
     let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
     time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is not a valid time limit")))

@@ -8,10 +8,10 @@ use serde_json::json;
 
 use super::Lab;
 
-/// The number of violations that are explained: the first ones.
+/// Only this number of violations is explained, starting with the first.
 const EXPLAINED_MAX: usize = 5;
 
-/// `GET /api/runs/{id}/failure`: for each violation, the event that shows it, the peers that matter, and its HTML.
+/// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation.
 pub(super) async fn failure(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

@@ -16,14 +16,14 @@ use crate::run_manager::Found;
 use rumormill_experiment::Problem;
 use rumormill_run::InjectError;
 
-/// What to do to the run, in the words of its plan.
+/// The request body: a fault, in the same format as in a plan.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct New {
     fault: Fault,
 }
 
-/// `POST /api/runs/{id}/faults`: does it now; it is part of the run's plan from then on.
+/// `POST /api/runs/{id}/faults`: injects the fault immediately and appends it to the run's plan.
 pub(super) async fn inject(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

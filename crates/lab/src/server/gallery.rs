@@ -17,7 +17,7 @@ use rumormill_run::Registry;
 use rumormill_run::checks;
 use rumormill_run::{Mode, Order, Resolved};
 
-/// `GET /api/experiments`: all of them, broken ones with what is wrong.
+/// `GET /api/experiments`: all experiments, including broken ones with their errors.
 pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
     let entries = lab.work(|lab| lab.workbench.gallery.entries()).await?;
     let experiments: Vec<Value> = entries.into_iter().map(|one| entry(one, &lab.workbench.registry)).collect();
@@ -43,7 +43,7 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
     }
 }
 
-/// An experiment of which nothing is known but what is wrong with it.
+/// Returns the list entry of an experiment that failed to load.
 fn broken(name: &str, problem: Problem) -> Value {
     json!({
         "name": name, "title": name, "about": "", "protocol": "", "modes": [], "parameters": [], "network": "",
@@ -51,7 +51,7 @@ fn broken(name: &str, problem: Problem) -> Value {
     })
 }
 
-/// What a form says so far.
+/// The current contents of an experiment's form.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Form {
@@ -62,12 +62,12 @@ pub(super) struct Form {
     r#as: Mode,
 }
 
-/// Whether a form's values make a run.
+/// The result of validating a form.
 #[derive(Default, Serialize)]
 pub(super) struct Checked {
     ok: bool,
     errors: Vec<ProblemJson>,
-    /// The sum over all peers of each expression.
+    /// Each per-peer expression, summed over all peers.
     totals: BTreeMap<String, u64>,
     warnings: Vec<Warning>,
 }
@@ -78,7 +78,7 @@ struct Warning {
     message: String,
 }
 
-/// `POST /api/check`: whether a form's values make a run, and what they come to.
+/// `POST /api/check`: validates a form's values and computes their totals.
 pub(super) async fn check(
     State(lab): State<Arc<Lab>>,
     form: Result<Json<Form>, JsonRejection>,
@@ -114,7 +114,7 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
     grouped.into_iter().chain(notes).collect()
 }
 
-/// Pages name experiments of the gallery, not files anywhere on this machine.
+/// Rejects file paths: a page may name only experiments in the gallery.
 pub(super) fn plain(experiment: String) -> Result<String, Problem> {
     if experiment.ends_with(".star") || experiment.contains(['/', '\\']) {
         return Err(Problem::field("experiment", "expected the name of an experiment, not a file"));

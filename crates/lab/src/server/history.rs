@@ -13,32 +13,32 @@ use serde::Serialize;
 use super::Lab;
 use super::error::ApiError;
 
-/// Recordings that are kept open, at most: what their segments' footers tell.
+/// Maximum number of open recordings. Each holds only the index from its segments' footers.
 const OPEN_MAX: usize = 8;
 
-/// Bytes of answers that are kept, at most, and of one of them.
+/// The size limits of the response cache: in total, and per response.
 const ANSWERS_BYTES_MAX: usize = 32 << 20;
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
-/// What was asked lately.
+/// The caches for queries on recordings.
 #[derive(Default)]
 pub(super) struct History {
-    /// Last asked for last.
+    /// Ordered from least to most recently used.
     open: Mutex<VecDeque<Arc<Run>>>,
     answers: Mutex<Answers>,
-    /// The charts of runs that go on, by name; last asked for last.
+    /// The incrementally read charts of active runs, by name, from least to most recently used.
     followed: Mutex<VecDeque<(String, Arc<Mutex<ChartsSoFar>>)>>,
 }
 
 #[derive(Default)]
 struct Answers {
-    /// By run and question, last asked for last.
+    /// Keyed by run name and query, from least to most recently used.
     all: VecDeque<(String, Bytes)>,
     bytes: usize,
 }
 
 impl History {
-    /// The recording of a run, as far as it goes by now.
+    /// Returns a run's recording, refreshed if it is still being written.
     pub(super) fn run(&self, lab: &Lab, id: &str) -> Result<Arc<Run>, ApiError> {
         let folder = lab.manager.find(id)?.view().lock().run().folder.clone();
         let folder = folder.ok_or_else(|| {
@@ -64,8 +64,7 @@ impl History {
         Ok(run)
     }
 
-    /// The charts at the end of what is recorded. Pages ask for those of a run that goes on again and again: then only what is new is
-    /// read.
+    /// Returns the charts at the end of the recording. Pages poll active runs, so those are read incrementally.
     pub(super) fn charts(&self, run: &Run) -> Charts {
         let (name, mut followed) = (&run.file().name, lock(&self.followed));
         let known = followed.iter().position(|(known, _)| known == name).and_then(|place| followed.remove(place));
@@ -82,7 +81,7 @@ impl History {
         lock(&so_far).read(run)
     }
 
-    /// The answer to a question about a run; when the run has ended, it may be known already.
+    /// Returns the JSON response to a query. Responses for ended runs are cached.
     pub(super) fn answer<T: Serialize>(
         &self,
         run: &Run,
@@ -101,7 +100,7 @@ impl History {
         Ok(json(answer))
     }
 
-    /// A run is deleted.
+    /// Evicts a deleted run from all caches.
     pub(super) fn forget(&self, name: &str) {
         lock(&self.open).retain(|run| run.file().name != name);
         lock(&self.followed).retain(|(known, _)| known != name);
@@ -137,7 +136,7 @@ impl Answers {
 }
 
 fn lock<T>(what: &Mutex<T>) -> MutexGuard<'_, T> {
-    // Whoever panicked left a list behind that is whole.
+    // A panic under these locks leaves the caches consistent.
     what.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -145,21 +144,21 @@ fn json(answer: Bytes) -> Response {
     ([(CONTENT_TYPE, "application/json")], answer).into_response()
 }
 
-/// A query's field as it was typed, without spaces around it; nothing when it says nothing.
+/// Returns a query parameter with white space trimmed, or `None` if it is absent or blank.
 pub(super) fn given(text: &Option<String>) -> Option<&str> {
     text.as_deref().map(str::trim).filter(|text| !text.is_empty())
 }
 
-/// A moment of the run in seconds.
+/// Parses a run time given in seconds.
 pub(super) fn moment(field: &str, text: &Option<String>) -> Result<Option<Instant>, ApiError> {
     let Some(text) = given(text) else { return Ok(None) };
     let seconds = text.parse::<f64>().ok().filter(|seconds| seconds.is_finite() && *seconds <= 1e9);
     let seconds = seconds.ok_or_else(|| ApiError::bad(format!("{field}: \"{text}\" is not a valid time")));
-    // What is before the beginning is at the beginning.
+    // Negative times are clamped to the start.
     Ok(Some(Instant::from_nanos((seconds?.max(0.0) * 1e9).round() as u64)))
 }
 
-/// A whole number of a range.
+/// Parses an integer within `range`.
 pub(super) fn number<T: std::str::FromStr + PartialOrd + std::fmt::Display>(
     field: &str,
     text: &Option<String>,

@@ -23,7 +23,7 @@ pub(super) struct LinkParams {
     t: Option<String>,
 }
 
-/// `GET /api/runs/{id}/link`: what became of the messages between two peers up to a moment, each way.
+/// `GET /api/runs/{id}/link`: message counts and latencies between two peers up to a given time, per direction.
 pub(super) async fn link(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

@@ -14,49 +14,49 @@ use crate::playback::{Player, Target, Ticked};
 use crate::run_manager::Found;
 use crate::view::{View, Watcher};
 
-/// The most pages at once.
+/// Maximum number of concurrently connected pages.
 pub(crate) const PAGES_MAX: usize = 64;
 
-/// The most bytes of a message from a page.
+/// Maximum size of a client message.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4096;
 
-/// The maximum number of client messages handled in one batch. Within a batch, the last message of each type wins.
+/// Maximum number of client messages handled in one batch.
 const CLIENT_MESSAGES_MAX: usize = 256;
 
-/// The least time between two frames: at most twenty a second.
+/// Minimum interval between frames, which limits a page to 20 frames per second.
 const FRAME_GAP: Duration = Duration::from_millis(50);
 
-/// The most bytes a second for a page.
+/// The bandwidth limit per page.
 const BYTES_PER_SECOND: f64 = 1_000_000.0;
 
-/// A page that takes no frame for so long is gone.
+/// A page that blocks a send for this long is disconnected.
 const SEND_TIME: Duration = Duration::from_secs(10);
 
-/// One page and where it is in the run's time.
+/// One connected page and its position in the run.
 pub(super) struct Page {
     lab: Arc<Lab>,
     found: Arc<Found>,
     scene: Scene,
-    /// Groups of peers that it looks into.
+    /// The peer groups that the page has expanded.
     focus: Vec<u32>,
-    /// It has not been greeted in the present.
+    /// Whether the live view's `hello` message is due.
     is_new: bool,
-    /// When it was last told something, or began to play.
+    /// The time of the last frame or client message, from which playback advances.
     ticked: Instant,
 }
 
-/// What a page sees.
+/// The source of a page's frames.
 enum Scene {
-    /// The run as it is now.
+    /// The run's latest state.
     Present(Watcher),
-    /// A moment of its past.
+    /// A position in the recording.
     Playback(Box<Player>),
-    /// Nothing, for it is on its way to another moment.
+    /// A placeholder while the player is moved to a blocking thread.
     Away,
 }
 
 impl Page {
-    /// A page that watches the run as it is now.
+    /// Creates a page that watches the run's latest state.
     pub fn new(lab: Arc<Lab>, found: Found) -> Self {
         let watcher = found.view().watch();
         Self {
@@ -69,7 +69,7 @@ impl Page {
         }
     }
 
-    /// Tells the page what changes, and does what it wishes, until it or the lab goes.
+    /// Streams frames to the page and handles its messages, until it disconnects or the lab shuts down.
     pub async fn tell(mut self, mut socket: WebSocket, mut is_closing: watch::Receiver<bool>) {
         let mut next = Instant::now();
         loop {
@@ -109,7 +109,7 @@ impl Page {
         Some(self.news())
     }
 
-    /// What the page has not been told: perhaps a greeting, and what changed.
+    /// Returns the pending messages for the page: `hello` if it is due, then a frame of changes.
     fn news(&mut self) -> Vec<String> {
         let (hello, frame) = match &mut self.scene {
             Scene::Present(watcher) => {
@@ -136,7 +136,6 @@ impl Page {
         words
     }
 
-    /// Does one thing that the page wishes.
     async fn grant(&mut self, client_message: ClientMessage) -> Result<(), String> {
         match (&mut self.scene, client_message) {
             (_, ClientMessage::Focus(groups)) => {
@@ -187,8 +186,7 @@ impl Page {
         (self.scene, self.is_new) = (Scene::Present(watcher), true);
     }
 
-    /// Does something with the player, on a thread that nobody else waits for; `None` when there is none or
-    /// the lab is at fault.
+    /// Calls `work` with the player on a blocking thread. Returns `None` if there is no player or `work` panics.
     async fn with_player<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Player) -> T + Send + 'static,
@@ -206,7 +204,7 @@ impl Page {
         Some(done)
     }
 
-    /// A wish that cannot be fulfilled: the page stays where it is.
+    /// Returns a frame that reports a failed request and the page's current time.
     fn problem(&self, problem: &str) -> String {
         let t = match &self.scene {
             Scene::Present(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
@@ -216,7 +214,7 @@ impl Page {
         json!({ "type": "frame", "t": t, "problem": problem }).to_string()
     }
 
-    /// Shows how things ended, as far as that fits, and closes.
+    /// Sends a live page one last frame, then closes the socket.
     async fn say_goodbye(mut self, mut socket: WebSocket) {
         if matches!(self.scene, Scene::Present(_)) {
             for word in self.news() {
@@ -230,8 +228,7 @@ impl Page {
     }
 }
 
-/// Wishes in their order, without those that a later one makes void: while a seek takes its time, others
-/// pile up behind it.
+/// Drops the seeks and steps that a later absolute seek supersedes. Messages queue up while a slow seek runs.
 fn last_of_each(client_messages: Vec<Result<ClientMessage, String>>) -> Vec<Result<ClientMessage, String>> {
     let last_jump =
         client_messages.iter().rposition(|client_message| client_message.as_ref().is_ok_and(ClientMessage::is_jump));
@@ -273,7 +270,7 @@ async fn client_messages(
     }
 }
 
-/// Waits until the lab closes.
+/// Waits until the lab shuts down.
 async fn close(is_closing: &mut watch::Receiver<bool>) {
     let _ = is_closing.wait_for(|&closing| closing).await;
 }

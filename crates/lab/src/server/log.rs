@@ -13,7 +13,7 @@ use super::error::ApiError;
 use crate::run_manager::recorded;
 use crate::view::log::{ANSWER_MAX, Answer, Filter};
 
-/// Lines of an answer, when the question does not say.
+/// Default number of lines per response.
 const LINES: usize = 200;
 
 /// The query parameters that filter the log. An empty value does not filter.
@@ -27,7 +27,7 @@ pub(super) struct LogParams {
     limit: Option<usize>,
 }
 
-/// `GET /api/runs/{id}/log`: the newest lines that fit.
+/// `GET /api/runs/{id}/log`: the newest lines that match the filter.
 pub(super) async fn lines(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -44,7 +44,8 @@ pub(super) async fn lines(
     lab.work(move |lab| answer(lab, &id, filter, before, limit)).await?.map(Json)
 }
 
-/// The view holds the newest events; the recording holds all, those of a run under way a second late.
+/// Answers from the view, which holds the newest events, and falls back to the recording, which holds all of them
+/// but lags an active run by a second.
 fn answer(lab: &Lab, id: &str, filter: Filter, before: Option<u64>, limit: usize) -> Result<Answer, ApiError> {
     let found = lab.manager.find(id)?;
     let (answer, folder) = {

@@ -16,10 +16,10 @@ use super::error::ApiError;
 use crate::run_manager::Found;
 use crate::view::State as RunState;
 
-/// Columns that may be asked for.
+/// The allowed range of the number of columns.
 const WIDTHS: std::ops::RangeInclusive<usize> = 1..=2_400;
 
-/// Series whose values are in an answer when nobody says which; the others only say that they are there.
+/// Maximum number of series returned with values if the request selects none; the rest are listed without values.
 const SERIES_MAX: usize = 200;
 
 /// The maximum number of series requested by name, and the maximum length of a name.
@@ -34,7 +34,7 @@ pub(super) struct MetricsParams {
     series: Option<String>,
 }
 
-/// `GET /api/runs/{id}/metrics`: series over time and histograms.
+/// `GET /api/runs/{id}/metrics`: time series and histograms.
 pub(super) async fn metrics(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -49,7 +49,7 @@ pub(super) async fn metrics(
     Ok(Json(metrics))
 }
 
-/// `GET /api/runs/{id}/metrics.csv`: the same series as a table, a row a column of time.
+/// `GET /api/runs/{id}/metrics.csv`: the same series as CSV, with one row per time bucket.
 pub(super) async fn table(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -65,10 +65,10 @@ pub(super) async fn table(
     Ok((head, metrics.to_csv()).into_response())
 }
 
-/// A checked wish.
+/// The validated query parameters.
 struct Choice {
     width: usize,
-    /// Ids, or beginnings of ids that end in `*`; none for all.
+    /// Series IDs, or prefixes followed by `*`; empty to select all.
     series: Vec<String>,
 }
 
@@ -99,7 +99,7 @@ impl Choice {
 fn chosen(lab: &Lab, id: &str, choice: &Choice) -> Result<Metrics, ApiError> {
     let mut metrics = match lab.manager.find(id)? {
         Found::Live(run) => {
-            // A run that goes on has come further than its last event.
+            // An active run's clock may be past its last event.
             let until = run.view.lock().run().virtual_seconds;
             run.meter().metrics(choice.width, instant(until))
         }
@@ -121,7 +121,7 @@ fn instant(seconds: f64) -> Option<Instant> {
     Duration::try_from_secs_f64(seconds).ok().map(|span| Instant::ZERO + span)
 }
 
-/// What can stand in a header, whatever the run is called.
+/// Sanitizes a run ID for use as a file name in a header.
 fn file_name(id: &str) -> String {
     id.chars().map(|c| if c.is_ascii_alphanumeric() || "-_.".contains(c) { c } else { '_' }).collect()
 }

@@ -56,34 +56,34 @@ pub use services::{
 };
 pub use start::{LabStartError, RunsFull};
 
-/// How long runs and pages get to end when the lab does.
+/// How long a graceful shutdown waits for runs and jobs to end.
 const GOODBYE_TIME: Duration = Duration::from_secs(15);
 
 /// The maximum number of concurrent checks, searches in recordings and similar tasks.
 const WORKERS: usize = 4;
 
-/// What a lab serves, and where.
+/// The configuration of a lab.
 #[derive(Clone)]
 pub struct LabOptions {
-    /// Where pages connect; loopback. Port 0 takes any free one.
+    /// The loopback address that pages connect to. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// Where programs report over the line protocol, if they may; loopback.
+    /// The loopback address for the reporter's line protocol; `None` disables it.
     pub reporter: Option<SocketAddr>,
-    /// The folder that runs are recorded in. It need not exist.
+    /// The directory for recordings. It need not exist.
     pub runs_dir: PathBuf,
     /// The experiments and protocols, and how to start peers.
     pub workbench: Workbench,
-    /// Where it looks for stores of real servers, and for trackers.
+    /// How the lab discovers running stores and trackers.
     pub services: ServiceOptions,
-    /// How networks of programs elsewhere are joined.
+    /// Resolves requests to join external networks.
     pub networks: Arc<dyn Networks>,
 }
 
-/// Why a lab does not serve.
+/// Why a lab could not start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError {
-    /// The address can be reached from other machines.
+    /// The address is reachable from other machines.
     #[error(
         "{address} is reachable from other machines, and any client of the lab can start programs; listen on \
          loopback, for example {option} 127.0.0.1:{}, and connect from elsewhere through ssh -L",
@@ -92,10 +92,10 @@ pub enum ServeError {
     NotLoopback {
         /// The address.
         address: SocketAddr,
-        /// The option that named it.
+        /// The command-line option that set it.
         option: &'static str,
     },
-    /// Another program listens there.
+    /// The address is already in use.
     #[error(
         "port {} is in use, probably by another lab: open its page, stop it, or choose another port ({option} \
          127.0.0.1:0 picks a free one)",
@@ -104,46 +104,43 @@ pub enum ServeError {
     Taken {
         /// The address.
         address: SocketAddr,
-        /// The option that named it.
+        /// The command-line option that set it.
         option: &'static str,
     },
-    /// The system does not let it listen there.
+    /// Listening failed for another reason.
     #[error("cannot listen on {address}: {source}; choose another port ({option} 127.0.0.1:0 picks a free one)")]
     Listen {
         /// The address.
         address: SocketAddr,
-        /// The option that named it.
+        /// The command-line option that set it.
         option: &'static str,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The system gives no randomness for the token.
+    /// The operating system provided no randomness for the token.
     #[error("cannot get randomness for the page's token: {0}")]
     Token(getrandom::Error),
 }
 
-/// What all requests share.
+/// The state shared by all requests.
 pub(crate) struct Lab {
     access: Arc<Access>,
     manager: Arc<RunManager>,
     jobs: Jobs,
     workbench: Workbench,
     is_closing: watch::Sender<bool>,
-    /// Room for pages.
+    /// Limits the number of connected pages.
     pages: Arc<Semaphore>,
-    /// Room for work that takes a processor or a disk for a while.
+    /// Limits the number of concurrent blocking tasks.
     workers: Semaphore,
-    /// What was asked lately about recordings.
     history: history::History,
-    /// Simulations that somebody looks into.
     rewinds: crate::rewind::Rewinds,
-    /// Stores and trackers on this machine.
     services: services::Services,
     networks: Arc<dyn Networks>,
 }
 
 impl Lab {
-    /// Does something that takes a while, on a thread that nobody else waits for.
+    /// Runs `work` on a blocking thread once a worker permit is available.
     async fn work<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Self) -> T + Send + 'static,
@@ -155,7 +152,7 @@ impl Lab {
     }
 }
 
-/// A lab that serves. [`Serving::stop`] ends it in good order; dropping it ends it at once.
+/// A running lab. [`Serving::stop`] shuts it down gracefully; dropping it aborts it.
 pub struct Serving {
     listen: SocketAddr,
     lab: Arc<Lab>,
@@ -163,10 +160,10 @@ pub struct Serving {
     task: JoinHandle<io::Result<()>>,
 }
 
-/// Serves a lab until it is stopped.
+/// Starts a lab, which serves until it is stopped.
 ///
 /// # Errors
-/// When an address is not loopback, is taken, or cannot be listened on.
+/// Fails if an address is not loopback, is in use or cannot be bound.
 pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     let listener = listen(options.listen, "--listen").await?;
     let address = listener.local_addr().unwrap_or(options.listen);
@@ -201,38 +198,38 @@ pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
 }
 
 impl Serving {
-    /// Where it listens.
+    /// Returns the listening address.
     #[must_use]
     pub fn listen(&self) -> SocketAddr {
         self.listen
     }
 
-    /// What lets a request in.
+    /// Returns the access token.
     #[must_use]
     pub fn token(&self) -> &str {
         self.lab.access.token()
     }
 
-    /// The address to open, with the token.
+    /// Returns the page's URL, including the token.
     #[must_use]
     pub fn address(&self) -> String {
         format!("http://{}/?token={}", self.listen, self.lab.access.token())
     }
 
-    /// The address that shows this run at once.
+    /// Returns the URL that opens this run.
     #[must_use]
     pub fn address_of(&self, run: &str) -> String {
         let link = self.lab.manager.find(run).map_or_else(|_| run.into(), |found| found.view().lock().run().link());
         format!("{}#/run/{link}", self.address())
     }
 
-    /// The address that shows the states of this run's peers at once.
+    /// Returns the URL that opens this run's state view.
     #[must_use]
     pub fn address_of_states(&self, run: &str) -> String {
         format!("{}/states", self.address_of(run))
     }
 
-    /// The address that shows this service at once.
+    /// Returns the URL that opens this service.
     #[must_use]
     pub fn address_of_service(&self, NamedService { kind, address }: NamedService) -> String {
         let kind = match kind {
@@ -242,33 +239,33 @@ impl Serving {
         format!("{}#/{kind}/{address}", self.address())
     }
 
-    /// Where programs report, if they may.
+    /// Returns the reporter's address, if it is enabled.
     #[must_use]
     pub fn reporter(&self) -> Option<SocketAddr> {
         self.reporter.as_ref().map(Reporter::address)
     }
 
-    /// Starts a run, as the page does. Returns its id.
+    /// Starts a run, as the page does, and returns its ID.
     ///
     /// # Errors
-    /// When the order cannot run, or too many runs are under way.
+    /// Fails if the run request is invalid or too many runs are active.
     pub async fn start(&self, order: Order) -> Result<String, LabStartError> {
         let lab = Arc::clone(&self.lab);
         let started = tokio::task::spawn_blocking(move || start::start(&lab, order)).await;
         started.unwrap_or_else(|panic| Err(LabStartError::Panicked(panic.to_string())))
     }
 
-    /// Joins a network of programs elsewhere, as the page does. Returns the id of its run.
+    /// Joins an external network, as the page does, and returns the ID of its run.
     ///
     /// # Errors
-    /// When too many runs are under way, or it cannot be recorded.
+    /// Fails if too many runs are active or the run cannot be recorded.
     pub async fn join(&self, network: Box<dyn Network>) -> Result<String, JoinError> {
         let lab = Arc::clone(&self.lab);
         let joined = tokio::task::spawn_blocking(move || crate::networks::join(&lab.manager, network)).await;
         joined.unwrap_or_else(|panic| Err(JoinError::Run(panic.to_string())))
     }
 
-    /// Stops all runs, says goodbye to all pages, and ends. Returns `false` when a run did not end in time.
+    /// Stops all runs and jobs, then disconnects all pages. Returns `false` if a run or job did not end in time.
     pub async fn stop(mut self) -> bool {
         self.lab.manager.stop_all();
         self.lab.jobs.stop_all();
@@ -278,7 +275,7 @@ impl Serving {
         while !is_idle(&self.lab) && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        // Pages saw how their runs ended; now they go.
+        // Disconnect the pages last, so that they see how their runs ended.
         self.lab.is_closing.send_replace(true);
         let _ = tokio::time::timeout(Duration::from_secs(2), &mut self.task).await;
         is_idle(&self.lab)

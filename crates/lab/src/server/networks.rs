@@ -12,7 +12,7 @@ use super::Lab;
 use super::error::ApiError;
 use crate::networks::{self, JoinRequest};
 
-/// `POST /api/networks`: joins one; what is heard there is a run.
+/// `POST /api/networks`: joins a network and shows its events as a run.
 pub(super) async fn join(
     State(lab): State<Arc<Lab>>,
     wanted: Result<Json<JoinRequest>, JsonRejection>,

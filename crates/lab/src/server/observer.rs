@@ -40,7 +40,7 @@ impl Observer for ViewObserver {
         let mut view = self.run.view.lock();
         view.set_clock(now);
         view.set_run(|line| {
-            // What the trace tells first (messages, targets) the view counts itself.
+            // Messages and targets are not copied: the view counts them from the trace, which reports them earlier.
             line.state = State::Running;
             line.wall_seconds = progress.wall_seconds;
             line.events = progress.events;

@@ -14,11 +14,11 @@ use super::live::PAGES_MAX;
 use crate::run_manager::LiveRun;
 use crate::view::{RunLine, State as RunState};
 
-/// When this process began to serve: close enough to when it started.
+/// The Unix time at which the lab started serving, which approximates the process's start time.
 static STARTED: LazyLock<f64> =
     LazyLock::new(|| SystemTime::now().duration_since(UNIX_EPOCH).map_or(0.0, |since| since.as_secs_f64()));
 
-/// Begins to count how long the process has been there.
+/// Records the start time.
 pub(super) fn begin() {
     LazyLock::force(&STARTED);
 }

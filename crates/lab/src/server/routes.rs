@@ -20,13 +20,10 @@ use super::{
     networks, prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
 };
 
-/// The most bytes of a request's body.
 const BODY_BYTES_MAX: usize = 256 * 1024;
 
-/// The longest that an answer may take.
 const ANSWER_TIME: Duration = Duration::from_secs(60);
 
-/// All routes of a lab.
 pub(super) fn routes(lab: Arc<Lab>) -> Router {
     let access = Arc::clone(&lab.access);
     let scrape = Router::new().route("/metrics", get(prometheus::scrape)).with_state(Arc::clone(&lab));
@@ -83,7 +80,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .layer(middleware::from_fn(headers::add))
 }
 
-/// For programs that wait until the lab is there: needs no token and tells nothing.
+/// A readiness probe. It needs no token and reveals only the program's name and version.
 async fn health() -> Json<Value> {
     Json(json!({ "ok": true, "name": "rumormill", "version": env!("CARGO_PKG_VERSION") }))
 }

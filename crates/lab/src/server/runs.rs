@@ -22,7 +22,7 @@ use crate::view::RunLine;
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Mode, Order, RunController, Speed};
 
-/// `GET /api/runs`: all, live ones first.
+/// `GET /api/runs`: all runs, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
     let runs = lab.work(|lab| lab.manager.list()).await?;
     Ok(Json(json!({ "runs": runs.iter().map(line_json).collect::<Vec<_>>() })))
@@ -34,7 +34,6 @@ fn line_json(line: &RunLine) -> Value {
     json
 }
 
-/// What a page orders.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewRun {
@@ -68,7 +67,7 @@ impl NewRun {
     }
 }
 
-/// `POST /api/runs`: starts one.
+/// `POST /api/runs`: starts a run.
 pub(super) async fn start(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<NewRun>, JsonRejection>,
@@ -88,7 +87,7 @@ pub(super) async fn start(
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))
 }
 
-/// `GET /api/runs/{id}`: one run, with what was asked.
+/// `GET /api/runs/{id}`: one run, with its parameters and plan.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     let found = lab.work(move |lab| lab.manager.find(&id)).await??;
     let mut run = line_json(found.view().lock().run());
@@ -101,7 +100,7 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
     Ok(Json(run))
 }
 
-/// `POST /api/runs/{id}/stop`: asks it to end; it does so a moment later.
+/// `POST /api/runs/{id}/stop`: stops the run asynchronously.
 pub(super) async fn stop(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     match lab.work(move |lab| lab.manager.find(&id)).await?? {
         Found::Live(run) => run.stop(),
@@ -134,7 +133,7 @@ pub(super) async fn speed(
     Ok(Json(json!({ "ok": true })))
 }
 
-/// `DELETE /api/runs/{id}`: forgets a run that has ended, and deletes its recording.
+/// `DELETE /api/runs/{id}`: removes an ended run and deletes its recording.
 pub(super) async fn delete(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     lab.work(move |lab| delete_run(lab, &id)).await??;
     Ok(Json(json!({ "ok": true })))
@@ -152,7 +151,7 @@ fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
     if let Some(name) = name {
         rumormill_trace::delete(name, lab.manager.runs_dir())?;
         lab.history.forget(name);
-        // Somebody may look at the past of a run that this lab ran.
+        // A run that this lab executed may also be open for playback, under its recording's name.
         lab.manager.forget(name);
     }
     lab.manager.forget(id);
@@ -160,7 +159,7 @@ fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// `GET /api/runs/{id}/live`: a WebSocket that tells what changes.
+/// `GET /api/runs/{id}/live`: a WebSocket that streams the run's changes.
 pub(super) async fn live(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

@@ -18,13 +18,12 @@ use super::error::ApiError;
 use crate::run_manager::Found;
 use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
 
-/// The longest name of an experiment.
+/// Maximum length of an experiment's name.
 const NAME_MAX: usize = 60;
 
-/// The longest title of an experiment.
+/// Maximum length of an experiment's title, in characters.
 const TITLE_MAX: usize = 200;
 
-/// How the experiment is called.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct New {
@@ -34,7 +33,7 @@ pub(super) struct New {
     overwrite: bool,
 }
 
-/// `POST /api/runs/{id}/save`: writes the run as an experiment, beside the others.
+/// `POST /api/runs/{id}/save`: saves the run as an experiment in the experiments directory.
 pub(super) async fn save(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -68,7 +67,7 @@ fn check(new: &New) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// Writes the experiment, and the matrix that it names, if it does; returns where, and what.
+/// Writes the experiment and its latency matrix, if any. Returns the experiment's path and source.
 fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiError> {
     let gallery = &lab.workbench.gallery;
     let folder = gallery.home().ok_or_else(|| {
@@ -88,19 +87,19 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
         }
     };
     std::fs::create_dir_all(folder).map_err(failed(folder))?;
-    // The matrix first: an experiment that is there is whole.
+    // Write the matrix first, so that the experiment never refers to a missing file.
     if let Some((name, csv)) = matrix {
         rumormill_fs::replace(&folder.join(&name), &csv).map_err(failed(&folder.join(name)))?;
     }
     rumormill_fs::replace(&path, &text).map_err(failed(&path))?;
-    // What cannot be read again is of no use to anybody.
+    // Check that the saved experiment loads.
     gallery.find(&new.name)?;
     Ok((path, text))
 }
 
-/// The run as an experiment: its plan, with what was done by hand, and its values as defaults.
+/// Converts the run to an experiment with the run's plan, including manual faults, and its values as defaults.
 fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError> {
-    // The file as it was then; a matrix beside it is found only where the experiment still is.
+    // Prefer the recorded source. If it needs a neighboring matrix file, only the gallery's copy can find that.
     let known = Experiment::read(&file.experiment, file.source.as_str(), None);
     let mut experiment = known.or_else(|_| lab.workbench.gallery.find(&file.experiment))?;
     if let Some(title) = new.title.as_deref().map(str::trim).filter(|title| !title.is_empty()) {

@@ -17,7 +17,7 @@ use super::spacetime::{event_id, kind_of};
 use crate::view::log::LogLine;
 use rumormill_experiment::Problem;
 
-/// Bytes of a name or text that is looked for, at most.
+/// Maximum length of a searched name or text.
 const TEXT_BYTES_MAX: usize = 1_000;
 
 /// The query parameters of a search: the attributes of one event, or a pattern of two.
@@ -37,7 +37,7 @@ pub(super) struct SearchParams {
     limit: Option<String>,
 }
 
-/// `GET /api/runs/{id}/search`: the first events, or pairs of events, that are like this.
+/// `GET /api/runs/{id}/search`: the first matching events, or pairs of events.
 pub(super) async fn search(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

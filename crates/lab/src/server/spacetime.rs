@@ -1,5 +1,4 @@
-//! The routes for the space-time diagram (peers as lines, messages as arrows) and for an event's causal past and
-//! future.
+//! The routes for the space-time diagram and for an event's causal past and future.
 
 use std::sync::Arc;
 
@@ -34,7 +33,7 @@ pub(super) struct SpacetimeParams {
     limit: Option<String>,
 }
 
-/// `GET /api/runs/{id}/spacetime`: the events and messages of some peers in a span of time.
+/// `GET /api/runs/{id}/spacetime`: the events and messages of selected peers in a time range.
 pub(super) async fn spacetime(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -86,7 +85,7 @@ fn peers(list: &str) -> Result<Vec<u32>, ApiError> {
     Ok(peers)
 }
 
-/// The kind of this name, or an error that names all.
+/// Parses an event kind. The error lists all kinds.
 pub(super) fn kind_of(field: &str, name: &str) -> Result<Kind, ApiError> {
     Kind::from_name(name.trim()).ok_or_else(|| {
         let names: Vec<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
@@ -134,7 +133,7 @@ fn dense(density: &Density, peers: &[u32]) -> Value {
     })
 }
 
-/// A message as a row: `[sent event, its end's event, from, to, sent at, ended at, kind, lost, bytes]`.
+/// Encodes a message as `[send event, end event, from, to, sent at, ended at, kind, lost, bytes]`.
 fn message(message: &Message) -> Value {
     json!([
         message.sent.0.to_string(),
@@ -156,7 +155,7 @@ pub(super) struct EventParams {
     event: String,
 }
 
-/// `GET /api/runs/{id}/cone`: an event's past, its future, and the path of causes that led to it.
+/// `GET /api/runs/{id}/cone`: an event's causal past and future, and the chain of causes that led to it.
 pub(super) async fn cone(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -185,7 +184,7 @@ fn cone_json(cone: &Cone) -> Value {
     })
 }
 
-/// Which events a page wants to have.
+/// The query parameter that lists event IDs, separated by commas.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Ids {

@@ -12,42 +12,42 @@ use crate::view::{RunLine, State};
 use rumormill_experiment::Problems;
 use rumormill_run::{Order, Resolved, StartError};
 
-/// Why a lab does not start a run.
+/// Why a lab could not start a run.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LabStartError {
-    /// The order cannot run.
+    /// The run request is invalid.
     #[error(transparent)]
     Order(#[from] Problems),
-    /// There are as many runs as may be at once.
+    /// The limit on concurrent runs is reached.
     #[error(transparent)]
     Full(#[from] RunsFull),
-    /// It cannot be recorded, or the system gives no thread.
+    /// The run cannot be recorded, or its thread cannot be started.
     #[error(transparent)]
     Start(#[from] StartError),
-    /// The lab itself is at fault.
+    /// The lab panicked while starting the run.
     #[error("the lab could not start the run: {0}")]
     Panicked(String),
 }
 
-/// There are as many runs as may be at once.
+/// The limit on concurrent runs is reached.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub struct RunsFull(#[from] TooManyRuns);
 
-/// Starts a run; returns its id. Takes a while: not for a thread that others wait for.
+/// Starts a run and returns its ID. Blocks, so it must not be called on an async thread.
 pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
     start_resolved(lab, lab.workbench.resolve(order)?)
 }
 
-/// The same for an order that is known to be possible.
+/// Starts a run whose request is already resolved.
 pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, LabStartError> {
     // The page shows the plan, and can describe only concrete faults.
     let resolved = lab.workbench.with_concrete_plan(resolved);
     let run = lab.manager.begin(line(&resolved.run_file())).map_err(RunsFull)?;
     let id = run.view.lock().run().id.clone();
     begin(lab, &run, resolved).inspect_err(|_| {
-        // Nothing of it has happened, so nothing of it is listed.
+        // A run that never started is not listed.
         run.fail("the run did not start");
         lab.manager.forget(&id);
     })?;
@@ -70,7 +70,7 @@ fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabSta
     let waiting = Arc::clone(run);
     let waiter = std::thread::Builder::new().name("waits for a run".into()).spawn(move || {
         let file = handle.wait();
-        // The observer has said so already, unless the run's thread died.
+        // The observer has already done this, unless the run's thread panicked.
         waiting.view.lock().set_run(|line| line.end(&file));
     });
     if waiter.is_err() {

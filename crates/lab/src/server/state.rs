@@ -20,25 +20,24 @@ use crate::rewind::RewindStartError;
 use crate::run_manager::Found;
 use crate::view::log::LogLine;
 
-/// Bytes of a message that are shown; its length says how many there are.
+/// Maximum number of a message's bytes in a response, which also gives the full length.
 const BYTES_SHOWN_MAX: usize = 16 << 10;
 
-/// The number of events of one moment among which a message is looked for.
+/// Number of events at one timestamp that are searched for a message.
 const ACTIVATION_EVENTS_MAX: u64 = 64;
 
-/// Characters of a message in words.
+/// Maximum number of characters of a decoded message in a response.
 const TEXT_SHOWN_MAX: usize = 64 << 10;
 
-/// A run that can be looked at, and how far it is: there is nothing to see beyond that.
+/// A run to inspect, and the latest time to which it may be re-executed.
 pub(super) struct Known {
     pub file: RunFile,
     pub latest: Instant,
-    /// When it ended, or how far it is.
+    /// The run's end time, or its current time while it is active.
     pub end: Instant,
 }
 
 impl Known {
-    /// The run of this id.
     pub(super) fn of(lab: &Lab, id: &str) -> Result<Self, ApiError> {
         let found = lab.manager.find(id)?;
         let file = match &found {
@@ -56,14 +55,14 @@ impl Known {
             None => view.clock(),
         };
         let latest = match view.run().outcome {
-            // It ends there by itself.
+            // The re-execution ends at the same point by itself.
             Some(Outcome::Completed | Outcome::TimeLimit) => Instant::MAX,
             _ => end,
         };
         Ok(Self { file, latest, end })
     }
 
-    /// Goes back in it.
+    /// Calls `look` with the run's re-execution and its time limit.
     pub(super) fn rewind<T>(
         &self,
         lab: &Lab,
@@ -71,7 +70,7 @@ impl Known {
         look: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
         let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
-        // Whoever panicked did so in a protocol's handler, on a clone.
+        // A panic comes from a protocol handler running on a clone, so the shared state is intact.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(look(&mut **rewind, self.latest)?)
     }
@@ -86,7 +85,7 @@ pub(super) struct StateParams {
     event: Option<String>,
 }
 
-/// `GET /api/runs/{id}/state`: a peer of a simulated run at a moment, or now.
+/// `GET /api/runs/{id}/state`: a simulated peer's state at a given time or event; by default the latest.
 pub(super) async fn state(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -151,8 +150,8 @@ pub(super) struct MessageParams {
     event: String,
 }
 
-/// `GET /api/runs/{id}/message`: the message that an event is about, as it travels and in words. A simulation
-/// makes it again; of a real run there is what was recorded.
+/// `GET /api/runs/{id}/message`: an event's message, as bytes and as text. A simulation is re-executed to reproduce
+/// it; for a real run, only the recorded part is available.
 pub(super) async fn message(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -176,7 +175,7 @@ pub(super) async fn message(
     Ok(Json(told.await??))
 }
 
-/// What is recorded of a message of a real run: the first bytes of it where it was sent.
+/// Returns a message from the recording, which holds a prefix of its bytes.
 fn recorded(lab: &Lab, id: &str, file: &RunFile, event: EventId) -> Result<Value, ApiError> {
     let run = lab.history.run(lab, id)?;
     let find = |id: EventId| run.find(&[id]).into_iter().next();
@@ -184,7 +183,7 @@ fn recorded(lab: &Lab, id: &str, file: &RunFile, event: EventId) -> Result<Value
     if !matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped) {
         return Err(RewindError::NoMessage { event: event.id }.into());
     }
-    // Its bytes stand at the event that sent it.
+    // The bytes are stored with the send event.
     let sent =
         if event.body.is_empty() { event.cause.and_then(find).filter(|sent| sent.kind == Kind::Sent) } else { None };
     let sent = sent.as_ref().unwrap_or(&event);
@@ -204,7 +203,7 @@ fn told(event: &Event, text: &str, bytes: &[u8], length: u64, source: &str) -> V
     json!({ "event": LogLine::from(event), "text": text, "bytes": hex, "length": length, "source": source })
 }
 
-/// An event's id in decimal.
+/// Parses a decimal event ID.
 pub(super) fn event_id(text: &str) -> Result<EventId, ApiError> {
     let wrong = || ApiError::bad(format!("event: \"{text}\" is not an event id; copy one from the log"));
     text.parse().map(EventId).map_err(|_| wrong())

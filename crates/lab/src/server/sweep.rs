@@ -17,7 +17,6 @@ use crate::jobs::{Job, Work};
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Mode, Order, RUNS_MAX, Sweep};
 
-/// What a page wants swept.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct NewSweep {
@@ -46,7 +45,7 @@ impl NewSweep {
     }
 }
 
-/// `POST /api/sweeps`: starts one.
+/// `POST /api/sweeps`: starts a sweep.
 pub(super) async fn start(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<NewSweep>, JsonRejection>,
@@ -67,7 +66,7 @@ fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
     Ok(lab.jobs.start(experiment, Work::Sweep(Sweeping::new(sweep)), go)?)
 }
 
-/// `GET /api/sweeps/{job}`: every point with what was measured so far.
+/// `GET /api/sweeps/{job}`: every point, with its measurements so far.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     lab.work(move |lab| {
         let job = find(lab, &id)?;
@@ -76,7 +75,7 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
     .await?
 }
 
-/// `GET /api/sweeps/{job}/csv`: the runs so far, a line each.
+/// `GET /api/sweeps/{job}/csv`: the completed runs, one per row.
 pub(super) async fn csv(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

@@ -14,7 +14,7 @@ use crate::run_manager::Found;
 use crate::view;
 use crate::view::timeline::{COLUMNS_MAX, TimelineSnapshot};
 
-/// Columns of an answer, when the question does not say.
+/// Default number of columns.
 const WIDTH: usize = 600;
 
 /// The query parameters that set the timeline's width.
@@ -28,19 +28,19 @@ pub(super) struct TimelineParams {
 #[derive(Serialize)]
 pub(super) struct TimelineResponse {
     from: f64,
-    /// The end of what is known of the run, in its seconds.
+    /// The latest known run time, in seconds.
     to: f64,
-    /// Does it still go on?
+    /// Whether the run is still active.
     live: bool,
-    /// Is it recorded, so that its past can be looked at?
+    /// Whether the run is recorded, and can therefore be played back.
     recorded: bool,
-    /// Events so far.
+    /// Number of events so far.
     total: u64,
     #[serde(flatten)]
     course: TimelineSnapshot,
 }
 
-/// `GET /api/runs/{id}/timeline`: counts in columns, and what is worth going to.
+/// `GET /api/runs/{id}/timeline`: event counts per column, and markers for notable events.
 pub(super) async fn timeline(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,

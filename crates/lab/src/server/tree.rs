@@ -12,30 +12,30 @@ use serde::{Deserialize, Serialize};
 use super::Lab;
 use super::error::ApiError;
 
-/// The most peers of an answer; the first deliveries of those with larger numbers are counted only.
+/// The highest peer number listed in a response; higher peers are only counted.
 const PEERS_MAX: u32 = 100_000;
 
 /// The query parameters that select the messages of the tree.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TreeParams {
-    /// The kind of message, such as `push`; all when it is not given.
+    /// The message kind, such as `push`; all kinds if absent.
     name: Option<String>,
     community: Option<String>,
 }
 
-/// The tree of first deliveries. Peers that received nothing are its roots, if others heard from them.
+/// The tree of first deliveries. Its roots are the senders that have no parent.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Tree {
-    /// Peer, from whom it first received something, and when in seconds.
+    /// Each peer, its first sender, and the delivery time in seconds.
     parents: Vec<(u32, u32, f64)>,
-    /// Peers that have a parent, in the answer or not.
+    /// Number of peers that have a parent, including those not listed.
     reached: u32,
     /// The peer that was reached last.
     last: Option<u32>,
 }
 
-/// `GET /api/runs/{id}/tree`: who first delivered something to whom.
+/// `GET /api/runs/{id}/tree`: the tree of first deliveries.
 pub(super) async fn tree(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
@@ -68,7 +68,7 @@ fn grow(run: &Run, wanted: &TreeParams) -> Result<Tree, ReadError> {
         if is_known || peer == from || !fits(&wanted.name, &event.name) || !fits(&wanted.community, &event.community) {
             continue;
         }
-        // Whoever began is the root: what comes back to it later is no news to it.
+        // The first sender is the root, so later deliveries to it do not give it a parent.
         if tree.reached == 0
             && let Some(root) = reached.get_mut(from as usize)
         {

@@ -7,7 +7,7 @@ use super::peers::{Progress, Status};
 use super::{View, number};
 
 impl View {
-    /// A peer boots; a real one says in which process.
+    /// Handles a peer's start. The event of a real peer names its process ID.
     pub(super) fn note_boot(&mut self, event: &Event, peerid: u32) -> bool {
         self.gauges.forget(peerid);
         self.published.reset(peerid);
@@ -17,24 +17,24 @@ impl View {
         self.peers.set_status(peerid, Status::Up) || moved
     }
 
-    /// Whoever does not run, or begins anew, knows nobody and answers for nothing.
+    /// Clears the relations and owned ranges of a peer that stopped or restarted.
     fn forget(&mut self, peerid: u32) {
         self.relations.forget(peerid);
         self.ranges.forget(peerid);
     }
 
-    /// A peer runs no longer.
+    /// Handles a peer's stop or crash.
     pub(super) fn note_end(&mut self, peerid: u32, status: Status) -> bool {
         self.forget(peerid);
         self.peers.set_status(peerid, status)
     }
 
-    /// Is the peer known to belong to the event's community?
+    /// Whether the peer is a known member of the event's community.
     pub(super) fn is_member(&mut self, event: &Event, peerid: u32) -> bool {
         !event.community.is_empty() && self.peers.is_member(peerid, self.names.communities.number(&event.community))
     }
 
-    /// A peer belongs to every community in which something happened to it.
+    /// Adds the peer to the event's community: any event in a community implies membership.
     pub(super) fn note_community(&mut self, event: &Event, peerid: u32) -> bool {
         let joined =
             if event.kind == Kind::Joined && event.community.is_empty() { &event.name } else { &event.community };
@@ -59,7 +59,7 @@ impl View {
         news
     }
 
-    /// A pause or its end: of one peer, or of those that the plan names next.
+    /// Handles a fault. A pause or resume without a peer applies to the peers of the plan's next such fault.
     pub(super) fn note_fault(&mut self, event: &Event, peerid: u32) -> bool {
         self.operations.add(event);
         let paused = match &*event.name {
@@ -77,7 +77,7 @@ impl View {
         false
     }
 
-    /// A peer measured itself, or somebody measured its process.
+    /// Records a measurement that a peer took, or that was taken of its process.
     pub(super) fn note_measure(&mut self, event: &Event, peerid: u32) {
         if self.groups.is_some() {
             return;
@@ -85,7 +85,7 @@ impl View {
         let peerid = event.other.map_or(peerid, |other| number(other.0));
         let measures = &mut self.names.measures;
         let name = measures.number(&event.name);
-        // Names that are too many or too long are not told apart, so neither would their values be.
+        // Names beyond the table's count or length limit are not kept distinct, so their values would be mixed.
         if measures.list().get(usize::from(name)).is_some_and(|known| *known == event.name) {
             self.gauges.set(peerid, name, event.value);
         } else {
@@ -93,12 +93,12 @@ impl View {
         }
     }
 
-    /// Does the peer run no longer? What it said before may come late.
+    /// Whether the peer is no longer running. Its earlier events may still arrive late.
     fn is_gone(&self, peerid: u32) -> bool {
         !matches!(self.peers.status(peerid), Some(Status::Waiting | Status::Up | Status::Paused))
     }
 
-    /// Takes a note for the page. Grouped peers are not drawn one by one, so only their operations are kept.
+    /// Records a published value. Grouped peers are not drawn individually, so only their operations are kept.
     pub(super) fn note_published(&mut self, event: &Event, peerid: u32) {
         self.operations.add(event);
         if self.groups.is_some() || self.is_gone(peerid) {
@@ -110,7 +110,7 @@ impl View {
         }
     }
 
-    /// A peer says whom it knows.
+    /// Records a peer's update of one of its relations, such as its neighbors.
     pub(super) fn note_relation(&mut self, event: &Event, peerid: u32) {
         if self.is_gone(peerid) {
             return;
@@ -164,7 +164,7 @@ impl View {
             return;
         }
         let community = self.names.communities.number(&event.community);
-        // A lost message happens to its sender, or, when it follows from another peer's event, to its receiver.
+        // A drop is traced at the sender, or at the receiver if its cause is another peer's event.
         let at_receiver = event.cause.is_some_and(|cause| u64::from(cause.peerid()) != event.peer.0);
         let at_receiver = event.kind == Kind::Dropped && at_receiver;
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };

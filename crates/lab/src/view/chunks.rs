@@ -5,25 +5,23 @@
 
 use std::sync::Arc;
 
-/// Values of a chunk, where nothing else is said: enough that a row has few chunks, and few enough that a change
-/// of one value copies little.
+/// The default chunk length: large enough to keep the chunk count low, and small enough to make a copy cheap.
 const CHUNK: usize = 4096;
 
-/// A row of values, in chunks of `N`.
+/// A vector stored in chunks of `N` values.
 #[derive(Clone, Debug)]
 pub(super) struct Chunks<T, const N: usize = CHUNK> {
     len: usize,
     chunks: Vec<Chunk<T>>,
-    /// What stands for every chunk that has never changed.
+    /// The chunk of default values that all unwritten chunks share.
     blank: Arc<Vec<T>>,
 }
 
-/// `N` values each.
 #[derive(Clone, Debug)]
 enum Chunk<T> {
-    /// Nobody else has them: they can be changed.
+    /// Exclusively owned, and writable in place.
     Own(Vec<T>),
-    /// Others may have them, too.
+    /// Possibly shared with clones.
     Shared(Arc<Vec<T>>),
 }
 
@@ -41,26 +39,24 @@ impl<T> Chunk<T> {
 }
 
 impl<T: Copy + Default, const N: usize> Chunks<T, N> {
-    /// So many values, all of them the default. They take next to no memory before they change.
+    /// Creates `len` default values, which take almost no memory until they are written.
     pub fn new(len: usize) -> Self {
         let mut row = Self { len: 0, chunks: Vec::new(), blank: Arc::new(vec![T::default(); N]) };
         row.grow(len);
         row
     }
 
-    /// Makes the row as long as this, with default values, if it is shorter.
+    /// Extends the vector with default values to at least `len`.
     pub fn grow(&mut self, len: usize) {
         self.len = self.len.max(len);
         let chunks = self.len.div_ceil(N).max(self.chunks.len());
         self.chunks.resize_with(chunks, || Chunk::Shared(Arc::clone(&self.blank)));
     }
 
-    /// How many values there are.
     pub const fn len(&self) -> usize {
         self.len
     }
 
-    /// The value at this place.
     pub fn get(&self, place: usize) -> Option<T> {
         if place >= self.len {
             return None;
@@ -68,14 +64,14 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         self.chunks.get(place / N)?.values().get(place % N).copied()
     }
 
-    /// The value at this place, to be changed.
+    /// Returns a mutable reference to a value, first copying its chunk if that is shared.
     pub fn get_mut(&mut self, place: usize) -> Option<&mut T> {
         if place >= self.len {
             return None;
         }
         let chunk = self.chunks.get_mut(place / N)?;
         if let Chunk::Shared(shared) = chunk {
-            // When nobody else has it any more, nothing need be copied.
+            // The last reference to a chunk can take it without copying.
             let own = Arc::get_mut(shared).map(std::mem::take).unwrap_or_else(|| shared.to_vec());
             *chunk = Chunk::Own(own);
         }
@@ -85,7 +81,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         }
     }
 
-    /// The values of the chunks that have ever changed, each with its place.
+    /// Iterates over the indices and values of all chunks that have been written.
     pub fn touched(&self) -> impl Iterator<Item = (usize, T)> {
         let touched = self.chunks.iter().enumerate().filter(|(_, chunk)| !chunk.is(&self.blank));
         touched.flat_map(|(number, chunk)| {
@@ -94,7 +90,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         })
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Marks all chunks as shared, so that later clones do not copy them.
     pub fn share(&mut self) {
         for chunk in &mut self.chunks {
             if let Chunk::Own(values) = chunk {
@@ -103,7 +99,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         }
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         let theirs = |place: usize| match other.and_then(|other| other.chunks.get(place)) {
             Some(Chunk::Shared(values)) => Some(values),
@@ -123,7 +119,6 @@ mod tests {
     use proptest::prelude::*;
 
     proptest! {
-        /// Copies taken at any time keep what they had, and are what a plain copy would be.
         #[test]
         fn a_copy_is_what_the_row_was(
             steps in prop::collection::vec((0_usize..40, any::<u32>(), 0_u8..5), 0..200),
@@ -141,7 +136,7 @@ mod tests {
                         copies.push((row.clone(), plain.clone()));
                     }
                     2 if !copies.is_empty() => {
-                        // Back to an earlier copy, or on with it.
+                        // Continue from an earlier clone.
                         let chosen = place % copies.len();
                         (row, plain) = copies[chosen].clone();
                     }

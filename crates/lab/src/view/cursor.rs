@@ -5,22 +5,22 @@ use super::dirty::Dirty;
 use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 use super::relations::Total;
 
-/// The most links of a frame.
+/// Maximum number of links per frame.
 pub(super) const EDGES_MAX: usize = 2_000;
 
-/// The most links that wait for a later frame; the less busy ones beyond are never told.
+/// Maximum number of links queued for later frames; the least busy beyond that are not sent.
 pub(super) const EDGES_WAIT_MAX: usize = 100_000;
 
-/// What has changed since a moment: for all pages since the last of them was told, or for one page.
+/// Accumulated changes: either for all pages since the last frame to any page, or for one page.
 #[derive(Debug)]
 pub(super) struct Changes {
-    /// Peers, or groups of peers, to be shown anew.
+    /// The peers, or groups of peers, that have changed.
     pub units: Dirty,
-    /// Peers of groups that are looked into.
+    /// The changed peers within expanded groups.
     pub members: Dirty,
-    /// What passed over links.
+    /// New traffic per link.
     pub links: Links,
-    /// What was delivered over them.
+    /// New deliveries per link.
     pub deliveries: Links,
 }
 
@@ -35,43 +35,43 @@ impl Changes {
     }
 }
 
-/// One page's place in a run.
+/// The state that one page has received.
 #[derive(Debug)]
 pub(super) struct Cursor {
-    /// What it has not been told.
+    /// The changes not yet sent.
     pub waiting: Changes,
-    /// Links that it was not told because there were too many; those that carry more may be told later.
+    /// Number of links omitted because of the limit. They may be sent later if they carry more traffic.
     pub left_out: usize,
-    /// How many names of communities, kinds, targets, measures and relations it knows.
+    /// Numbers of community, kind, target, measure and relation names sent.
     pub names: [usize; 5],
-    /// Messages of each kind that it knows of.
+    /// The message count last sent for each kind.
     pub kinds: Vec<u64>,
-    /// Events that it knows of.
+    /// The event count last sent.
     pub events: u64,
-    /// How many labels of peers it knows.
+    /// Number of peer labels sent.
     pub labels: usize,
-    /// How many moves of peers it knows.
+    /// The change counter of the peers' positions, as last sent.
     pub moves: u64,
-    /// How many changes of what peers answer for it knows.
+    /// The change counter of the owned ranges, as last sent.
     pub ranges: u64,
-    /// How many changes of published values it knows.
+    /// The change counter of the published values, as last sent.
     pub published: u64,
-    /// How many invocations and completions it knows.
+    /// Number of invocations and completions sent.
     pub operations: u64,
-    /// How many peers of the spread it knows.
+    /// Number of peers of the spread sent.
     pub spread: u32,
-    /// How many changes of measured values it knows, and how many of values that are not followed.
+    /// The gauges' change counter and their count of untracked values, as last sent.
     pub gauges: (u64, u64),
-    /// How many changes of whom peers know it knows, and how much there was of each relation.
+    /// The relations' change counter and the total of each relation, as last sent.
     pub relations: (u64, Vec<Total>),
-    /// The state of the view that it was told last; 0 for none.
+    /// The view version last sent; 0 if none.
     pub version: u64,
-    /// Groups that it looks into.
+    /// The groups that the page has expanded.
     pub focus: Vec<u32>,
 }
 
 impl Cursor {
-    /// A page that knows nothing: it will be told every peer and the busiest links.
+    /// Creates the cursor of a new page, with every peer and the busiest links queued.
     pub fn new(view: &View) -> Self {
         let mut waiting = Changes::new();
         (view.first_unit()..view.first_unit() + view.units()).for_each(|unit| waiting.units.insert(unit));
@@ -101,13 +101,13 @@ impl Cursor {
         cursor
     }
 
-    /// The page will be told these, the busiest of so many links.
+    /// Queues `busiest`, and counts the rest of the `links` links as omitted.
     pub fn add_links(&mut self, links: usize, busiest: &[(LinkId, Traffic)]) {
         self.left_out += links - busiest.len();
         busiest.iter().for_each(|&(link, traffic)| self.waiting.links.add(link, traffic));
     }
 
-    /// Has the page been told everything?
+    /// Whether the page is up to date.
     pub fn is_current(&self, view: &View) -> bool {
         self.labels == view.peers.labels().len()
             && self.moves == view.peers.places().moves()

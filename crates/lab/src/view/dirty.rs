@@ -2,8 +2,7 @@
 
 use std::collections::VecDeque;
 
-/// Numbers in the order in which they were first put in; one that waits keeps its place, so that none
-/// starves however often the others change.
+/// A FIFO set of indices. A queued index keeps its position, so none starves however often the others change.
 #[derive(Debug, Default)]
 pub struct Dirty {
     queue: VecDeque<u32>,
@@ -11,7 +10,7 @@ pub struct Dirty {
 }
 
 impl Dirty {
-    /// Puts a number in, unless it waits already.
+    /// Queues an index, unless it is already queued.
     pub fn insert(&mut self, number: u32) {
         let (word, bit) = (number as usize / 64, 1_u64 << (number % 64));
         if self.waiting.len() <= word {
@@ -23,25 +22,25 @@ impl Dirty {
         }
     }
 
-    /// Takes out the `count` numbers that have waited longest.
+    /// Removes the `count` oldest indices.
     pub fn remove_first(&mut self, count: usize) {
         for number in self.queue.drain(..count) {
             self.waiting[number as usize / 64] &= !(1 << (number % 64));
         }
     }
 
-    /// Does none wait?
+    /// Whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }
 
-    /// The numbers, longest waiting first.
+    /// Iterates over the indices, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = u32> {
         self.queue.iter().copied()
     }
 
-    /// Takes everything out.
+    /// Removes all indices.
     pub fn clear(&mut self) {
         self.remove_first(self.queue.len());
     }

@@ -9,26 +9,24 @@ use super::chunks::Chunks;
 /// The number of events received from each peer, by peer index; the network's own count comes first.
 #[derive(Clone, Debug)]
 pub(super) struct EventCounts {
-    /// [`MANY`] where the number is beside.
+    /// [`MANY`] marks a count that is stored in the overflow map.
     counts: Chunks<u32>,
     many: BTreeMap<u32, u64>,
 }
 
-/// More events than a count of 32 bits holds.
+/// The sentinel for a count that does not fit in 32 bits.
 const MANY: u32 = u32::MAX;
 
 impl EventCounts {
-    /// Nothing yet, of so many peers.
     pub fn new(peers: u32) -> Self {
         Self { counts: Chunks::new(peers as usize + 1), many: BTreeMap::new() }
     }
 
-    /// Makes place for so many peers.
     pub fn grow(&mut self, peers: u32) {
         self.counts.grow(peers as usize + 1);
     }
 
-    /// This event of the peer was heard.
+    /// Records that this event of the peer was received.
     pub fn hear(&mut self, peerid: u32, id: EventId) {
         let Some(count) = self.counts.get_mut(peerid as usize) else { return };
         let new = count_of(id) + 1;
@@ -42,7 +40,7 @@ impl EventCounts {
         }
     }
 
-    /// Was this event, or a later one of its peer, heard?
+    /// Whether this event, or a later one of its peer, was received.
     pub fn has(&self, id: EventId) -> bool {
         match self.counts.get(id.peerid() as usize) {
             Some(MANY) => self.many.get(&id.peerid()).is_some_and(|&count| count > count_of(id)),
@@ -50,18 +48,18 @@ impl EventCounts {
         }
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub fn share(&mut self) {
         self.counts.share();
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         self.counts.bytes(other.map(|other| &other.counts)) + self.many.len() * 24
     }
 }
 
-/// Which of its peer's events this is.
+/// Returns the event's sequence number at its peer.
 const fn count_of(id: EventId) -> u64 {
     id.0 & ((1 << EventId::COUNT_BITS) - 1)
 }

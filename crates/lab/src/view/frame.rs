@@ -8,10 +8,10 @@
 //! - `gauges_left_out`: the number of readings dropped so far because of a bound
 //!   ([`GAUGES_MAX`](super::gauges::GAUGES_MAX), or too many names).
 //! - `positions` and `ranges`: each peer's coordinates and the ranges of the key ring that it owns, one row per peer.
-//! - `published`: rows of peer, name and text of a [note for the page](rumormill_core::view); `reset` clears a peer's.
-//! - `operations`: those that began or ended, and `operations_total`.
-//! - `deliveries`: like `edges`, but of the messages that arrived, and without kinds.
-//! - `spread`: where peers are grouped, the peers reached after each number of hops, and the first and last time.
+//! - `published`: rows of peer, name and text of a [published value](rumormill_core::view); `reset` clears a peer's.
+//! - `operations`: the operations invoked or completed since the last frame, with `operations_total`.
+//! - `deliveries`: like `edges`, but for delivered messages, and without kinds.
+//! - `spread`: for grouped peers, the number reached after each hop count, with the first and last arrival time.
 //! - `related`: rows of peer, relation index and all of the peer's current neighbours in that relation.
 //! - `related_totals`: for each relation, the number of peers with a neighbour and the total number of neighbours. The
 //!   totals exceed what was sent when there are too many links
@@ -34,47 +34,47 @@ use super::playhead::Playhead;
 use super::run::RunLine;
 use super::{View, Vocabulary};
 
-/// The most bytes of a frame.
+/// Maximum size of a frame.
 pub const FRAME_BYTES_MAX: usize = 100_000;
 
-/// The most lines of the log in a frame.
+/// Maximum number of log lines per frame.
 const LOG_LINES_MAX: usize = 40;
 
-/// Up to here the log may fill a frame; a line has at most a few hundred bytes.
+/// The frame size at which the log stops being written; a line has at most a few hundred bytes.
 const LOG_BYTES_MAX: usize = 30_000;
 
-/// Up to here labels may fill a frame.
+/// The frame size at which labels stop being written.
 const LABEL_BYTES_MAX: usize = 40_000;
 
-/// Up to here places of peers, and what they answer for, may fill a frame.
+/// The frame size at which positions, owned ranges and published values stop being written.
 const PLACE_BYTES_MAX: usize = 50_000;
 
-/// Up to here measured values may fill a frame.
+/// The frame size at which gauges and operations stop being written.
 const GAUGE_BYTES_MAX: usize = 60_000;
 
-/// Up to here whom peers know may fill a frame.
+/// The frame size at which relations stop being written.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// Up to here links may fill a frame while peers wait: the rest is theirs.
+/// The frame size at which links stop being written if peer updates are pending, which get the remainder.
 const EDGE_BYTES_MAX: usize = 70_000;
 
-/// Room for the brackets and names that close a frame.
+/// Bytes reserved for the field names and brackets that close a frame.
 const TAIL_BYTES: usize = 100;
 
-/// The first thing that a page is told.
+/// The first message to a page.
 #[derive(Serialize)]
 struct Hello<'a> {
     r#type: &'static str,
     run: &'a RunLine,
     peers: u32,
     aggregated: bool,
-    /// Is what follows the run's past, rather than its present?
+    /// Whether the following frames are a playback rather than live.
     past: bool,
     #[serde(flatten)]
     names: Dictionary<'a>,
 }
 
-/// Names by number, in full.
+/// The complete name tables.
 #[derive(Serialize)]
 struct Dictionary<'a> {
     communities: &'a [String],
@@ -96,14 +96,13 @@ impl<'a> From<&'a Vocabulary> for Dictionary<'a> {
     }
 }
 
-/// The greeting of a page.
 pub(super) fn hello(view: &View) -> String {
     let names = Dictionary::from(&view.names);
     let (run, peers, aggregated) = (&view.run, view.peers.count(), view.groups.is_some());
     json(&Hello { r#type: "hello", run, peers, aggregated, past: view.is_past, names })
 }
 
-/// What the page of this cursor has not been told, as far as it fits into one frame.
+/// Encodes as many of the cursor's pending changes as fit into one frame.
 pub(super) fn frame(view: &View, cursor: &mut Cursor, place: Option<&Playhead>) -> String {
     let mut frame = Frame { json: String::with_capacity(4096) };
     frame.json.push_str(r#"{"type":"frame""#);
@@ -170,7 +169,7 @@ fn log(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
         return;
     }
     let lines: Vec<LogLine> = view.log.newest(view.log.seen() - new, LOG_LINES_MAX).map(LogLine::from).collect();
-    // The newest matter most: older ones give way when the lines are long.
+    // If the lines do not all fit, keep the newest.
     let mut fits = lines.len();
     let mut bytes = frame.json.len();
     for (count, line) in lines.iter().rev().enumerate() {
@@ -197,7 +196,7 @@ fn labels(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Peers that have moved, as far as there is room; of a crowd nobody sees single places.
+/// Writes the changed positions that fit. Grouped peers have no individual positions.
 fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let places = view.peers.places();
     if view.groups.is_some() {
@@ -210,7 +209,7 @@ fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// What peers answer for, where that has changed, as far as there is room.
+/// Writes the changed owned ranges that fit.
 fn ranges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     if cursor.ranges < view.ranges.changes() {
         let news = view.ranges.since(cursor.ranges);
@@ -243,7 +242,7 @@ fn operations(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     cursor.operations = unwritten.map_or(view.operations.changes(), |&(_, change, _)| change - 1);
 }
 
-/// Uses at most a third of the room that links have.
+/// Writes deliveries, using at most a third of the space left for links.
 fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
     let links = &mut cursor.waiting.deliveries;
     let busiest = links.busiest(EDGES_MAX / 2);
@@ -253,7 +252,7 @@ fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
     links.keep_busiest(EDGES_WAIT_MAX);
 }
 
-/// Measured values that have changed, as far as there is room.
+/// Writes the changed gauges that fit.
 fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, left_out) = &mut cursor.gauges;
     if *changes < view.gauges.changes() {
@@ -268,7 +267,7 @@ fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     }
 }
 
-/// Whom peers know, where that has changed, as far as there is room.
+/// Writes the changed relations that fit.
 fn related(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, totals) = &mut cursor.relations;
     if *changes < view.relations.changes() {
@@ -304,7 +303,7 @@ fn peers(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "peers", &mut cursor.waiting.units, frame);
 }
 
-/// The peers of the groups that the page looks into.
+/// Writes the changed peers of the page's expanded groups.
 fn members(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     peer_rows(view, "members", &mut cursor.waiting.members, frame);
 }
@@ -324,8 +323,8 @@ fn groups(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     dirty.remove_first(told);
 }
 
-/// Sender, receiver, kind, community, messages, bytes, lost, and when the latest was sent or lost, in whole
-/// microseconds of the run: a page that jumps hears of links of any age in one frame.
+/// Sender, receiver, kind, community, messages, bytes, losses, and the run time of the latest send or loss in
+/// microseconds. The time is needed because, after a seek, one frame carries links of any age.
 #[derive(Serialize)]
 struct EdgeRow(u32, u32, u8, u8, u64, u64, u64, u64);
 
@@ -337,7 +336,7 @@ impl EdgeRow {
     }
 }
 
-/// Number, status, done, targets, communities, process id.
+/// Peer number, status, done flag, targets, communities and process ID.
 #[derive(Serialize)]
 struct PeerRow(u32, u8, u8, Vec<(u8, u64, u64)>, SmallVec<[u8; 8]>, u32);
 
@@ -348,7 +347,7 @@ impl PeerRow {
     }
 }
 
-/// Number, peers, up, done, met, sum of the values, sum of the goals.
+/// Group number; counts of all, up and done peers and of those that met their targets; sums of values and goals.
 #[derive(Serialize)]
 struct GroupRow(u32, u32, u32, u32, u32, u64, u64);
 
@@ -358,7 +357,7 @@ impl GroupRow {
     }
 }
 
-/// A frame as far as it is written.
+/// A frame under construction.
 struct Frame {
     json: String,
 }
@@ -369,7 +368,7 @@ impl Frame {
         self.json.push_str(&json(value));
     }
 
-    /// Writes rows for as long as the frame stays within `limit` bytes; returns how many were written.
+    /// Writes rows while the frame stays within `limit` bytes, and returns their number.
     fn rows(&mut self, name: &str, limit: usize, rows: impl Iterator<Item = impl Serialize>) -> usize {
         let mut written = 0;
         for row in rows {
@@ -398,6 +397,6 @@ impl Frame {
 }
 
 fn json(value: &(impl Serialize + ?Sized)) -> String {
-    // Serializing fails only for maps whose keys are no text; there are none here.
+    // Serialization fails only for maps whose keys cannot be strings, and frames have none.
     serde_json::to_string(value).unwrap_or_default()
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-/// The most values of a run that are followed, one for each peer and name; what comes later is only counted.
+/// Maximum number of gauges tracked per run, one per peer and name; readings of further gauges are only counted.
 pub const GAUGES_MAX: usize = 4_096;
 
-/// The latest values, each with the number of the change that brought it.
+/// The latest gauge values, each with the sequence number of its last change.
 #[derive(Clone, Debug, Default)]
 pub struct Gauges {
     values: BTreeMap<(u32, u8), (Option<u64>, u64)>,
@@ -13,21 +13,21 @@ pub struct Gauges {
     left_out: u64,
 }
 
-/// A value that has changed; `None` of a peer that has measured nothing since it booted.
+/// A change of one gauge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// Its number, from 1.
+    /// The change's sequence number, from 1.
     pub number: u64,
     /// The peer.
     pub peerid: u32,
-    /// The number of the name.
+    /// The index of the gauge's name.
     pub name: u8,
-    /// How much there is.
+    /// The new value; `None` if the peer has not reported one since it booted.
     pub value: Option<u64>,
 }
 
 impl Gauges {
-    /// The peer has measured so much of this. Returns whether that is news.
+    /// Sets a peer's gauge. Returns whether the value changed.
     pub fn set(&mut self, peerid: u32, name: u8, value: u64) -> bool {
         let key = (peerid, name);
         match self.values.get(&key) {
@@ -43,12 +43,12 @@ impl Gauges {
         true
     }
 
-    /// A value is not followed.
+    /// Counts a reading that is not tracked.
     pub fn leave_out(&mut self) {
         self.left_out += 1;
     }
 
-    /// The peer boots: what it measured in its life before says nothing any more.
+    /// Clears the values of a peer's previous incarnation.
     pub fn forget(&mut self, peerid: u32) {
         for (value, number) in self.values.range_mut((peerid, 0)..=(peerid, u8::MAX)).map(|(_, known)| known) {
             if value.take().is_some() {
@@ -58,19 +58,19 @@ impl Gauges {
         }
     }
 
-    /// How many times a value has changed.
+    /// Returns the number of changes so far.
     #[must_use]
     pub const fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// How many values came that are not followed, because there are too many of them.
+    /// Returns the number of readings that were not tracked because of a limit.
     #[must_use]
     pub const fn left_out(&self) -> u64 {
         self.left_out
     }
 
-    /// What has changed since then, the earliest change first.
+    /// Returns the changes after sequence number `changes`, oldest first.
     #[must_use]
     pub fn since(&self, changes: u64) -> Vec<Change> {
         let news = self.values.iter().filter(|(_, (_, number))| *number > changes);

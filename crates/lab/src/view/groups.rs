@@ -2,22 +2,22 @@
 
 use super::peers::{Peers, Progress, Status};
 
-/// Runs of more peers than this are shown in groups.
+/// Runs with more peers than this are shown in groups.
 pub const PEERS_SHOWN_MAX: u32 = 20_000;
 
-/// The most groups of a run.
+/// Maximum number of groups per run.
 pub const GROUPS_MAX: u32 = 1024;
 
 /// Sums over the peers of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Group {
-    /// How many peers it has.
+    /// Number of peers.
     pub peers: u32,
-    /// How many of them run.
+    /// Number of peers that are up.
     pub up: u32,
-    /// How many are done.
+    /// Number of peers that are done.
     pub done: u32,
-    /// How many have met all their targets, and have one.
+    /// Number of peers that have at least one target and have met all their targets.
     pub met: u32,
     /// Sum of the targets' values.
     pub current: u64,
@@ -25,7 +25,7 @@ pub struct Group {
     pub goal: u64,
 }
 
-/// Groups of consecutive peers, all of one size but the last.
+/// Groups of consecutive peers. All but the last have the same size.
 #[derive(Clone, Debug)]
 pub struct Groups {
     size: u32,
@@ -33,7 +33,7 @@ pub struct Groups {
 }
 
 impl Groups {
-    /// The groups of this many peers, at least one, that have not booted.
+    /// Creates the groups for `peers` peers (at least one), none of which has booted.
     #[must_use]
     pub fn new(peers: u32) -> Self {
         let size = peers.div_ceil(GROUPS_MAX).max(1);
@@ -42,44 +42,44 @@ impl Groups {
         Self { size, groups }
     }
 
-    /// The number of the group that the peer belongs to; groups count from 0.
+    /// Returns the 0-based index of the peer's group.
     #[must_use]
     pub const fn of(&self, peerid: u32) -> u32 {
         peerid.saturating_sub(1) / self.size
     }
 
-    /// The numbers of the peers of a group.
+    /// Returns the peer numbers in a group.
     #[must_use]
     pub fn members(&self, group: u32) -> std::ops::Range<u32> {
         let peers = self.get(group).map_or(0, |group| group.peers);
         group * self.size + 1..group * self.size + 1 + peers
     }
 
-    /// The number of the first peer of the peer's group: it stands for all of them at the end of a link.
+    /// Returns the first peer of this peer's group, which represents the group as a link endpoint.
     #[must_use]
     pub const fn first_of(&self, peerid: u32) -> u32 {
         self.of(peerid) * self.size + 1
     }
 
-    /// Peers of each group but the last.
+    /// Returns the size of each group but the last.
     #[must_use]
     pub const fn size(&self) -> u32 {
         self.size
     }
 
-    /// How many groups there are.
+    /// Returns the number of groups.
     #[must_use]
     pub fn count(&self) -> u32 {
         self.groups.len() as u32
     }
 
-    /// The group of this number.
+    /// Returns the group at this index.
     #[must_use]
     pub fn get(&self, group: u32) -> Option<&Group> {
         self.groups.get(group as usize)
     }
 
-    /// Accounts for a peer that was `before` and is `after`.
+    /// Updates a group's sums after a peer's contribution changed from `before` to `after`.
     pub fn change(&mut self, peerid: u32, before: Share, after: Share) {
         let group = self.of(peerid);
         let Some(group) = self.groups.get_mut(group as usize) else { return };
@@ -87,13 +87,13 @@ impl Groups {
         group.up = count(group.up, before.up, after.up);
         group.done = count(group.done, before.done, after.done);
         group.met = count(group.met, before.met, after.met);
-        // Modulo 2^64, so that what goes in comes out again even after an overflow.
+        // Wrapping arithmetic keeps the updates reversible even if a sum overflows.
         group.current = group.current.wrapping_add(after.current).wrapping_sub(before.current);
         group.goal = group.goal.wrapping_add(after.goal).wrapping_sub(before.goal);
     }
 }
 
-/// What one peer adds to its group.
+/// One peer's contribution to its group's sums.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Share {
     up: bool,
@@ -104,7 +104,7 @@ pub struct Share {
 }
 
 impl Share {
-    /// What the peer of this number adds, if there is one.
+    /// Returns the peer's contribution, or `None` if there is no such peer.
     #[must_use]
     pub fn of(peers: &Peers, peerid: u32) -> Option<Self> {
         let status = peers.status(peerid)?;

@@ -7,24 +7,23 @@ use std::hash::{BuildHasherDefault, Hasher};
 use rumormill_core::Instant;
 use rumormill_core::rng::mix;
 
-/// The most links that are told apart; traffic on later ones counts as hidden.
+/// Maximum number of links tracked; traffic on further links is counted as hidden.
 pub const LINKS_MAX: usize = 2_000_000;
 
-/// Traffic of one kind in one community from one peer to another, as one number (of a group of peers, the
-/// first stands for all):
-/// 24 bits sender, 24 bits receiver, 8 bits kind, 8 bits community.
+/// A directed link for one message kind and community, packed as 24 bits of sender, 24 bits of receiver, 8 bits of
+/// kind and 8 bits of community. A group of peers is represented by its first peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkId(u64);
 
 impl LinkId {
-    /// The link between these two; numbers above 24 bits do not occur ([`rumormill_core::MAX_PEERS`]).
+    /// Packs a link ID. Peer numbers never exceed 24 bits ([`rumormill_core::MAX_PEERS`]).
     #[must_use]
     pub const fn new(from: u32, to: u32, kind: u8, community: u8) -> Self {
         let mask = rumormill_core::MAX_PEERS;
         Self(((from & mask) as u64) << 40 | ((to & mask) as u64) << 16 | (kind as u64) << 8 | community as u64)
     }
 
-    /// Sender, receiver, number of the kind, number of the community.
+    /// Returns the sender, receiver, kind index and community index.
     #[must_use]
     pub const fn parts(self) -> (u32, u32, u8, u8) {
         let Self(id) = self;
@@ -32,16 +31,16 @@ impl LinkId {
     }
 }
 
-/// What passed over a link.
+/// The traffic counters of a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     /// Messages sent.
     pub sent: u64,
-    /// Bytes of their bodies.
+    /// Payload bytes sent.
     pub bytes: u64,
-    /// How many of them were lost.
+    /// Messages lost.
     pub lost: u64,
-    /// When the latest of them was sent or lost.
+    /// The time of the latest send or loss.
     pub last: Instant,
 }
 
@@ -54,23 +53,23 @@ impl std::ops::AddAssign for Traffic {
     }
 }
 
-/// Traffic by link, bounded.
+/// A bounded map from links to their traffic.
 #[derive(Clone, Debug)]
 pub struct Links {
     map: HashMap<LinkId, Traffic, BuildHasherDefault<Mix>>,
     limit: usize,
-    /// What passed over links that found no room.
+    /// The traffic on links beyond the limit.
     pub hidden: Traffic,
 }
 
 impl Links {
-    /// No links yet, and at most `limit`.
+    /// Creates an empty map for at most `limit` links.
     #[must_use]
     pub fn new(limit: usize) -> Self {
         Self { map: HashMap::default(), limit, hidden: Traffic::default() }
     }
 
-    /// Adds what passed over a link.
+    /// Adds traffic to a link.
     pub fn add(&mut self, link: LinkId, traffic: Traffic) {
         if let Some(known) = self.map.get_mut(&link) {
             *known += traffic;
@@ -81,36 +80,36 @@ impl Links {
         }
     }
 
-    /// What passed over a link.
+    /// Returns a link's traffic.
     #[must_use]
     pub fn get(&self, link: LinkId) -> Option<Traffic> {
         self.map.get(&link).copied()
     }
 
-    /// How many links there are.
+    /// Returns the number of links.
     #[must_use]
     pub fn len(&self) -> usize {
         self.map.len()
     }
 
-    /// Is there none?
+    /// Whether there are no links.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.map.is_empty()
     }
 
-    /// Bytes in memory, about.
+    /// Returns the approximate memory use.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.map.capacity() * (size_of::<(LinkId, Traffic)>() + 1)
     }
 
-    /// The links, in no order.
+    /// Iterates over the links in arbitrary order.
     pub fn iter(&self) -> impl Iterator<Item = (LinkId, Traffic)> {
         self.map.iter().map(|(&link, &traffic)| (link, traffic))
     }
 
-    /// Moves everything to `other`.
+    /// Moves all traffic to `other`.
     pub fn drain_into(&mut self, other: &mut Self) {
         for (link, traffic) in self.map.drain() {
             other.add(link, traffic);
@@ -118,14 +117,14 @@ impl Links {
         other.hidden += std::mem::take(&mut self.hidden);
     }
 
-    /// The `count` busiest links, busiest first; ties by number, so that the same traffic gives the same list.
+    /// Returns the `count` busiest links, busiest first. Ties are broken by ID, so the order is deterministic.
     #[must_use]
     pub fn busiest(&self, count: usize) -> Vec<(LinkId, Traffic)> {
         let links = busiest(self.iter(), count).into_iter();
         links.filter_map(|link| Some((link, self.get(link)?))).collect()
     }
 
-    /// Forgets one link.
+    /// Removes a link.
     pub fn remove(&mut self, link: LinkId) {
         self.map.remove(&link);
     }
@@ -140,9 +139,9 @@ impl Links {
     }
 }
 
-/// The `count` links that carry most, the one with most first; ties by number.
+/// Returns the IDs of the `count` busiest links, busiest first, with ties broken by ID.
 pub(super) fn busiest(links: impl Iterator<Item = (LinkId, Traffic)>, count: usize) -> Vec<LinkId> {
-    // A million links: no more of each than is compared.
+    // There may be a million links, so collect only the sort keys.
     let weight = |(link, traffic): (LinkId, Traffic)| (Reverse(traffic.sent + traffic.lost), link);
     let mut links: Vec<_> = links.map(weight).collect();
     if links.len() > count {
@@ -153,7 +152,7 @@ pub(super) fn busiest(links: impl Iterator<Item = (LinkId, Traffic)>, count: usi
     links.into_iter().map(|(_, link)| link).collect()
 }
 
-/// Link ids are peers' numbers and not an attacker's choice: one round of mixing spreads them.
+/// A hasher with one round of mixing, which suffices because link IDs are not chosen by an attacker.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mix(u64);
 

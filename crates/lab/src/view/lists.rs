@@ -7,28 +7,27 @@ use smallvec::SmallVec;
 
 use super::chunks::Chunks;
 
-/// A list of numbers, short as a rule.
 pub(super) type List = SmallVec<[u8; 8]>;
 
-/// A list of different numbers for each peer. Peers with the same numbers in the same order share one list,
-/// and a list shares its beginning with others, so that the memory is at most in proportion to what was added.
+/// A duplicate-free list for each peer, stored in a prefix tree. Equal lists and common prefixes are shared, so
+/// memory grows at most linearly with the number of additions.
 #[derive(Clone, Debug)]
 pub(super) struct Lists {
-    /// Each peer's list: 0 for an empty one, otherwise the place of its last number in the tree, from 1.
+    /// Each peer's list: 0 if it is empty, otherwise the 1-based index of its last node in the tree.
     of: Chunks<u32>,
     tree: Arc<Tree>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Tree {
-    /// A number, and the list before it.
+    /// Each node's number and parent list.
     nodes: Vec<(u8, u32)>,
-    /// The list that comes of a list when a number is added.
+    /// Maps a list and an appended number to the resulting list.
     longer: BTreeMap<(u32, u8), u32>,
 }
 
 impl Tree {
-    /// The numbers of a list, the last first.
+    /// Iterates over a list from last to first.
     fn backwards(&self, mut list: u32) -> impl Iterator<Item = u8> {
         std::iter::from_fn(move || {
             let &(number, before) = self.nodes.get((list as usize).checked_sub(1)?)?;
@@ -39,34 +38,29 @@ impl Tree {
 }
 
 impl Lists {
-    /// Empty lists for so many peers.
     pub fn new(peers: usize) -> Self {
         Self { of: Chunks::new(peers), tree: Arc::default() }
     }
 
-    /// Makes place for so many peers.
     pub fn grow(&mut self, peers: usize) {
         self.of.grow(peers);
     }
 
-    /// The list of the peer at this place.
     pub fn get(&self, place: usize) -> List {
         let mut list: List = self.tree.backwards(self.of.get(place).unwrap_or(0)).collect();
         list.reverse();
         list
     }
 
-    /// The first number of the peer at this place.
     pub fn first(&self, place: usize) -> Option<u8> {
         self.tree.backwards(self.of.get(place)?).last()
     }
 
-    /// Has the peer at this place the number?
     pub fn contains(&self, place: usize, number: u8) -> bool {
         self.of.get(place).is_some_and(|list| self.tree.backwards(list).any(|known| known == number))
     }
 
-    /// Adds a number to the list of the peer at this place. Returns whether there is such a peer and it is news.
+    /// Appends a number to a peer's list. Returns `false` if there is no such peer or the list already has the number.
     pub fn add(&mut self, place: usize, number: u8) -> bool {
         if place >= self.of.len() || self.contains(place, number) {
             return false;
@@ -77,7 +71,7 @@ impl Lists {
             None => {
                 let tree = Arc::make_mut(&mut self.tree);
                 tree.nodes.push((number, *list));
-                // Fewer than 2^32: 24 bits of peers with 8 bits of numbers.
+                // Fits in 32 bits: fewer than 2^24 peers each add at most 2^8 numbers.
                 let longer = tree.nodes.len() as u32;
                 tree.longer.insert((*list, number), longer);
                 longer
@@ -86,12 +80,12 @@ impl Lists {
         true
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub fn share(&mut self) {
         self.of.share();
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         let is_shared = other.is_some_and(|other| Arc::ptr_eq(&self.tree, &other.tree));
         let tree = if is_shared { 0 } else { self.tree.nodes.len() * 32 };

@@ -6,16 +6,16 @@ use std::collections::VecDeque;
 use rumormill_core::trace::{Event, Kind};
 use serde::Serialize;
 
-/// The most events that are kept in memory; a recorded run has the others in its folder.
+/// Maximum number of events kept in memory; older ones remain only in the run's recording, if any.
 pub const LINES_MAX: usize = 10_000;
 
-/// Lines that a snapshot keeps.
+/// Number of events that a snapshot keeps.
 const TAIL: usize = 40;
 
-/// The most lines that one question is answered with.
+/// Maximum number of lines that a query returns.
 pub const ANSWER_MAX: usize = 1_000;
 
-/// Longer texts are cut to this many characters on their way to a page.
+/// Texts sent to a page are truncated to this number of characters.
 const TEXT_CHARS_MAX: usize = 300;
 
 /// The newest events, oldest first.
@@ -25,19 +25,19 @@ pub struct Log {
     seen: u64,
 }
 
-/// Which lines somebody wants to see.
+/// A filter for log lines.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
     /// Only this kind of event.
     pub kind: Option<Kind>,
-    /// Only lines with this in their name or text, whatever the case of ASCII letters.
+    /// Only lines whose name or text contains this string, ignoring ASCII case.
     pub text: Option<String>,
-    /// Only lines about this peer, at either end.
+    /// Only lines that involve this peer, at either end.
     pub peer: Option<u64>,
 }
 
 impl Filter {
-    /// Does the filter let this event through?
+    /// Whether the event matches the filter.
     #[must_use]
     pub fn lets_through(&self, event: &Event) -> bool {
         let about = |peer| event.peer.0 == peer || event.other.is_some_and(|other| other.0 == peer);
@@ -48,27 +48,27 @@ impl Filter {
     }
 }
 
-/// The newest lines that a question found.
+/// The result of a log query: the newest matching lines.
 #[derive(Debug, Default, Serialize)]
 pub struct Answer {
     /// The lines, oldest first.
     pub events: Vec<LogLine>,
-    /// Are there older ones?
+    /// Whether there are older matches.
     pub more: bool,
 }
 
 /// One event as the page shows it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct LogLine {
-    /// The event's id in decimal: it exceeds what a page's numbers hold.
+    /// The event's ID as a decimal string, because it can exceed JavaScript's safe integers.
     pub id: String,
-    /// Seconds of the run.
+    /// The run time in seconds.
     pub t: f64,
-    /// The peer it happened to; 0 for the network.
+    /// The peer at which it occurred; 0 for the network.
     pub peer: u64,
     /// The community.
     pub community: String,
-    /// What happened.
+    /// The event's kind.
     pub kind: &'static str,
     /// The peer at the other end.
     pub other: Option<u64>,
@@ -78,9 +78,9 @@ pub struct LogLine {
     pub value: u64,
     /// Goal of a target.
     pub goal: u64,
-    /// Bytes of a message's body.
+    /// The size of a message's body.
     pub bytes: u64,
-    /// For a person; cut when long.
+    /// A human-readable description, truncated if long.
     pub text: String,
     /// The id of the event that led to this one.
     pub cause: Option<String>,
@@ -106,7 +106,7 @@ impl From<&Event> for LogLine {
 }
 
 impl Log {
-    /// Adds an event; the oldest one leaves when there are too many, and its memory is used again.
+    /// Appends an event. A full log evicts its oldest event and reuses that event's allocations.
     pub fn push(&mut self, event: &Event) {
         let old = if self.lines.len() == LINES_MAX { self.lines.pop_front() } else { None };
         self.lines.push_back(match old {
@@ -122,7 +122,7 @@ impl Log {
         self.seen += 1;
     }
 
-    /// The same for somebody who needs the event no more, and gets memory to be used again for it.
+    /// Appends an event without copying it, by swapping it with the evicted one if the log is full.
     pub(super) fn push_over(&mut self, event: &mut Event) {
         if self.lines.len() < LINES_MAX {
             return self.push(event);
@@ -136,37 +136,37 @@ impl Log {
         }
     }
 
-    /// The same with its newest events alone.
+    /// Returns a copy with only the newest events.
     pub(super) fn tail(&self) -> Self {
         let lines = self.lines.range(self.lines.len().saturating_sub(TAIL)..).cloned().collect();
         Self { lines, seen: self.seen }
     }
 
-    /// The newest event, if it is kept.
+    /// Returns the newest event.
     #[must_use]
     pub fn last(&self) -> Option<&Event> {
         self.lines.back()
     }
 
-    /// How many events there were, including those that left.
+    /// Returns the total number of events, including evicted ones.
     #[must_use]
     pub const fn seen(&self) -> u64 {
         self.seen
     }
 
-    /// Has any event left?
+    /// Whether any event has been evicted.
     #[must_use]
     pub fn is_cut(&self) -> bool {
         self.seen > self.lines.len() as u64
     }
 
-    /// The newest events, at most `limit` and none of the first `after`; oldest first.
+    /// Returns up to `limit` of the newest events, excluding the run's first `after` events; oldest first.
     pub fn newest(&self, after: u64, limit: usize) -> impl Iterator<Item = &Event> {
         let new = usize::try_from(self.seen.saturating_sub(after)).unwrap_or(usize::MAX);
         self.lines.iter().skip(self.lines.len() - new.min(limit).min(self.lines.len()))
     }
 
-    /// The newest lines that the filter lets through and that stand before the event of id `before`.
+    /// Returns the newest lines that match `filter` and precede the event with ID `before`.
     #[must_use]
     pub fn ask(&self, filter: &Filter, before: Option<u64>, limit: usize) -> Answer {
         let end = match before {
@@ -179,7 +179,7 @@ impl Log {
     }
 }
 
-/// A question that is answered by going through the events once, oldest first.
+/// A log query, evaluated in a single pass over the events, oldest first.
 pub struct Question {
     filter: Filter,
     before: Option<u64>,
@@ -190,14 +190,14 @@ pub struct Question {
 }
 
 impl Question {
-    /// At most `limit` lines that the filter lets through and that stand before the event of id `before`.
+    /// Creates a query for the newest `limit` lines that match `filter` and precede the event with ID `before`.
     #[must_use]
     pub fn new(filter: Filter, before: Option<u64>, limit: usize) -> Self {
         let limit = limit.clamp(1, ANSWER_MAX);
         Self { filter, before, limit, found: VecDeque::new(), more: false, over: false }
     }
 
-    /// Looks at the next event.
+    /// Processes the next event.
     pub fn take(&mut self, event: &Event) {
         self.over |= self.before == Some(event.id.0);
         if self.over || !self.filter.lets_through(event) {
@@ -210,13 +210,13 @@ impl Question {
         self.found.push_back(event.into());
     }
 
-    /// Is everything found, so that later events need not be looked at?
+    /// Whether the query is complete, so that later events can be skipped.
     #[must_use]
     pub const fn is_over(&self) -> bool {
         self.over
     }
 
-    /// What was found.
+    /// Returns the result.
     #[must_use]
     pub fn answer(self) -> Answer {
         Answer { events: self.found.into(), more: self.more }

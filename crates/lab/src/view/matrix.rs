@@ -9,48 +9,47 @@ use super::chunks::Chunks;
 use super::groups::Groups;
 use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 
-/// Tables at most: one for each kind of message in a community, as they come up. What is sent otherwise is in
-/// a map.
+/// Maximum number of tables. The first pairs of message kind and community each get one; later pairs go to a map.
 const TABLES_MAX: usize = 4;
 
-/// Pairs of a chunk: few, as in some runs a group sends to its neighbors alone.
+/// Cells per chunk. It is small because in some runs a group sends only to its neighbors.
 const CHUNK: usize = 256;
 
-/// Traffic by link between groups, bounded.
+/// The traffic per link between groups, for a bounded number of links.
 #[derive(Clone, Debug)]
 pub(super) struct Matrix {
-    /// Peers of a group.
+    /// Peers per group.
     size: u32,
     groups: u32,
     tables: Vec<Table>,
-    /// Links in the tables.
+    /// Number of links in the tables.
     links: usize,
-    /// What does not fit into the tables' cells: lost messages, and very much traffic.
+    /// Traffic that a cell cannot hold: lost messages, and counts that overflow 32 bits.
     beside: Links,
-    /// Links that belong to no table.
+    /// Links whose kind and community have no table.
     others: Links,
 }
 
-/// Messages of one kind in one community.
+/// The traffic of one message kind in one community.
 #[derive(Clone, Debug)]
 struct Table {
     kind: u8,
     community: u8,
-    /// By the group of the sender, then by that of the receiver.
+    /// Indexed by the sender's group, then by the receiver's.
     cells: Chunks<Cell, CHUNK>,
 }
 
-/// What passed from one group to another, as far as it fits.
+/// The traffic from one group to another.
 #[derive(Clone, Copy, Debug, Default)]
 struct Cell {
-    /// The time of the last in nanoseconds, and 1; 0 when nothing passed.
+    /// The time of the last message in nanoseconds, plus 1; 0 if there was none.
     last: u64,
     sent: u32,
     bytes: u32,
 }
 
 impl Cell {
-    /// Counts the traffic, unless it does not fit.
+    /// Adds the traffic, or returns `None` and leaves the cell unchanged if it would overflow.
     fn add(&mut self, traffic: Traffic) -> Option<()> {
         let sum = |known: u32, more: u64| known.checked_add(u32::try_from(more).ok()?);
         (self.sent, self.bytes) = (sum(self.sent, traffic.sent)?, sum(self.bytes, traffic.bytes)?);
@@ -59,7 +58,6 @@ impl Cell {
 }
 
 impl Matrix {
-    /// No traffic yet between these groups.
     pub fn new(groups: &Groups) -> Self {
         Self {
             size: groups.size(),
@@ -71,7 +69,7 @@ impl Matrix {
         }
     }
 
-    /// Adds what passed over a link, whose ends are the first peers of their groups.
+    /// Adds traffic to a link, whose endpoints must be the first peers of their groups.
     pub fn add(&mut self, link: LinkId, traffic: Traffic) {
         let is_full = self.len() >= LINKS_MAX;
         let Some((cells, place)) = self.cells_mut(link) else {
@@ -95,7 +93,6 @@ impl Matrix {
         self.links += usize::from(is_new);
     }
 
-    /// What passed over a link.
     pub fn get(&self, link: LinkId) -> Option<Traffic> {
         let (from, to, kind, community) = link.parts();
         let Some(table) = self.tables.iter().find(|table| table.is(kind, community)) else {
@@ -105,12 +102,12 @@ impl Matrix {
         Some(self.traffic(link, cell))
     }
 
-    /// How many links there are.
+    /// Returns the number of links.
     pub fn len(&self) -> usize {
         self.links + self.others.len()
     }
 
-    /// The links, in no order.
+    /// Iterates over the links in arbitrary order.
     pub fn iter(&self) -> impl Iterator<Item = (LinkId, Traffic)> {
         let cells = self.tables.iter().flat_map(|table| {
             let used = table.cells.touched().filter(|(_, cell)| cell.last > 0);
@@ -123,19 +120,19 @@ impl Matrix {
         cells.chain(self.others.iter())
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub fn share(&mut self) {
         self.tables.iter_mut().for_each(|table| table.cells.share());
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         let theirs = |place: usize| other.and_then(|other| other.tables.get(place)).map(|table| &table.cells);
         let tables = self.tables.iter().enumerate().map(|(place, table)| table.cells.bytes(theirs(place)));
         tables.sum::<usize>() + self.beside.bytes() + self.others.bytes()
     }
 
-    /// The table of a link, a new one when there is room for it, and the place in it.
+    /// Returns a link's table and its index in it, creating the table if the limit allows.
     fn cells_mut(&mut self, link: LinkId) -> Option<(&mut Chunks<Cell, CHUNK>, usize)> {
         let (from, to, kind, community) = link.parts();
         let place = self.place(from, to);
@@ -151,13 +148,13 @@ impl Matrix {
         table.is(kind, community).then_some((&mut table.cells, place))
     }
 
-    /// The place of a pair in a table.
+    /// Returns the cell index of a pair of peers.
     fn place(&self, from: u32, to: u32) -> usize {
         let group = |peerid: u32| peerid.saturating_sub(1) / self.size;
         (group(from) * self.groups + group(to)) as usize
     }
 
-    /// The pair at a place: the first peers of the two groups.
+    /// Returns the first peers of the two groups at a cell index.
     fn ends(&self, place: usize) -> (u32, u32) {
         let first = |group: u32| group * self.size + 1;
         (first(place as u32 / self.groups), first(place as u32 % self.groups))
@@ -184,7 +181,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Traffic as messages cause it, and now and then more than a cell holds.
+    /// Generates the traffic of one message, sometimes large enough to overflow a cell.
     fn traffic() -> impl Strategy<Value = Traffic> {
         let bytes = prop_oneof![0_u64..1_000, Just(u64::from(u32::MAX) - 5), Just(u64::MAX)];
         (bytes, any::<bool>(), 0_u64..9).prop_map(|(bytes, is_lost, last)| Traffic {
@@ -196,7 +193,6 @@ mod tests {
     }
 
     proptest! {
-        /// A table of pairs tells what a map of links tells.
         #[test]
         fn the_table_is_the_map(
             messages in prop::collection::vec((1_u32..=30_000, 1_u32..=30_000, 0_u8..3, 0_u8..3, traffic()), 0..400),
@@ -204,7 +200,7 @@ mod tests {
             let groups = Groups::new(30_000);
             let (mut matrix, mut map) = (Matrix::new(&groups), Links::new(LINKS_MAX));
             for (from, to, kind, community, traffic) in messages {
-                // Few groups, so that they meet again.
+                // Use few groups, so that links repeat.
                 let (from, to) = (groups.first_of(from % 300 + 1), groups.first_of(30_000 - to % 300));
                 let link = LinkId::new(from, to, kind, community);
                 matrix.add(link, traffic);

@@ -66,54 +66,52 @@ pub use subscribers::FOCUS_MAX;
 
 pub use rumormill_core::trace::LABEL;
 
-/// The number of operations that are kept: the most recent ones.
+/// Number of recent operations that are kept.
 const OPERATIONS_MAX: usize = 1_000;
 
-/// What a run looks like now.
+/// The aggregated state of a run at one point in time.
 #[derive(Debug)]
 pub struct View {
     run: RunLine,
-    /// How much of a recording has been read, while it is being read.
+    /// The fraction of the recording read so far, while it is loading.
     loading: Option<f64>,
     clock: Instant,
-    /// May peers join that nobody announced?
+    /// Whether peers may join without being declared in advance.
     is_open: bool,
-    /// Does it show a moment of the run's past? Then its totals are those of that moment.
+    /// Whether this is a playback, whose totals are those at its current position.
     is_past: bool,
     pauses: Pauses,
     peers: Peers,
     groups: Option<Groups>,
     names: Vocabulary,
     links: Totals,
-    /// The messages delivered on each link, as `sent`, of all kinds together. Empty where peers are grouped.
+    /// Deliveries per link, summed over all kinds and counted in `sent`. Empty if peers are grouped.
     deliveries: Links,
-    /// Do pages hear of links as messages pass?
+    /// Whether link traffic is streamed to pages as it occurs.
     tells_links: bool,
     /// Messages and bytes sent, by kind.
     kinds: Vec<Traffic>,
-    /// What peers have measured; nothing where they are told in groups.
+    /// Empty if peers are grouped.
     gauges: Gauges,
-    /// Whom peers know.
     relations: Relations,
-    /// Which parts of a circle of keys they answer for.
+    /// The ranges of the key ring that each peer owns.
     ranges: Ranges,
     published: Published,
     operations: Operations,
-    /// Only where peers are grouped.
+    /// Present only if peers are grouped.
     spread: Option<Spread>,
     log: Log,
     timeline: Timeline,
-    /// Messages in the trace so far; the run's own number is this until the run has ended.
+    /// The message totals from the trace so far, which are also the run's totals until it ends.
     totals: Messages,
-    /// Which events it has seen.
     heard: EventCounts,
-    /// Grows when pages have to begin anew, because the run turned out otherwise.
+    /// Incremented when the view is replaced by a rollback, so that pages must reset.
     edition: u64,
     /// Counts changes, from 1.
     version: u64,
-    /// Groups that some page looks into.
+    /// The groups that any page has expanded.
     focused: Vec<u32>,
-    /// What changed since a page was last told anything; kept only while there are pages.
+    /// The changes not yet distributed to the cursors; collected only while pages are watching.
     news: Changes,
     cursors: Vec<Option<Cursor>>,
 }
@@ -129,7 +127,7 @@ struct Vocabulary {
 }
 
 impl View {
-    /// A run in which nothing has happened yet.
+    /// Creates the view of a run before its first event.
     #[must_use]
     pub fn new(run: RunLine) -> Self {
         let peers = run.peers;
@@ -166,50 +164,50 @@ impl View {
         }
     }
 
-    /// The run as the list of runs shows it.
+    /// Returns the run's summary.
     #[must_use]
     pub const fn run(&self) -> &RunLine {
         &self.run
     }
 
-    /// The peers.
+    /// Returns the peers.
     #[must_use]
     pub const fn peers(&self) -> &Peers {
         &self.peers
     }
 
-    /// The newest events.
+    /// Returns the log of recent events.
     #[must_use]
     pub const fn log(&self) -> &Log {
         &self.log
     }
 
-    /// The course of the run.
+    /// Returns the run's timeline.
     #[must_use]
     pub const fn timeline(&self) -> &Timeline {
         &self.timeline
     }
 
-    /// What the run's clock shows.
+    /// Returns the current run time.
     #[must_use]
     pub const fn clock(&self) -> Instant {
         self.clock
     }
 
-    /// Changes what is known of the run as a whole.
+    /// Updates the run's summary.
     pub fn set_run(&mut self, change: impl FnOnce(&mut RunLine)) {
         change(&mut self.run);
         self.version += 1;
     }
 
-    /// A recording is going to be read. Of groups, pages hear of links when all is read: until then each frame
-    /// would tell of most pairs anew.
+    /// Marks the start of loading a recording. Links between groups are withheld until it has loaded, because every
+    /// frame would otherwise resend most pairs.
     pub(crate) fn begin_loading(&mut self) {
         self.set_loading(Some(0.0));
         self.tells_links = self.groups.is_none();
     }
 
-    /// How much of a recording has been read, 0 to 1; `None` when all is.
+    /// Sets the fraction of the recording read so far, from 0 to 1; `None` when loading is complete.
     pub fn set_loading(&mut self, loading: Option<f64>) {
         self.loading = loading;
         if loading.is_none() && !self.tells_links {
@@ -219,7 +217,7 @@ impl View {
         self.version += 1;
     }
 
-    /// The run's clock shows this; it never goes back.
+    /// Advances the clock to `now`; an earlier time is ignored.
     pub fn set_clock(&mut self, now: Instant) {
         if now > self.clock {
             self.clock = now;
@@ -230,22 +228,22 @@ impl View {
         }
     }
 
-    /// Are the run's totals what the trace tells? When it has ended, they are what its runtime told.
+    /// Whether the run's totals come from the trace. Those of an ended run come from its runtime.
     fn counts_totals(&self) -> bool {
         self.is_past || self.run.state != State::Ended
     }
 
-    /// What the run's plan does to its peers, so that a fault of many peers is seen at each.
+    /// Sets the run's plan, from which multi-peer faults are attributed to individual peers.
     pub fn set_plan(&mut self, plan: &Plan) {
         self.pauses.set(plan);
     }
 
-    /// Somebody did this by hand.
+    /// Adds a manual fault to the plan.
     pub fn add_fault(&mut self, timed: &Timed) {
         self.pauses.add(timed);
     }
 
-    /// Snapshots taken from now on share what does not change with this and with each other.
+    /// Makes later snapshots share their unchanged data with this view and with each other.
     pub(crate) fn share(&mut self) {
         self.peers.share();
         self.links.share();
@@ -254,7 +252,7 @@ impl View {
         self.spread.iter_mut().for_each(Spread::share);
     }
 
-    /// A copy that no page watches, with the end of the log: a moment to come back to.
+    /// Returns a copy for a checkpoint, with no pages and only the tail of the log.
     #[must_use]
     pub(crate) fn snapshot(&self) -> Self {
         Self {
@@ -289,7 +287,7 @@ impl View {
         }
     }
 
-    /// Bytes that a snapshot takes, about, without what it shares with `other`.
+    /// Returns the approximate memory use of a snapshot, excluding memory shared with `other`.
     #[must_use]
     pub(crate) fn bytes(&self, other: Option<&Self>) -> usize {
         self.peers.bytes(other.map(|other| &other.peers))
@@ -312,7 +310,7 @@ impl View {
         self.version += 1;
     }
 
-    /// Has this event, or a later one of its peer, happened?
+    /// Whether this event, or a later one of its peer, has been applied.
     #[must_use]
     pub(crate) fn has_seen(&self, id: EventId) -> bool {
         self.heard.has(id)
@@ -341,7 +339,7 @@ impl View {
             self.changed(peerid);
         }
         if !Self::may_change_peer(event) && self.is_member(event, peerid) {
-            // Most events are such. Of a million peers, few are in the cache.
+            // The fast path for most events. It avoids the peer's state, which is rarely cached with a million peers.
             match event.kind {
                 Kind::Sent | Kind::Delivered | Kind::Dropped => self.note_message(event, peerid),
                 Kind::Measured => self.note_measure(event, peerid),
@@ -384,7 +382,7 @@ impl View {
         });
     }
 
-    /// Is the event one that may change its peer, whatever the community?
+    /// Whether the event can change its peer's state, apart from community membership.
     fn may_change_peer(event: &Event) -> bool {
         match event.kind {
             Kind::Started | Kind::Restarted | Kind::Crashed | Kind::Stopped | Kind::Done => true,
@@ -394,7 +392,7 @@ impl View {
         }
     }
 
-    /// Does something that may change a peer, and says whether it did.
+    /// Runs `change`, and updates the peer's group and the pages if it returns `true`.
     fn change(&mut self, peerid: u32, change: impl FnOnce(&mut Self) -> bool) {
         let before = self.groups.as_ref().and_then(|_| Share::of(&self.peers, peerid));
         if change(self) {
@@ -421,12 +419,12 @@ impl View {
         !self.cursors.is_empty()
     }
 
-    /// What stands for a peer on the page: the peer, or its group.
+    /// Returns the unit that the page shows for a peer: the peer itself, or its group.
     fn unit(&self, peerid: u32) -> u32 {
         self.groups.as_ref().map_or(peerid, |groups| groups.of(peerid))
     }
 
-    /// What stands for a peer at the end of a link: the peer, or the first one of its group.
+    /// Returns a peer's link endpoint: the peer itself, or the first peer of its group.
     fn end(&self, peerid: u32) -> u32 {
         self.groups.as_ref().map_or(peerid, |groups| groups.first_of(peerid))
     }
@@ -441,7 +439,7 @@ impl View {
 }
 
 impl View {
-    /// Takes an event that the caller needs no more, and leaves memory to be used again in its place.
+    /// Applies an event without copying it. `event` may be replaced by an evicted one, whose allocations can be reused.
     pub(crate) fn take_over(&mut self, event: &mut Event) {
         self.take(event);
         self.log.push_over(event);
@@ -455,7 +453,7 @@ impl Sink for View {
     }
 }
 
-/// Peers' numbers in a trace have 24 bits; whatever is larger is nobody.
+/// Converts a peer ID to a peer number. IDs that exceed 24 bits map to 0, which is no peer.
 fn number(peer: u64) -> u32 {
     u32::try_from(peer).ok().filter(|&peerid| peerid <= rumormill_core::MAX_PEERS).unwrap_or(0)
 }

@@ -2,16 +2,16 @@
 
 use std::collections::HashMap;
 
-/// The most names of one sort; what comes later is called [`OTHER`].
+/// Maximum number of names per table; further names map to [`OTHER`].
 pub const NAMES_MAX: usize = 255;
 
-/// What stands for every name beyond [`NAMES_MAX`].
+/// The placeholder for all names beyond [`NAMES_MAX`].
 pub const OTHER: &str = "other";
 
-/// Longer names are cut to this many characters: a page has to show them.
+/// Names are truncated to this number of characters, so that a page can display them.
 const NAME_CHARS_MAX: usize = 64;
 
-/// Names of one sort (communities, kinds of message, targets) in the order in which they were first seen.
+/// A table of names (such as communities, message kinds or targets), in order of first appearance.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     list: Vec<String>,
@@ -20,7 +20,7 @@ pub struct Names {
 }
 
 impl Names {
-    /// The number of `name`, a new one when it was not seen before.
+    /// Returns the index of `name`, adding the name if it is new.
     pub fn number(&mut self, name: &str) -> u8 {
         if self.list.get(usize::from(self.last)).is_some_and(|last| last == name) {
             return self.last;
@@ -32,7 +32,7 @@ impl Names {
         self.last
     }
 
-    /// The names, by number.
+    /// Returns the names, by index.
     #[must_use]
     pub fn list(&self) -> &[String] {
         &self.list
@@ -43,7 +43,7 @@ impl Names {
         if let Some(&number) = self.numbers.get(name) {
             return number;
         }
-        // The last number of all is kept for OTHER, so this fits.
+        // The last index is reserved for OTHER, so this fits in a byte.
         let number = self.list.len() as u8;
         self.list.push(name.to_owned());
         self.numbers.insert(name.to_owned(), number);

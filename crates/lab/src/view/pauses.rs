@@ -4,23 +4,23 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers, Plan, Timed};
 
-/// Pauses and their ends, of the plan and by hand.
+/// The planned and manual pause and resume faults of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pauses {
-    /// When, whether it is a pause, and whose; by time, in the order of the plan within a moment.
+    /// Each fault's time, whether it is a pause, and its peers. Sorted by time, with ties in plan order.
     all: Vec<(Duration, bool, Peers)>,
-    /// How many of them have been seen to happen.
+    /// Number of these faults that have appeared in the trace.
     seen: usize,
 }
 
 impl Pauses {
-    /// All that is going to happen and has happened; how many were seen stays.
+    /// Replaces the faults with those of `plan`, keeping the current position.
     pub fn set(&mut self, plan: &Plan) {
         self.all.clear();
         plan.faults.iter().for_each(|timed| self.add(timed));
     }
 
-    /// This happens, too: behind all that has been seen.
+    /// Inserts a fault, which must be later than all faults seen so far.
     pub fn add(&mut self, timed: &Timed) {
         let (paused, peers) = match &timed.fault {
             Fault::Pause { peers } => (true, peers),
@@ -31,7 +31,7 @@ impl Pauses {
         self.all.insert(place, (timed.at, paused, peers.clone()));
     }
 
-    /// The next one was seen to happen: whom it meets.
+    /// Advances to the next pause (or resume) and returns its peers.
     pub fn take(&mut self, paused: bool) -> Option<Peers> {
         let ahead = self.all.get(self.seen..)?;
         let next = ahead.iter().position(|(_, known, _)| *known == paused)?;
@@ -58,7 +58,7 @@ mod tests {
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![5])));
         assert_eq!(pauses.take(false), None);
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![9])));
-        // A checkpoint learns of the plan as it is now, and goes on where it stood.
+        // A restored checkpoint receives the current plan and resumes from its own position.
         let mut again = earlier;
         again.set(&Plan { faults: vec![pause(9, 9), pause(1, 1), pause(5, 5)], ..Plan::default() });
         assert_eq!(again.take(true), Some(Peers::Numbers(vec![5])));

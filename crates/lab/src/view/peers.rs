@@ -9,23 +9,23 @@ use super::chunks::Chunks;
 use super::lists::Lists;
 use super::positions::Positions;
 
-/// Longer labels are cut to this many characters.
+/// Labels are truncated to this number of characters.
 const LABEL_CHARS_MAX: usize = 40;
 
-/// Whether a peer runs. The numbers are those of the page's frames.
+/// A peer's status. Frames carry the numeric values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Status {
-    /// Has not booted.
+    /// Not yet booted.
     #[default]
     Waiting = 0,
-    /// Runs.
+    /// Running.
     Up = 1,
     /// Crashed.
     Crashed = 2,
-    /// Frozen by a fault.
+    /// Paused by a fault.
     Paused = 3,
-    /// Left in good order.
+    /// Shut down gracefully.
     Stopped = 4,
 }
 
@@ -33,61 +33,61 @@ impl Status {
     const ALL: [Self; 5] = [Self::Waiting, Self::Up, Self::Crashed, Self::Paused, Self::Stopped];
 }
 
-/// How far a peer has come with one target.
+/// A peer's progress toward one target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// Number of the target's name.
+    /// The index of the target's name.
     pub target: u8,
-    /// Where it is.
+    /// The current value.
     pub current: u64,
-    /// Where it shall be; met when `current >= goal`.
+    /// The goal; the target is met when `current >= goal`.
     pub goal: u64,
 }
 
 impl Progress {
-    /// Has the peer reached its goal?
+    /// Whether the goal is reached.
     #[must_use]
     pub const fn met(&self) -> bool {
         self.current >= self.goal
     }
 }
 
-/// One peer as it is now.
+/// The current state of one peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Peer {
-    /// Whether it runs.
+    /// Its status.
     pub status: Status,
-    /// Has said that it is done.
+    /// Whether it has declared itself done and met all its targets.
     pub done: bool,
-    /// Numbers of the communities that it belongs to, in the order in which it was seen in them.
+    /// The indices of its communities, in order of first appearance.
     pub communities: SmallVec<[u8; 8]>,
     /// Its targets, in the order in which they were first reported.
     pub targets: SmallVec<[Progress; 1]>,
 }
 
-/// Peers that have a target and peers that have met it.
+/// The numbers of peers that have a target and that have met it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reach {
-    /// Peers that have met it.
+    /// Number of peers that have met the target.
     pub met: u32,
-    /// Peers that have it.
+    /// Number of peers that have the target.
     pub peers: u32,
 }
 
-/// All peers of a run, by number from 1. What is known of them lies in columns, of which copies share what does
-/// not change: of a million peers, a checkpoint keeps a few bytes each.
+/// All peers of a run, numbered from 1. The state is stored in copy-on-write columns, so that a checkpoint of a
+/// million peers costs a few bytes per peer.
 #[derive(Clone, Debug)]
 pub struct Peers {
-    /// Number of the status, and [`DONE`].
+    /// The status value, combined with flags such as [`DONE`].
     states: Chunks<u8>,
     communities: Lists,
-    /// A bit a peer for each community, to see at once who belongs to it.
+    /// A bitmap of peers per community, for constant-time membership tests.
     members: Vec<Chunks<u64>>,
     targets: Lists,
-    /// Of each peer's first target: where it is, and where it shall be.
+    /// With `goal`, the progress of each peer's first target.
     current: Chunks<u64>,
     goal: Chunks<u64>,
-    /// The same of further targets, by peer and target.
+    /// The current value and goal of all other targets, by peer and target.
     further: BTreeMap<(u32, u8), (u64, u64)>,
     pids: BTreeMap<u32, u32>,
     labels: Vec<(u32, String)>,
@@ -100,7 +100,7 @@ pub struct Peers {
 /// The peer has declared itself done.
 const DECLARED: u8 = 1 << 6;
 
-/// It has declared itself done, and all its targets are met: the rule by which a run completes.
+/// The peer has declared itself done and met all its targets, which is the condition for a run to complete.
 const DONE: u8 = 1 << 7;
 
 const FLAGS: u8 = DECLARED | DONE;
@@ -112,7 +112,7 @@ impl From<Reach> for Target {
 }
 
 impl Peers {
-    /// This many peers that have not booted.
+    /// Creates `peers` peers that have not booted.
     #[must_use]
     pub fn new(peers: u32) -> Self {
         let peers = peers as usize;
@@ -133,13 +133,13 @@ impl Peers {
         }
     }
 
-    /// How many there are.
+    /// Returns the number of peers.
     #[must_use]
     pub const fn count(&self) -> u32 {
         self.states.len() as u32
     }
 
-    /// The peer of this number.
+    /// Returns a peer's state.
     #[must_use]
     pub fn get(&self, peerid: u32) -> Option<Peer> {
         Some(Peer {
@@ -150,20 +150,20 @@ impl Peers {
         })
     }
 
-    /// Whether the peer runs.
+    /// Returns a peer's status.
     #[must_use]
     pub fn status(&self, peerid: u32) -> Option<Status> {
         let state = self.states.get(place(peerid)?)?;
         Some(Status::ALL.get(usize::from(state & !FLAGS)).copied().unwrap_or_default())
     }
 
-    /// Has the peer declared itself done, and met all its targets?
+    /// Whether the peer has declared itself done and met all its targets.
     #[must_use]
     pub fn is_done(&self, peerid: u32) -> bool {
         place(peerid).and_then(|place| self.states.get(place)).is_some_and(|state| state & DONE != 0)
     }
 
-    /// The peer's targets, in the order in which they were first reported.
+    /// Returns the peer's targets, in the order in which they were first reported.
     #[must_use]
     pub fn targets(&self, peerid: u32) -> SmallVec<[Progress; 1]> {
         let Some(place) = place(peerid) else { return SmallVec::new() };
@@ -178,48 +178,48 @@ impl Peers {
         numbers.iter().enumerate().filter_map(progress).collect()
     }
 
-    /// The process that the peer runs in, when it is a real one.
+    /// Returns the process ID of a real peer.
     #[must_use]
     pub fn pid(&self, peerid: u32) -> Option<u32> {
         self.pids.get(&peerid).copied()
     }
 
-    /// Peers that call themselves something else than their number, and what, in the order in which they said so.
+    /// Returns the peers that have a custom label, with their labels, in the order reported.
     #[must_use]
     pub fn labels(&self) -> &[(u32, String)] {
         &self.labels
     }
 
-    /// Where peers say that they stand.
+    /// Returns the layout positions that peers have reported.
     #[must_use]
     pub const fn places(&self) -> &Positions {
         &self.places
     }
 
-    /// The peer says where it stands. Returns whether that is news.
+    /// Sets a peer's layout position. Returns whether it changed.
     pub fn set_place(&mut self, peerid: u32, text: &str) -> bool {
         self.is_known(peerid) && self.places.set(peerid, text)
     }
 
-    /// Met and all, by number of the target.
+    /// Returns the reach of each target, by name index.
     #[must_use]
     pub fn reach(&self) -> &[Reach] {
         &self.reach
     }
 
-    /// How many peers [are done](Self::is_done).
+    /// Returns the number of peers that [are done](Self::is_done).
     #[must_use]
     pub const fn done(&self) -> u32 {
         self.done
     }
 
-    /// How many targets are met, those of all peers together.
+    /// Returns the number of met targets, summed over all peers.
     #[must_use]
     pub const fn met(&self) -> u64 {
         self.met
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     #[must_use]
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         let members = self.members.iter().enumerate();
@@ -235,7 +235,7 @@ impl Peers {
             + self.labels.len() * 64
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub(super) fn share(&mut self) {
         self.states.share();
         self.communities.share();
@@ -245,7 +245,7 @@ impl Peers {
         self.goal.share();
     }
 
-    /// Makes place for peers up to this number, for runs that peers join unannounced.
+    /// Grows to at least `peers` peers, for runs that peers join without being declared.
     pub fn grow(&mut self, peers: u32) {
         let peers = peers as usize;
         self.states.grow(peers);
@@ -256,7 +256,7 @@ impl Peers {
         self.members.iter_mut().for_each(|bits| bits.grow(peers / 64 + 1));
     }
 
-    /// The peer calls itself `label`, from now on. Returns whether that is news.
+    /// Sets a peer's label, unless it already has one. Returns whether it was set.
     pub fn set_label(&mut self, peerid: u32, label: &str) -> bool {
         let is_news = self.is_known(peerid) && !self.labels.iter().any(|(known, _)| *known == peerid);
         if is_news {
@@ -265,12 +265,12 @@ impl Peers {
         is_news
     }
 
-    /// The peer runs in this process. Returns whether that is news.
+    /// Sets a peer's process ID. Returns whether it changed.
     pub fn set_pid(&mut self, peerid: u32, pid: u32) -> bool {
         self.pids.insert(peerid, pid) != Some(pid)
     }
 
-    /// Whether the peer runs. A boot or a crash takes back that it was done. Returns whether that is news.
+    /// Sets a peer's status. A boot or a crash clears its done flag. Returns whether anything changed.
     pub fn set_status(&mut self, peerid: u32, status: Status) -> bool {
         let Some(known) = self.status(peerid) else { return false };
         let kept = if matches!(status, Status::Up | Status::Crashed) { !DECLARED } else { FLAGS };
@@ -280,7 +280,7 @@ impl Peers {
         self.recount(peerid) || known != status
     }
 
-    /// The peer froze or goes on; one that does not run stays as it is. Returns whether that is news.
+    /// Pauses a running peer, or resumes a paused one. Returns whether its status changed.
     pub fn set_paused(&mut self, peerid: u32, paused: bool) -> bool {
         let (from, to) = if paused { (Status::Up, Status::Paused) } else { (Status::Paused, Status::Up) };
         let news = self.status(peerid) == Some(from);
@@ -290,7 +290,7 @@ impl Peers {
         news
     }
 
-    /// The peer said that it is done. Returns whether that is news.
+    /// Records that the peer declared itself done. Returns whether that made it done.
     pub fn set_done(&mut self, peerid: u32) -> bool {
         if let Some(state) = self.state_mut(peerid) {
             *state |= DECLARED;
@@ -310,7 +310,7 @@ impl Peers {
         has_changed
     }
 
-    /// The peer was seen in this community. Returns whether that is news.
+    /// Adds the peer to a community. Returns whether it is a new member.
     pub fn join(&mut self, peerid: u32, community: u8) -> bool {
         let joined = place(peerid).is_some_and(|place| self.communities.add(place, community));
         if joined {
@@ -319,7 +319,7 @@ impl Peers {
         joined
     }
 
-    /// Was the peer seen in this community?
+    /// Whether the peer has been seen in this community.
     #[must_use]
     pub fn is_member(&self, peerid: u32, community: u8) -> bool {
         let word = self.members.get(usize::from(community)).and_then(|bits| bits.get(peerid as usize / 64));
@@ -337,7 +337,7 @@ impl Peers {
         }
     }
 
-    /// The peer is this far. Returns whether that is news.
+    /// Sets a peer's progress toward a target. Returns whether it changed.
     pub fn set_progress(&mut self, peerid: u32, progress: Progress) -> bool {
         if !self.is_known(peerid) {
             return false;
@@ -371,7 +371,7 @@ impl Peers {
             return;
         }
         for (column, value) in [(&mut self.current, current), (&mut self.goal, goal)] {
-            // A goal seldom changes: what stays as it is stays shared.
+            // Skip unchanged values, such as most goals, so that their chunks stay shared.
             if column.get(place) != Some(value)
                 && let Some(known) = column.get_mut(place)
             {
@@ -389,7 +389,7 @@ impl Peers {
     }
 }
 
-/// Where a peer stands in the columns.
+/// Returns a peer's index in the columns.
 fn place(peerid: u32) -> Option<usize> {
     (peerid as usize).checked_sub(1)
 }

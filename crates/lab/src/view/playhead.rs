@@ -8,22 +8,22 @@ use super::log::LogLine;
 /// A page's playback position, as sent in frames.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Playhead {
-    /// Seconds of the run.
+    /// The run time in seconds.
     pub t: f64,
-    /// How many events lie before it.
+    /// Number of events before this position.
     pub n: u64,
-    /// How many events are recorded so far.
+    /// Number of events recorded so far.
     pub of: u64,
-    /// The last event before it.
+    /// The last event before this position.
     pub event: Option<LogLine>,
-    /// Seconds of the run in a second of a person's; 0 when it stands still.
+    /// The speed, in run seconds per wall-clock second; 0 when paused.
     pub speed: f64,
-    /// Does the page follow the run? Otherwise it looks at its past.
+    /// Whether the page follows the live run, rather than a playback.
     pub live: bool,
 }
 
 impl View {
-    /// Where a page is that follows the run.
+    /// Returns the position of a page that follows the live run.
     pub(super) fn present(&self) -> Playhead {
         let n = self.log.seen();
         let event = self.log.last().map(LogLine::from);

@@ -10,7 +10,7 @@ pub struct Positions {
 }
 
 impl Positions {
-    /// The peer says where it stands, as two numbers with a space between. Returns whether that is news.
+    /// Sets a peer's position from two space-separated numbers. Returns whether it changed.
     pub fn set(&mut self, peerid: u32, text: &str) -> bool {
         let share = |number: &str| number.parse::<f32>().ok().filter(|share| (0.0..=1.0).contains(share));
         let Some((x, y)) = text.split_once(' ').and_then(|(x, y)| Some((share(x)?, share(y)?))) else { return false };
@@ -22,13 +22,13 @@ impl Positions {
         true
     }
 
-    /// How many times a peer has moved.
+    /// Returns the number of position changes so far.
     #[must_use]
     pub const fn moves(&self) -> u64 {
         self.moves
     }
 
-    /// The peers that have moved since then, and where to, the earliest move first: (move, peer, x, y).
+    /// Returns the changes after sequence number `moves`, oldest first, as (sequence number, peer, x, y).
     #[must_use]
     pub fn since(&self, moves: u64) -> Vec<(u64, u32, f32, f32)> {
         let news = self.at.iter().filter(|(_, (_, _, number))| *number > moves);

@@ -17,10 +17,10 @@ const RUNS_MAX: usize = 128;
 /// The name of the row that clears a peer's values.
 const RESET: &str = "reset";
 
-/// The peer, the note's name, and the fields that say which value it sets.
+/// The peer, the note's name, and the leading fields that identify the value.
 type Key = (u32, &'static str, Arc<str>);
 
-/// The text of each value's latest note, with the number of that change.
+/// The text of each value's latest note, with the sequence number of that change.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Published {
     values: BTreeMap<Key, (u64, Arc<str>)>,
@@ -28,7 +28,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    /// Takes a note. Ignores one that publishes no value.
+    /// Stores the value that a note publishes. Other notes are ignored.
     pub fn set(&mut self, peerid: u32, name: &str, text: &str) {
         let (name, key_fields) = match name {
             ROLE => (ROLE, 0),
@@ -52,7 +52,7 @@ impl Published {
         }
     }
 
-    /// Clears the values of a peer that starts again.
+    /// Clears the values of a peer that restarts.
     pub fn reset(&mut self, peerid: u32) {
         let own = (peerid, "", Arc::from(""))..(peerid + 1, "", Arc::from(""));
         if self.values.extract_if(own, |_, _| true).count() > 0 {
@@ -65,12 +65,12 @@ impl Published {
         self.changes
     }
 
-    /// Bytes in memory, about. Copies share the texts.
+    /// Returns the approximate memory use, excluding the texts, which clones share.
     pub fn bytes(&self) -> usize {
         self.values.len() * 96
     }
 
-    /// The changes after the given one, in order: the number of each, and the peer, name and text.
+    /// Returns the changes after sequence number `changes`, oldest first, each with its peer, name and text.
     pub fn since(&self, changes: u64) -> Vec<(u64, (u32, &'static str, &str))> {
         let changed = self.values.iter().filter(|(_, (number, _))| *number > changes);
         let mut rows: Vec<_> = changed.map(|(key, (number, text))| (*number, (key.0, key.1, &**text))).collect();
@@ -97,7 +97,7 @@ impl<'a> Log<'a> {
     }
 }
 
-/// The `new` log, preceded by the entries of the `old` one if those are committed and leave no gap.
+/// Returns the `new` log preceded by the entries of the `old` one, if those are committed and leave no gap.
 fn extend_log(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Log::parse(old)?, Log::parse(new)?);
     let mut missing = new.first.checked_sub(old.first).filter(|_| old.committed.saturating_add(1) >= new.first)?;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use rumormill_core::trace::RANGES_MAX;
 
-/// Parts of a circle, from where to where, each 0 to 1 clockwise from the top.
+/// Ranges of the ring as (start, end), each a fraction from 0 to 1, clockwise from the top.
 pub type Parts = Arc<[(f32, f32)]>;
 
-/// What each peer answers for, with the number of the change that brought it.
+/// Each peer's owned ranges, with the sequence number of their last change.
 #[derive(Clone, Debug, Default)]
 pub struct Ranges {
     of: BTreeMap<u32, (Parts, u64)>,
@@ -16,7 +16,7 @@ pub struct Ranges {
 }
 
 impl Ranges {
-    /// The peer answers for these parts now: pairs of numbers with a space between. What is none is left out.
+    /// Replaces a peer's ranges with space-separated pairs of numbers. Invalid numbers are skipped.
     pub fn set(&mut self, peerid: u32, text: &str) {
         let numbers = text.split(' ').take(2 * RANGES_MAX).filter_map(|number| number.parse::<f32>().ok());
         let shares: Vec<f32> = numbers.filter(|share| (0.0..=1.0).contains(share)).collect();
@@ -28,20 +28,20 @@ impl Ranges {
         self.of.insert(peerid, (parts, self.changes));
     }
 
-    /// The peer answers for nothing any more.
+    /// Clears a peer's ranges.
     pub fn forget(&mut self, peerid: u32) {
         if self.of.get(&peerid).is_some_and(|(parts, _)| !parts.is_empty()) {
             self.set(peerid, "");
         }
     }
 
-    /// How many times it has changed what a peer answers for.
+    /// Returns the number of changes so far.
     #[must_use]
     pub const fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// What has changed since then, the earliest change first: its number, the peer, and all that it answers for.
+    /// Returns the changes after sequence number `changes`, oldest first, as (sequence number, peer, all its ranges).
     #[must_use]
     pub fn since(&self, changes: u64) -> Vec<(u64, u32, Parts)> {
         let news = self.of.iter().filter(|(_, (_, number))| *number > changes);

@@ -8,61 +8,61 @@ use rumormill_core::trace::related_peers;
 use super::chunks::Chunks;
 use super::number;
 
-/// The most links of a run that are followed one by one; the others are only counted.
+/// Maximum number of overlay links tracked individually per run; the rest are only counted.
 pub const RELATED_LINKS_MAX: usize = 200_000;
 
-/// The most relations of a run; what a protocol says of more is not followed.
+/// Maximum number of relations per run; further ones are ignored.
 pub const RELATIONS_MAX: u8 = 16;
 
-/// Peers of a block. Copies share the blocks that do not change.
+/// Peers per block. Clones share their unchanged blocks.
 const BLOCK: u32 = 64;
 
-/// Whom each peer knows, by relation.
+/// Each peer's neighbors, by relation.
 #[derive(Clone, Debug)]
 pub struct Relations {
-    /// How many peers there are, at most.
+    /// The highest peer number.
     peers: u32,
-    /// Of each relation how many others each peer knows so.
+    /// Each peer's neighbor count, per relation.
     counts: Vec<Chunks<u32>>,
     totals: Vec<Total>,
-    /// Who they are; of peers that are told in groups, nobody asks.
+    /// The neighbor lists; `None` if peers are grouped.
     blocks: Option<Vec<Arc<Block>>>,
-    /// Links in the blocks.
+    /// Number of links in the blocks.
     links: usize,
     changes: u64,
 }
 
-/// How much there is of a relation.
+/// The size of one relation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Total {
-    /// Peers that know somebody so.
+    /// Number of peers with at least one neighbor.
     pub peers: u32,
-    /// Whom they know, added up.
+    /// Number of neighbors, summed over all peers.
     pub links: u64,
 }
 
-/// What one peer says of one relation.
+/// One peer's neighbors in one relation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Related {
-    /// The number of the change that brought it, from 1.
+    /// The sequence number of the last change, from 1.
     pub number: u64,
     /// The peer.
     pub peerid: u32,
-    /// The number of the relation.
+    /// The index of the relation's name.
     pub name: u8,
-    /// Whom it knows, in its order.
+    /// The neighbors, in the order reported.
     pub others: Arc<[u32]>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Block {
-    /// By peer and relation.
+    /// Keyed by peer and relation.
     known: BTreeMap<(u32, u8), Known>,
-    /// The number of the last change.
+    /// The sequence number of the block's last change.
     last: u64,
 }
 
-/// Whom one peer knows so, and the number of the change that brought it.
+/// A neighbor list and the sequence number of its last change.
 #[derive(Clone, Debug)]
 struct Known {
     others: Arc<[u32]>,
@@ -70,14 +70,14 @@ struct Known {
 }
 
 impl Relations {
-    /// Nobody of so many peers knows anybody yet. Of a crowd, links are counted only.
+    /// Creates empty relations for `peers` peers. With `is_crowd` (grouped peers), links are only counted.
     #[must_use]
     pub fn new(peers: u32, is_crowd: bool) -> Self {
         let blocks = (!is_crowd).then(Vec::new);
         Self { peers, counts: Vec::new(), totals: Vec::new(), blocks, links: 0, changes: 0 }
     }
 
-    /// The peer knows so many others now, and these by number.
+    /// Replaces a peer's neighbors in a relation: there are `count` of them, and `text` lists their numbers.
     pub fn set(&mut self, peerid: u32, name: u8, count: u64, text: &str) {
         if name >= RELATIONS_MAX || !(1..=self.peers).contains(&peerid) {
             return;
@@ -89,7 +89,7 @@ impl Relations {
         }
     }
 
-    /// The peer boots, or runs no longer: it knows nobody.
+    /// Clears the neighbors of a peer that booted or stopped.
     pub fn forget(&mut self, peerid: u32) {
         for name in 0..self.counts.len() as u8 {
             if self.counts[usize::from(name)].get(peerid as usize).is_some_and(|count| count > 0) {
@@ -98,25 +98,25 @@ impl Relations {
         }
     }
 
-    /// Makes place for peers up to this number.
+    /// Grows to at least `peers` peers.
     pub fn grow(&mut self, peers: u32) {
         self.peers = self.peers.max(peers);
         self.counts.iter_mut().for_each(|counts| counts.grow(peers as usize + 1));
     }
 
-    /// How much there is of each relation, by its number.
+    /// Returns the size of each relation, by name index.
     #[must_use]
     pub fn totals(&self) -> &[Total] {
         &self.totals
     }
 
-    /// How many times it has changed whom a peer knows.
+    /// Returns the number of neighbor list changes so far.
     #[must_use]
     pub const fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// What has changed since then, the earliest change first.
+    /// Returns the changes after sequence number `changes`, oldest first.
     #[must_use]
     pub fn since(&self, changes: u64) -> Vec<Related> {
         let blocks = self.blocks.iter().flatten().filter(|block| block.last > changes);
@@ -133,19 +133,19 @@ impl Relations {
         news
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub(super) fn share(&mut self) {
         self.counts.iter_mut().for_each(Chunks::share);
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub(super) fn bytes(&self, other: Option<&Self>) -> usize {
         let counts = self.counts.iter().enumerate();
         let counts = counts.map(|(place, counts)| counts.bytes(other.and_then(|other| other.counts.get(place))));
         let theirs = |place: usize| other.and_then(|other| other.blocks.as_ref()?.get(place));
         let blocks = self.blocks.iter().flatten().enumerate();
         let own = blocks.filter(|&(place, block)| theirs(place).is_none_or(|theirs| !Arc::ptr_eq(theirs, block)));
-        // A list is shared, too, unless it has changed; so this is rather too much.
+        // An overestimate: a changed block still shares its unchanged lists.
         let own = own.flat_map(|(_, block)| block.known.values()).map(|known| 64 + known.others.len() * 4);
         counts.sum::<usize>() + own.sum::<usize>()
     }

@@ -6,27 +6,27 @@ use rumormill_core::Outcome;
 use rumormill_trace::{Messages, Parent, RunFile, Target, Violation};
 use serde::Serialize;
 
-/// The most violations that a frame tells of; `run.json` has them all.
+/// Maximum number of violations in a frame; `run.json` has all of them.
 const VIOLATIONS_MAX: usize = 20;
 
-/// How far a run is.
+/// A run's lifecycle state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
-    /// Asked for, but no peer runs yet.
+    /// Requested, but no peer is running yet.
     Starting,
-    /// Under way.
+    /// In progress.
     Running,
-    /// Over: see the outcome.
+    /// Ended; see the outcome.
     Ended,
 }
 
-/// One run, live or recorded, as the list of runs shows it.
+/// The summary of a live or recorded run, as shown in the run list.
 #[derive(Clone, Debug, Serialize)]
 pub struct RunLine {
-    /// Name in addresses: `r1`, `r2` and so on while live, the folder's name when recorded.
+    /// The ID in URLs: `r1`, `r2` and so on for a live run, the directory name for a recording.
     pub id: String,
-    /// Name for a person.
+    /// The display name.
     pub name: String,
     /// Name of the experiment; empty for runs without one.
     pub experiment: String,
@@ -38,15 +38,15 @@ pub struct RunLine {
     pub seed: u64,
     /// Number of peers.
     pub peers: u32,
-    /// How far it is.
+    /// The lifecycle state.
     pub state: State,
     /// How it ended.
     pub outcome: Option<Outcome>,
-    /// When it began, as RFC 3339 in UTC.
+    /// The start time, as RFC 3339 in UTC.
     pub started: String,
-    /// Seconds on the run's own clock.
+    /// Elapsed run time in seconds.
     pub virtual_seconds: f64,
-    /// Seconds on the wall's clock.
+    /// Elapsed wall-clock time in seconds.
     pub wall_seconds: f64,
     /// Events so far.
     pub events: u64,
@@ -56,38 +56,38 @@ pub struct RunLine {
     pub targets: BTreeMap<String, Target>,
     /// Digest of a simulated run that has ended.
     pub digest: Option<String>,
-    /// Where it is recorded.
+    /// The recording's directory.
     pub folder: Option<String>,
     /// Process ids of real peers.
     pub pids: Vec<u32>,
     /// Why it failed.
     pub error: Option<String>,
-    /// Events that were not told to the lab because they came too fast.
+    /// Number of trace events dropped under load before they reached the lab.
     pub trace_dropped: u64,
-    /// Is it one of this lab's own, rather than a recording?
+    /// Whether this lab started the run, rather than opening its recording.
     pub live: bool,
-    /// The run that it branched off, if it did.
+    /// The run that it branched from, if any.
     pub parent: Option<Parent>,
     /// Names of the properties that are checked.
     pub checks: Vec<String>,
-    /// Properties that did not hold.
+    /// The violated properties.
     pub violations: Vec<ViolationLine>,
-    /// How many of its faults were done by hand.
+    /// Number of manually injected faults.
     pub by_hand: u32,
 }
 
-/// A property that did not hold, for the page: ids exceed what its numbers hold.
+/// A property violation, with its event ID as a string because IDs can exceed JavaScript's safe integers.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ViolationLine {
     /// The property's name.
     pub property: String,
-    /// When it was seen, in seconds of the run.
+    /// The run time at which it was detected, in seconds.
     pub at_s: f64,
-    /// The id in decimal of the event that showed it; `None` when it is the end of the run.
+    /// The decimal ID of the violating event; `None` if it was detected at the end of the run.
     pub event: Option<String>,
-    /// The peer at which it was seen; 0 for the run as a whole.
+    /// The peer at which it was detected; 0 for the run as a whole.
     pub peer: u32,
-    /// What is wrong, for a person.
+    /// A human-readable description.
     pub text: String,
 }
 
@@ -103,7 +103,7 @@ impl From<&Violation> for ViolationLine {
     }
 }
 
-/// The part of a [`RunLine`] that changes, as frames carry it.
+/// The mutable part of a [`RunLine`], which every frame carries.
 #[derive(Serialize)]
 pub(super) struct RunNow<'a> {
     state: State,
@@ -120,13 +120,13 @@ pub(super) struct RunNow<'a> {
     trace_dropped: u64,
     violations: &'a [ViolationLine],
     by_hand: u32,
-    /// How much of a recording has been read, 0 to 1; absent when all is.
+    /// The fraction of the recording read so far; absent once it has loaded.
     #[serde(skip_serializing_if = "Option::is_none")]
     loading: Option<f64>,
 }
 
 impl RunLine {
-    /// A run as its file tells, for what is recorded.
+    /// Creates the summary of a recorded run from its description file.
     #[must_use]
     pub fn recorded(file: &RunFile, folder: String) -> Self {
         let interrupted = file.state == rumormill_trace::State::Interrupted;
@@ -169,7 +169,7 @@ impl RunLine {
         folder.map_or_else(|| crate::link_name(&self.id, &self.started), String::from)
     }
 
-    /// Takes over how the run ended.
+    /// Marks the run as ended and copies its final results from `file`.
     pub fn end(&mut self, file: &RunFile) {
         self.state = State::Ended;
         self.outcome = file.outcome;

@@ -15,12 +15,12 @@ impl SharedView {
         Self(Arc::new(Mutex::new(view)))
     }
 
-    /// The view, for a moment. A panic elsewhere leaves at worst one event half counted: the page goes on.
+    /// Locks the view. Poisoning is ignored, because a panic leaves at most one event partly counted.
     pub fn lock(&self) -> MutexGuard<'_, View> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A page begins to watch.
+    /// Subscribes a page to the view.
     #[must_use]
     pub fn watch(&self) -> Watcher {
         let mut view = self.lock();
@@ -29,25 +29,25 @@ impl SharedView {
     }
 }
 
-/// One page that watches a run, until it is dropped.
+/// One page's subscription to a view, which ends when it is dropped.
 #[derive(Debug)]
 pub struct Watcher {
     view: SharedView,
     cursor: usize,
     edition: u64,
-    /// It has not been told yet that it follows the run.
+    /// Whether the page still needs the frame that marks it as live.
     is_new: bool,
 }
 
 impl Watcher {
-    /// The greeting: JSON.
+    /// Returns the `hello` message as JSON.
     #[must_use]
     pub fn hello(&self) -> String {
         self.view.lock().hello()
     }
 
-    /// What is new, in JSON, as far as it fits into one frame; `None` when there is nothing. A greeting when
-    /// the page has to begin anew.
+    /// Returns the next frame of changes as JSON, or `None` if nothing has changed. If the page must reset, returns a
+    /// `hello` message instead.
     #[must_use]
     pub fn frame(&mut self) -> Option<String> {
         let mut view = self.view.lock();
@@ -59,12 +59,12 @@ impl Watcher {
         view.frame(self.cursor, place.as_ref(), place.is_some())
     }
 
-    /// The page looks into these groups of peers.
+    /// Sets the peer groups that the page has expanded.
     pub fn focus(&self, groups: &[u32]) {
         self.view.lock().focus(self.cursor, groups);
     }
 
-    /// The view that it watches.
+    /// Returns the watched view.
     #[must_use]
     pub const fn view(&self) -> &SharedView {
         &self.view

@@ -1,12 +1,11 @@
-//! How far something has spread through a very large run: the number of peers that made their first progress after
-//! each number of hops.
+//! Dissemination in a very large run: the number of peers that first made progress after each number of hops.
 
 use rumormill_core::trace::{Event, EventId};
 use serde::Serialize;
 
 use super::chunks::Chunks;
 
-/// The peers reached after one number of hops, and when the first and the last of them were, in seconds.
+/// The number of peers reached at one hop count, and the times of the first and the last of them, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub(super) struct Hop(u32, f64, f64);
 
@@ -29,7 +28,7 @@ impl Spread {
         self.delivery = (event, from);
     }
 
-    /// Takes a peer's progress. Without a message from a peer that was reached before, the peer is an origin.
+    /// Records a peer's first progress. The peer is an origin unless a message from a reached peer caused it.
     pub fn progress(&mut self, event: &Event, peerid: u32) {
         if event.value == 0 || self.reached.get(peerid as usize) != Some(0) {
             return;
@@ -56,12 +55,12 @@ impl Spread {
         &self.hops
     }
 
-    /// Copies made from now on share all that is there now.
+    /// Makes later clones share the current data.
     pub fn share(&mut self) {
         self.reached.share();
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         self.reached.bytes(other.map(|other| &other.reached))
     }

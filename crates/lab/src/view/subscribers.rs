@@ -5,11 +5,11 @@ use super::cursor::{Cursor, EDGES_WAIT_MAX};
 use super::playhead::Playhead;
 use super::{View, frame};
 
-/// The most groups that a page looks into at once.
+/// Maximum number of groups that a page can expand at once.
 pub const FOCUS_MAX: usize = 16;
 
 impl View {
-    /// A page begins to watch. Returns the number of its cursor.
+    /// Subscribes a page and returns the index of its cursor.
     pub(crate) fn open(&mut self) -> usize {
         self.broadcast_changes();
         let cursor = Some(Cursor::new(self));
@@ -25,7 +25,7 @@ impl View {
         }
     }
 
-    /// A page has gone.
+    /// Unsubscribes a page.
     pub(super) fn close(&mut self, cursor: usize) {
         self.broadcast_changes();
         self.cursors[cursor] = None;
@@ -35,8 +35,8 @@ impl View {
         self.note_focus();
     }
 
-    /// A page looks into these groups: it is told their peers one by one. Those beyond [`FOCUS_MAX`] and
-    /// groups that do not exist are left out.
+    /// Expands these groups, so that the page receives their individual peers. Unknown groups and those beyond
+    /// [`FOCUS_MAX`] are ignored.
     pub(crate) fn focus(&mut self, cursor: usize, groups: &[u32]) {
         self.broadcast_changes();
         let known = |group: &&u32| self.groups.as_ref().is_some_and(|all| **group < all.count());
@@ -51,7 +51,7 @@ impl View {
         self.note_focus();
     }
 
-    /// Takes over the pages of another view; each of them has to begin anew.
+    /// Takes over the pages of another view, and resets each of them.
     pub(crate) fn take_pages(&mut self, other: &mut Self) {
         let mut cursors = std::mem::take(&mut other.cursors);
         for page in cursors.iter_mut().flatten() {
@@ -64,12 +64,12 @@ impl View {
         self.note_focus();
     }
 
-    /// Which edition of the run pages are told.
+    /// Returns the counter that increases whenever pages must reset.
     pub(crate) const fn edition(&self) -> u64 {
         self.edition
     }
 
-    /// Every page that has not heard of any link will hear of the busiest.
+    /// Queues the busiest links for every page, after links were withheld during loading.
     pub(super) fn tell_links(&mut self) {
         if self.cursors.is_empty() {
             return;
@@ -84,13 +84,13 @@ impl View {
         self.focused = self.cursors.iter().flatten().flat_map(|page| page.focus.iter().copied()).collect();
     }
 
-    /// What the page knows of the run before its first frame.
+    /// Returns the `hello` message, which precedes a page's first frame.
     pub(crate) fn hello(&self) -> String {
         frame::hello(self)
     }
 
-    /// What the page has not been told, as far as it fits, with where in the run's time it is, if that is
-    /// given; `None` when it knows everything and has not moved.
+    /// Returns a page's next frame, including the playback position if one is given. Returns `None` if the page is up
+    /// to date and has not moved.
     pub(crate) fn frame(&mut self, cursor: usize, place: Option<&Playhead>, has_moved: bool) -> Option<String> {
         self.broadcast_changes();
         let mut page = self.cursors[cursor].take()?;

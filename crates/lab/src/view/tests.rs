@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::*;
 
-/// A run that has just been asked for.
+/// Returns the summary of a run without events.
 pub(crate) fn run(peers: u32) -> RunLine {
     RunLine {
         id: "r1".into(),
@@ -64,18 +64,18 @@ fn related(time_ns: u64, peer: u32, name: &str, others: &[u64]) -> Event {
     Event { name: name.to_owned().into(), value, text, ..event(time_ns, peer, Kind::Related) }
 }
 
-/// What a page knows: it believes nothing but frames.
+/// A model page, whose state is built only from frames.
 #[derive(Debug, Default, PartialEq)]
 struct Page {
     peers: BTreeMap<u64, Value>,
     groups: BTreeMap<u64, Value>,
-    /// Messages, bytes, lost, and the time of the last in microseconds.
+    /// Messages, bytes, losses, and the time of the last message in microseconds.
     edges: BTreeMap<Vec<u64>, [u64; 4]>,
     kinds: BTreeMap<u64, (u64, u64)>,
-    /// Measured values by peer and name.
+    /// Keyed by peer and name.
     gauges: BTreeMap<(u64, u64), u64>,
     gauges_left_out: u64,
-    /// Whom peers know, by peer and relation.
+    /// Keyed by peer and relation.
     related: BTreeMap<(u64, u64), Value>,
     related_totals: Value,
     dict: Value,
@@ -134,7 +134,7 @@ impl Page {
     }
 }
 
-/// What a page should know that was told everything.
+/// Returns the expected state of a page that is up to date.
 fn truth(view: &View) -> Page {
     let mut page = Page::default();
     for peerid in 1..=view.peers.count() {
@@ -182,7 +182,7 @@ fn assert_knows_everything(page: &Page, view: &View) {
     assert_eq!(page.run["done"].as_u64(), Some(u64::from(view.peers.done())));
 }
 
-/// One thing that may happen in a run of ten peers.
+/// Generates one event of a run with ten peers.
 fn happening() -> impl Strategy<Value = (u32, u32, u8, u64)> {
     (1..=10_u32, 1..=10_u32, 0..13_u8, 0..20_u64)
 }
@@ -250,7 +250,7 @@ fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
         ..event(time_ns, peer, Kind::Progress)
     };
     for round in 1..=30 {
-        // The first peers change all the time; the others must be told all the same.
+        // The first peers change in every round, and must not starve the others.
         (1..=10_000)
             .filter(|&peer| peer < 5_000 || round == 1)
             .for_each(|peer| shared.lock().event(&progress(round, peer, round)));
@@ -487,7 +487,7 @@ fn what_is_measured_of_a_process_is_its_peers() {
     let shared = SharedView::new(View::new(run(10)));
     let of = |time_ns, peer| Event { other: Some(PeerId(peer)), value: 40, ..measured(time_ns, 0, "memory") };
     shared.lock().event(&of(1, 3));
-    // A name that is cut would stand for others, too.
+    // A truncated name could collide with others, so its reading is dropped.
     shared.lock().event(&measured(2, 4, &"long ".repeat(30)));
     let mut page = (shared.watch(), Page::default());
     page.1.drain(&mut page.0);

@@ -10,26 +10,26 @@ use rumormill_core::trace::{Event, Kind, POSITION, RANGES};
 use rumormill_core::view::NOTES;
 use serde::Serialize;
 
-/// The most columns; at least half of them are in use once a run is longer than a few milliseconds.
+/// Maximum number of columns. At least half are in use once a run is longer than a few milliseconds.
 pub const COLUMNS_MAX: usize = 2_048;
 
-/// The width of a column of a run that has just begun, in nanoseconds.
+/// The initial column width.
 const WIDTH_NS: u64 = 1_000;
 
-/// Longer texts of marks are cut to this many characters.
+/// Mark texts are truncated to this number of characters.
 const TEXT_CHARS_MAX: usize = 120;
 
-/// What a mark stands for; the first are the most important.
+/// The kind of a mark, in decreasing order of importance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum MarkKind {
-    /// A property did not hold.
+    /// A property was violated.
     Violated,
-    /// A fault, of the plan or by hand.
+    /// A planned or manual fault.
     Fault,
     /// A peer crashed.
     Crash,
-    /// A peer booted again.
+    /// A peer restarted.
     Restart,
     /// A peer wrote a note.
     Note,
@@ -40,8 +40,8 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// The kinds of which there can be many, and how many of each are kept: 500 with the others, which are
-    /// one a target and one a run.
+    /// The unbounded kinds, and the number of marks kept for each. With the target marks and the done mark, the total
+    /// is at most 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -57,21 +57,21 @@ impl MarkKind {
     }
 }
 
-/// Targets that get a mark, at most.
+/// Maximum number of targets that get a mark.
 const TARGET_MARKS_MAX: usize = 39;
 
-/// Something worth going to.
+/// A marker for a notable event.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Mark {
-    /// Seconds of the run.
+    /// The run time in seconds.
     pub t: f64,
-    /// What it stands for.
+    /// The kind of mark.
     pub kind: MarkKind,
-    /// The peer it happened to; 0 for the run as a whole.
+    /// The peer at which it occurred; 0 for the run as a whole.
     pub peer: u64,
     /// Name of the fault, target, property or note.
     pub name: String,
-    /// For a person; cut when long.
+    /// A human-readable description, truncated if long.
     pub text: String,
     /// The event's id in decimal.
     pub event: Option<String>,
@@ -90,15 +90,15 @@ impl Mark {
     }
 }
 
-/// What happened in a span of time.
+/// The counts of one time bucket.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Column {
     sent: u64,
     delivered: u64,
     dropped: u64,
-    /// By how much the number of peers that are done grew.
+    /// The net change in the number of done peers.
     done: i64,
-    /// By how much the number of targets that are met grew.
+    /// The net change in the number of met targets.
     met: i64,
 }
 
@@ -112,7 +112,7 @@ impl std::ops::AddAssign for Column {
     }
 }
 
-/// The course of a run so far.
+/// The timeline of a run so far.
 #[derive(Clone, Debug)]
 pub struct Timeline {
     width_ns: u64,
@@ -122,7 +122,7 @@ pub struct Timeline {
     done: Option<Mark>,
 }
 
-/// Marks of one kind: the first, the last, and how many were between them.
+/// The first and last marks of one kind, and the number dropped between them.
 #[derive(Clone, Debug, Default)]
 struct Kept {
     first: Vec<Mark>,
@@ -152,7 +152,7 @@ impl Default for Timeline {
 }
 
 impl Timeline {
-    /// Takes an event, by which so many more peers were done and so many more targets met.
+    /// Adds an event, which changed the numbers of done peers and met targets by `done` and `met`.
     pub fn add(&mut self, event: &Event, done: i64, met: i64) {
         let mut news = Column { done, met, ..Column::default() };
         match event.kind {
@@ -168,14 +168,14 @@ impl Timeline {
             && (kind != MarkKind::Note
                 || !(NOTES.contains(&&*event.name) || [POSITION, RANGES].contains(&&*event.name)))
         {
-            // A request is no fault, and many of them must not displace the faults.
+            // Client requests are marked as notes, so that many of them do not displace the real faults.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
             let place = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
             self.marks[place].push(Mark::new(event, kind), MarkKind::MANY[place].1);
         }
     }
 
-    /// By this event, all peers that have the target have met it, or no longer.
+    /// Sets a target's mark at this event if all its peers have met it, and removes the mark otherwise.
     pub fn target(&mut self, event: &Event, target: u8, is_met: bool) {
         if !is_met {
             self.targets.remove(&target);
@@ -185,7 +185,7 @@ impl Timeline {
         }
     }
 
-    /// By this event, every peer is done, or no longer.
+    /// Sets the done mark at this event if all peers are done, and removes the mark otherwise.
     pub fn done(&mut self, event: &Event, all: bool) {
         if !all {
             self.done = None;
@@ -195,7 +195,7 @@ impl Timeline {
         }
     }
 
-    /// The course up to this moment in at most `width` columns.
+    /// Returns a snapshot of the timeline up to `to`, in at most `width` columns.
     #[must_use]
     pub fn course(&self, to: Instant, width: usize) -> TimelineSnapshot {
         let used = (to.as_nanos() / self.width_ns).saturating_add(1).max(self.columns.len() as u64);
@@ -253,7 +253,7 @@ impl Timeline {
 /// The timeline of a run, as the page draws it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct TimelineSnapshot {
-    /// Width of a column in seconds of the run.
+    /// The column width, in seconds of run time.
     pub dt: f64,
     /// Messages sent in each column.
     pub sent: Vec<u64>,
@@ -263,11 +263,11 @@ pub struct TimelineSnapshot {
     pub dropped: Vec<u64>,
     /// Peers that are done by the end of each column.
     pub done: Vec<i64>,
-    /// Targets that are met by the end of each column, those of all peers together.
+    /// Targets that are met by the end of each column, summed over all peers.
     pub met: Vec<i64>,
-    /// What is worth going to, by time: at most 500.
+    /// At most 500 marks, in time order.
     pub marks: Vec<Mark>,
-    /// Marks that were left out, for there are too many.
+    /// Number of marks omitted because of the limits.
     pub marks_hidden: u64,
 }
 

@@ -4,22 +4,20 @@ use super::groups::Groups;
 use super::links::{self, LINKS_MAX, LinkId, Links, Traffic};
 use super::matrix::Matrix;
 
-/// Traffic by link since the beginning of the run.
+/// The traffic per link since the start of the run.
 #[derive(Clone, Debug)]
 pub(super) enum Totals {
-    /// Between peers, of whom most never send to most others.
+    /// A sparse map, because most pairs of peers never communicate.
     Peers(Links),
-    /// Between groups of peers, of which nearly all send to nearly all.
+    /// A dense matrix, because nearly all pairs of groups communicate.
     Groups(Matrix),
 }
 
 impl Totals {
-    /// No traffic yet between these groups, or between peers.
     pub fn new(groups: Option<&Groups>) -> Self {
         groups.map_or_else(|| Self::Peers(Links::new(LINKS_MAX)), |groups| Self::Groups(Matrix::new(groups)))
     }
 
-    /// Adds what passed over a link.
     pub fn add(&mut self, link: LinkId, traffic: Traffic) {
         match self {
             Self::Peers(links) => links.add(link, traffic),
@@ -27,7 +25,7 @@ impl Totals {
         }
     }
 
-    /// How many links there are.
+    /// Returns the number of links.
     pub fn len(&self) -> usize {
         match self {
             Self::Peers(links) => links.len(),
@@ -35,7 +33,7 @@ impl Totals {
         }
     }
 
-    /// The links, in no order.
+    /// Iterates over the links in arbitrary order.
     pub fn iter(&self) -> Box<dyn Iterator<Item = (LinkId, Traffic)> + '_> {
         match self {
             Self::Peers(links) => Box::new(links.iter()),
@@ -43,7 +41,7 @@ impl Totals {
         }
     }
 
-    /// The `count` busiest links, busiest first.
+    /// Returns the `count` busiest links, busiest first.
     pub fn busiest(&self, count: usize) -> Vec<(LinkId, Traffic)> {
         let links = links::busiest(self.iter(), count).into_iter();
         links.filter_map(|link| Some((link, self.get(link)?))).collect()
@@ -56,14 +54,14 @@ impl Totals {
         }
     }
 
-    /// Copies made from now on share what is there now, as far as that is worth while.
+    /// Makes later clones share a matrix's data. A sparse map is always copied.
     pub fn share(&mut self) {
         if let Self::Groups(links) = self {
             links.share();
         }
     }
 
-    /// Bytes in memory, about, without what it shares with `other`.
+    /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         match (self, other) {
             (Self::Peers(links), _) => links.bytes(),

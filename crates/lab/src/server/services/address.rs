@@ -6,27 +6,27 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// Where a service speaks HTTP: loopback, and a port that is not 0.
+/// A service's HTTP address: a loopback IP address and a nonzero port.
 ///
-/// Whoever reaches the lab's page names such addresses, and the lab asks there. So no other address can be made.
+/// The lab sends requests to addresses that its clients supply, so no other address can be constructed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ServiceAddress(SocketAddr);
 
-/// Why a text or an address names no store on this machine.
+/// Why a string or socket address is not a valid service address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServiceAddressError {
-    /// It is no address and port.
+    /// The input is not an IP address with a nonzero port.
     #[error(
         "\"{text}\" is not a service address; use the one that the service prints at startup, such as \
          http://127.0.0.1:40123"
     )]
     Malformed {
-        /// What was written, or its beginning.
+        /// The input, possibly truncated.
         text: String,
     },
-    /// It is elsewhere.
+    /// The address is not loopback.
     #[error(
         "{address} is not on this machine, and the lab contacts only local services; forward it with ssh -L \
          {}:{address} and use 127.0.0.1:{}",
@@ -39,11 +39,11 @@ pub enum ServiceAddressError {
     },
 }
 
-/// Characters of a malformed text that are told back.
+/// Maximum number of characters of malformed input quoted in an error.
 const TEXT_SHOWN_MAX: usize = 80;
 
 impl ServiceAddress {
-    /// Where somebody on this machine reaches what listens there; nowhere when it listens for other machines only.
+    /// Returns the loopback address that reaches this listener, or `None` if it does not listen on loopback.
     #[must_use]
     pub fn of_listener(listening: SocketAddr) -> Option<Self> {
         let loopback: IpAddr =
@@ -57,7 +57,7 @@ impl TryFrom<SocketAddr> for ServiceAddress {
     type Error = ServiceAddressError;
 
     fn try_from(address: SocketAddr) -> Result<Self, ServiceAddressError> {
-        // A scope would be part of the address's text.
+        // Drop the IPv6 scope ID, which would appear in the formatted address.
         let address = SocketAddr::new(address.ip(), address.port());
         if address.port() == 0 {
             return Err(ServiceAddressError::Malformed { text: address.to_string() });
@@ -72,7 +72,7 @@ impl TryFrom<SocketAddr> for ServiceAddress {
 impl FromStr for ServiceAddress {
     type Err = ServiceAddressError;
 
-    /// Reads `http://127.0.0.1:40123`, `127.0.0.1:40123`, `[::1]:40123` or `localhost:40123`.
+    /// Parses `http://127.0.0.1:40123`, `127.0.0.1:40123`, `[::1]:40123` or `localhost:40123`.
     fn from_str(text: &str) -> Result<Self, ServiceAddressError> {
         let text = text.trim();
         let place = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');

@@ -12,45 +12,45 @@ use serde::{Deserialize, Serialize};
 
 use super::address::ServiceAddress;
 
-/// The most entries of a folder that are looked at; further ones are left out.
+/// Maximum number of directory entries examined; the rest are ignored.
 const ENTRIES_MAX: usize = 256;
 
-/// The most bytes of a file; a longer one is left out.
+/// Maximum number of bytes read from an announcement file.
 const FILE_BYTES_MAX: u64 = 16 << 10;
 
-/// What a service is.
+/// The kind of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ServiceKind {
-    /// A gossip store: it tells how far its replicas are.
+    /// A gossip store, which reports the progress of its replicas.
     Store,
-    /// A tracker, where nodes of an overlay meet: it tells who is there.
+    /// An overlay tracker, which reports the nodes that it knows.
     Tracker,
 }
 
-/// A service that runs on this machine. This is also what its file says.
+/// A service running on this machine, as described by its announcement file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunningService {
-    /// What it is.
+    /// The kind of service.
     pub kind: ServiceKind,
-    /// The process that keeps it up.
+    /// The service's process ID.
     pub pid: u32,
-    /// Where it is kept, if anything stays of it.
+    /// The service's data directory, if it is persistent.
     pub folder: Option<PathBuf>,
-    /// What else there is to say of it in a list, in a few words.
+    /// A short description for lists.
     pub about: String,
-    /// Where it speaks HTTP; at least one.
+    /// The service's HTTP addresses; at least one.
     pub addresses: Vec<ServiceAddress>,
 }
 
-/// Why a service is not announced. It works all the same, and a lab can be told its address.
+/// Why a service could not be announced. The service still works, and can be added to a lab by address.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AnnounceError {
-    /// There is no folder that only this user can enter.
+    /// No candidate directory is private to this user.
     #[error("the announcement folder is not private to this user ({})", tried(folders))]
     NoFolder {
-        /// Those that were tried.
+        /// The directories that were tried.
         folders: Vec<PathBuf>,
     },
     /// The file cannot be written.
@@ -58,7 +58,7 @@ pub enum AnnounceError {
     Write {
         /// The file.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
 }
@@ -67,30 +67,30 @@ fn tried(folders: &[PathBuf]) -> String {
     folders.iter().map(|folder| folder.display().to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// A service that labs of this user find, for as long as this value lives.
+/// Makes a service discoverable by this user's labs until it is dropped.
 #[derive(Debug)]
 pub struct Announcement {
     path: PathBuf,
-    // Open, and thereby locked.
+    // The lock is held while the file is open.
     _lock: File,
 }
 
 impl Announcement {
-    /// Announces a service in the first of these folders that only this user can enter.
+    /// Announces a service in the first of these directories that is private to this user.
     ///
     /// # Errors
-    /// When there is no such folder, or the file cannot be written.
+    /// Fails if there is no such directory, or if the file cannot be written.
     pub fn new(service: &RunningService, folders: &[PathBuf]) -> Result<Self, AnnounceError> {
         let own = |folder: &&PathBuf| make_private(folder).is_ok() && is_reachable(folder);
         let folder = folders.iter().find(own);
         let folder = folder.ok_or_else(|| AnnounceError::NoFolder { folders: folders.to_vec() })?;
-        // Files of dead ones go at the latest when the next one comes up.
+        // Remove the stale files of dead services.
         let _ = running(std::slice::from_ref(folder));
         let path = folder.join(format!("{}.json", service.pid));
         Self::write(&path, service).map_err(|source| AnnounceError::Write { path, source })
     }
 
-    /// The file appears locked: without the lock it would be taken for a dead service's.
+    /// Locks the file before it becomes visible, so that no reader mistakes it for a stale one.
     fn write(path: &Path, service: &RunningService) -> io::Result<Self> {
         let file = rumormill_fs::replace_with(path, rumormill_fs::Access::Private, |file| {
             file.lock()?;
@@ -103,24 +103,24 @@ impl Announcement {
 
 impl Drop for Announcement {
     fn drop(&mut self) {
-        // The folder may be gone; then so is the file.
+        // This fails if the directory was already removed.
         let _ = fs::remove_file(&self.path);
     }
 }
 
-/// The folders in which this user's services are announced: in the session's runtime folder, and, for sessions
-/// without one, in the folder for temporary files.
+/// Returns the directories for this user's announcements: one in the session's runtime directory, and one in the
+/// temporary directory for sessions that have none.
 #[must_use]
 pub fn announcements() -> Vec<PathBuf> {
     let session = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
-    // Under `sudo` it may still name another user's.
+    // Under `sudo`, the variable may still name another user's directory.
     let session = session.filter(|folder| folder.is_absolute() && is_private(folder));
     let temporary = std::env::temp_dir().join(format!("rumormill-{}", geteuid().as_raw()));
     let roots = session.map(|folder| folder.join("rumormill")).into_iter().chain([temporary]);
     roots.map(|root| root.join("services")).collect()
 }
 
-/// The services announced in these folders that are still up, by process. Files of dead ones are removed.
+/// Returns the live services announced in these directories, ordered by process ID. Removes stale files.
 #[must_use]
 pub fn running(folders: &[PathBuf]) -> Vec<RunningService> {
     let mut services = Vec::new();
@@ -135,7 +135,7 @@ pub fn running(folders: &[PathBuf]) -> Vec<RunningService> {
 }
 
 fn read(path: &Path) -> Option<RunningService> {
-    // A pipe or a device could keep a reader for ever.
+    // Reading a pipe or a device could block forever.
     if !fs::symlink_metadata(path).is_ok_and(|about| about.is_file()) {
         return None;
     }
@@ -145,7 +145,7 @@ fn read(path: &Path) -> Option<RunningService> {
             let _ = fs::remove_file(path);
             return None;
         }
-        // Where the file system has no locks, nobody can tell; then a service that says so is up.
+        // If the file system does not support locks, assume that the service is alive.
         Err(TryLockError::WouldBlock | TryLockError::Error(_)) => {}
     }
     let mut text = String::new();
@@ -153,15 +153,15 @@ fn read(path: &Path) -> Option<RunningService> {
     parse(&text)
 }
 
-/// What a file says; none when that is no service which a lab could watch.
+/// Parses an announcement. Returns `None` if it is malformed or has no address.
 fn parse(text: &str) -> Option<RunningService> {
     serde_json::from_str(text).ok().filter(|service: &RunningService| !service.addresses.is_empty())
 }
 
-/// For fuzzing: reads bytes as an announcement.
+/// The fuzz target for the announcement parser.
 ///
 /// # Panics
-/// When what was read does not come back from what is written of it.
+/// Panics if a parsed announcement does not survive a serialization round trip.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Some(service) = std::str::from_utf8(bytes).ok().and_then(parse) {
@@ -169,17 +169,17 @@ pub fn fuzz(bytes: &[u8]) {
     }
 }
 
-/// Makes the folder, and the one that it is in, for this user alone.
+/// Creates the directory and its missing parents, accessible only to this user.
 fn make_private(folder: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(folder)
 }
 
-/// Can only this user have put something into the folder, and into the one that it is in?
+/// Whether both the directory and its parent are private to this user.
 fn is_reachable(folder: &Path) -> bool {
     is_private(folder) && folder.parent().is_some_and(is_private)
 }
 
-/// A folder of this user, no link to one, that nobody else can enter.
+/// Whether this is a directory, not a symlink, that this user owns and no other user can access.
 fn is_private(folder: &Path) -> bool {
     let Ok(about) = fs::symlink_metadata(folder) else { return false };
     about.is_dir() && about.uid() == geteuid().as_raw() && about.mode() & 0o077 == 0
@@ -192,14 +192,14 @@ mod tests {
 
     use super::*;
 
-    /// A folder for announcements that is not there yet, in one for the test.
+    /// Returns a temporary root, and an announcement directory in it that does not exist yet.
     fn place() -> (tempfile::TempDir, Vec<PathBuf>) {
         let root = tempfile::tempdir().unwrap();
         let folder = root.path().join("rumormill").join("services");
         (root, vec![folder])
     }
 
-    /// Even ones are stores, odd ones trackers.
+    /// Returns a store for an even `pid`, and a tracker for an odd one.
     fn service(pid: u32) -> RunningService {
         let kind = if pid.is_multiple_of(2) { ServiceKind::Store } else { ServiceKind::Tracker };
         let addresses = vec!["127.0.0.1:40123".parse().unwrap(), "[::1]:40124".parse().unwrap()];

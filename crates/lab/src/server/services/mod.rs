@@ -23,48 +23,48 @@ pub use announced::{
     AnnounceError, Announcement, RunningService, ServiceKind, announcements, fuzz as fuzz_announcement, running,
 };
 
-/// The most services that are watched because somebody named them; a further one is refused.
+/// Maximum number of manually added services; further ones are refused.
 const NAMED_MAX: usize = 64;
 
 /// Where a lab looks for services.
 #[derive(Clone, Debug)]
 pub struct ServiceOptions {
-    /// Services that somebody named.
+    /// Services added by address.
     pub named: Vec<NamedService>,
-    /// Folders in which services announce themselves.
+    /// The directories in which services announce themselves.
     pub announced: Vec<PathBuf>,
 }
 
 impl Default for ServiceOptions {
-    /// Those that announce themselves to this user.
+    /// Discovers the services announced to this user.
     fn default() -> Self {
         Self { named: Vec::new(), announced: announcements() }
     }
 }
 
-/// A service that somebody named.
+/// A service that the user added by address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NamedService {
-    /// What it is.
+    /// The kind of service.
     pub kind: ServiceKind,
-    /// Where it speaks HTTP.
+    /// The service's HTTP address.
     pub address: ServiceAddress,
 }
 
-/// The services that a lab knows, and its way to them.
+/// The lab's announcement directories and manually added services.
 pub(super) struct Services {
     announced: Vec<PathBuf>,
     named: Mutex<Vec<NamedService>>,
 }
 
-/// A service in the list of services.
+/// An entry in the service list.
 #[derive(Serialize)]
 struct Known {
     kind: ServiceKind,
     /// Its first address.
     address: ServiceAddress,
     addresses: Vec<ServiceAddress>,
-    /// What its announcement says; of a service that was only named, nothing.
+    /// This field and the next two come from the announcement; they are `None` for a manually added service.
     pid: Option<u32>,
     folder: Option<PathBuf>,
     about: Option<String>,
@@ -75,7 +75,7 @@ impl Services {
         Self { announced: options.announced, named: Mutex::new(options.named) }
     }
 
-    /// Those that announce themselves, then those that were named.
+    /// Lists the announced services, then the manually added ones.
     fn known(&self) -> Vec<Known> {
         let running = running(&self.announced);
         let named = self.named.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -125,14 +125,13 @@ impl From<NamedService> for Known {
     }
 }
 
-/// `GET /api/services`: those that this lab knows.
+/// `GET /api/services`: all known services.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
     let known = tokio::task::spawn_blocking(move || lab.services.known()).await;
     let known = known.map_err(|panic| ApiError::internal(format!("internal error: {panic}")))?;
     Ok(Json(json!({ "services": known })))
 }
 
-/// A service to watch.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct New {
@@ -140,7 +139,7 @@ pub(super) struct New {
     address: String,
 }
 
-/// `POST /api/services`: watches a service that does not announce itself to this user.
+/// `POST /api/services`: adds a service that is not announced to this user.
 pub(super) async fn watch(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<New>, JsonRejection>,
@@ -151,7 +150,7 @@ pub(super) async fn watch(
     Ok((StatusCode::CREATED, Json(json!({ "address": address }))))
 }
 
-/// `DELETE /api/services/{address}`: watches it no longer; the service goes on.
+/// `DELETE /api/services/{address}`: removes a manually added service from the list, without stopping it.
 pub(super) async fn forget(State(lab): State<Arc<Lab>>, Path(address): Path<String>) -> Result<Json<Value>, ApiError> {
     lab.services.forget(parse_address(&address)?)?;
     Ok(Json(json!({ "ok": true })))

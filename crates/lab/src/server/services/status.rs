@@ -1,4 +1,4 @@
-//! Status views: routes by which the page reads and controls a system's running servers, and the HTTP client behind them.
+//! Status views: the routes by which the page reads and controls a system's running servers, and their HTTP client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,10 +29,10 @@ pub(crate) fn routes<S>() -> Router<S> {
     routes.with_state(Arc::new(Client::new()))
 }
 
-/// The longest that an answer may take. A front end waits two seconds for a replica that does not answer.
+/// The request timeout. It must exceed the two seconds that a store's front end waits for an unresponsive replica.
 const TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The most services that are asked at once; more wait, and give up after [`TIMEOUT`].
+/// Maximum number of concurrent requests; further ones wait for up to [`TIMEOUT`].
 const CALLS_MAX: usize = 16;
 
 /// An HTTP request to a server.
@@ -67,7 +67,7 @@ fn token_of(at: ServiceAddress) -> Option<String> {
     saved.or_else(|| token::parse(&std::env::var(token::VARIABLE).ok()?).ok().map(String::from))
 }
 
-/// Why a service gave no answer that can be used.
+/// Why a request to a service failed.
 #[derive(Debug, thiserror::Error)]
 enum CallError {
     #[error("no response from {at}: {why}")]
@@ -80,7 +80,7 @@ enum CallError {
     Busy,
 }
 
-/// What a service says when it does not do what it was asked.
+/// The body of a service's error response.
 #[derive(Deserialize)]
 struct Refusal {
     error: Reason,
@@ -102,10 +102,10 @@ impl Client {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .timeout_global(Some(TIMEOUT))
-            // Nobody between the two: neither a proxy of the environment nor a place that an answer names.
+            // Contact only the given address: ignore proxies from the environment, and follow no redirects.
             .proxy(None)
             .max_redirects(0)
-            // A connection that is kept may be to a process that has died since.
+            // A pooled connection may lead to a process that has since died.
             .max_idle_connections(0)
             .build();
         Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
@@ -165,7 +165,7 @@ fn answer<T: DeserializeOwned>(agent: &ureq::Agent, at: ServiceAddress, call: Ca
 fn unanswered(at: ServiceAddress, wanted: &'static str, error: &ureq::Error) -> CallError {
     match error {
         ureq::Error::Io(source) => {
-            // The library wraps what the system said.
+            // Report the operating system's error without the library's wrapper.
             let why = match source.kind() {
                 std::io::ErrorKind::ConnectionRefused => "connection refused".into(),
                 _ => source.to_string(),
