@@ -7,13 +7,13 @@ use rumormill_core::plan::{Churn, Conditions, Network, Plan};
 
 use super::{FaultDescription, Stop};
 
-/// The network: `5 ms to 50 ms, 1 % loss`.
+/// Describes the network, as in `5 ms to 50 ms, 1 % loss`.
 pub(super) fn network(plan: &Plan) -> String {
     let Network { latency, conditions } = &plan.network;
     if *conditions == Conditions::default() { latency.to_string() } else { format!("{latency}, {conditions}") }
 }
 
-/// The faults in order, and churn.
+/// Describes the faults in time order, followed by the churn.
 pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
     let timed = |at: Duration, text| FaultDescription { at_s: at.as_secs_f64(), text };
     let mut words: Vec<_> = plan.schedule().into_iter().map(|one| timed(one.at, one.fault.to_string())).collect();
@@ -32,7 +32,7 @@ pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
     words
 }
 
-/// When it ends.
+/// Describes the stop condition.
 pub(super) fn stop(stop: &Stop) -> String {
     let limit = say(stop.time_limit);
     if stop.targets_met { format!("when all targets are met, or after {limit}") } else { format!("after {limit}") }

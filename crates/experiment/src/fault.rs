@@ -4,16 +4,16 @@ use rumormill_core::plan::Fault;
 
 use super::{Problem, language};
 
-/// Reads a fault such as `crash([3, 4])` or `partition(halves())`.
+/// Parses a fault such as `crash([3, 4])` or `partition(halves())`.
 ///
 /// # Errors
-/// When it is none.
+/// Fails unless the text describes exactly one valid fault.
 pub fn read_fault(text: &str) -> Result<Fault, Problem> {
     let source = format!(
         "experiment(title = \"fault\", protocol = \"none\", parameters = [count(\"peers\", 1)], faults = [at(\"0s\",\n{text}\n)])"
     );
     let world = language::world("fault", &source, &Default::default()).map_err(|problem| {
-        // The places are those of a file that nobody wrote.
+        // Drop the line and column, which refer to the generated wrapper file.
         let next = problem.next.clone().unwrap_or_else(|| "for example: crash(3), or partition(halves())".into());
         Problem::field("fault", format!("\"{text}\": {}", problem.message)).next(next)
     })?;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Experiment, Problem, did_you_mean};
 
-/// The most files of a folder that are read.
+/// Maximum number of files read from a directory.
 const FILES_MAX: usize = 500;
 
 /// Round-trip times between PlanetLab sites: the file that every experiment can read as `planetlab.csv`.
@@ -14,7 +14,7 @@ pub const PLANETLAB: &str = include_str!("../data/planetlab.csv");
 /// The embedded latency matrices, by the file name that experiments use.
 pub(crate) const MATRICES: [Embedded; 1] = [("planetlab.csv", PLANETLAB)];
 
-/// Adds a system's experiments to [`Gallery::new`]. A system submits one value of this type with [`inventory::submit!`].
+/// Adds a system's experiments to [`Gallery::new`]. A system submits one such value with [`inventory::submit!`].
 pub struct Experiments(pub &'static [Embedded]);
 
 inventory::collect!(Experiments);
@@ -29,12 +29,12 @@ pub struct Gallery {
     folders: Vec<PathBuf>,
 }
 
-/// An experiment of the gallery, or why its file is none.
+/// An experiment in the gallery, or the error from loading its file.
 #[derive(Clone, Debug)]
 pub struct Entry {
     /// The file's name without `.star`.
     pub name: String,
-    /// What the file says, or what is wrong with it.
+    /// The experiment, or the reason why it failed to load.
     pub experiment: Result<Experiment, Problem>,
 }
 
@@ -51,27 +51,27 @@ impl Gallery {
         Self::default()
     }
 
-    /// Adds files inside the program; one of the same name replaces the earlier.
+    /// Adds embedded files, which replace earlier embedded files of the same name.
     #[must_use]
     pub fn with_embedded(mut self, files: &[Embedded]) -> Self {
         self.embedded.extend(files.iter().copied());
         self
     }
 
-    /// Adds a folder; its files replace earlier ones of the same name. It need not exist.
+    /// Adds a directory, which need not exist. Its files replace earlier ones of the same name.
     #[must_use]
     pub fn with_folder(mut self, folder: impl Into<PathBuf>) -> Self {
         self.folders.push(folder.into());
         self
     }
 
-    /// Where new experiments are kept: the folder that was added last.
+    /// Returns the directory in which new experiments are saved: the one added last.
     #[must_use]
     pub fn home(&self) -> Option<&Path> {
         self.folders.last().map(PathBuf::as_path)
     }
 
-    /// All experiments by name, broken ones too.
+    /// Returns all experiments sorted by name, including broken ones.
     #[must_use]
     pub fn entries(&self) -> Vec<Entry> {
         let mut entries: BTreeMap<String, Entry> = BTreeMap::new();
@@ -86,10 +86,10 @@ impl Gallery {
         entries.into_values().collect()
     }
 
-    /// The experiment of this name, or in this file when it ends in `.star`.
+    /// Loads an experiment by name, or by path if `name` ends in `.star`.
     ///
     /// # Errors
-    /// When there is none, with the name that was probably meant; or when its file is broken.
+    /// Fails if the file is broken, or if there is no such experiment, in which case it suggests a similar name.
     pub fn find(&self, name: &str) -> Result<Experiment, Problem> {
         if name.ends_with(".star") {
             return read_file(Path::new(name)).experiment;
@@ -130,7 +130,7 @@ fn stem(path: &Path) -> String {
     path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default()
 }
 
-/// The experiment files of a folder, by name.
+/// Returns the experiment files in a directory, sorted by name.
 fn files(folder: &Path) -> Vec<PathBuf> {
     let Ok(entries) = folder.read_dir() else { return Vec::new() };
     let is_experiment = |path: &PathBuf| path.extension().is_some_and(|end| end == "star") && path.is_file();

@@ -40,32 +40,32 @@ pub use write::Written;
 /// The wildcard for every property of the protocol: the value of `all_properties()` in an experiment file.
 pub const ALL_PROPERTIES: &str = "*";
 
-/// An experiment as its file says it.
+/// An experiment, as defined by its file.
 #[derive(Clone, Debug, Serialize)]
 pub struct Experiment {
     /// The file's name without `.star`.
     pub name: String,
-    /// A few words.
+    /// A short title.
     pub title: String,
-    /// A sentence or two.
+    /// A description of a sentence or two.
     pub about: String,
     /// The protocol's name in the registry, or that of its [program](Experiment::program).
     pub protocol: String,
-    /// The modes it can run in; all when the file does not say.
+    /// The modes in which it can run; all of them by default.
     pub modes: Vec<crate::Mode>,
-    /// What a person may choose.
+    /// The parameters that the user can set.
     pub parameters: Vec<Parameter>,
     /// The properties to check.
     pub check: Vec<String>,
-    /// The network in words, for the default values.
+    /// A description of the network, for the default parameter values.
     pub network: String,
-    /// The faults in words, for the default values, in order.
+    /// Descriptions of the faults in time order, for the default parameter values.
     pub faults: Vec<FaultDescription>,
-    /// When it ends, in words.
+    /// A description of the stop condition.
     pub stop: String,
     /// The file's text.
     pub source: Arc<str>,
-    /// Where the file is; none when it is inside the program.
+    /// The file's path; `None` for an embedded experiment.
     #[serde(skip)]
     pub path: Option<PathBuf>,
 }
@@ -75,16 +75,15 @@ pub struct Experiment {
 pub struct FaultDescription {
     /// Seconds after the start.
     pub at_s: f64,
-    /// What happens.
+    /// The description.
     pub text: String,
 }
 
 impl Experiment {
-    /// Reads an experiment from a file's text. `path` is where the file is, when it is one: files that it
-    /// names are looked for beside it.
+    /// Parses an experiment. If the source comes from a file, `path` locates the data files that it refers to.
     ///
     /// # Errors
-    /// When the text is no experiment, or not even its default values make one.
+    /// Fails if the source is not a valid experiment, or does not resolve with its default values.
     pub fn read(name: &str, source: impl Into<Arc<str>>, path: Option<PathBuf>) -> Result<Self, Problem> {
         let source = source.into();
         let file = path.as_ref().map_or_else(|| format!("{name}.star"), |path| path.display().to_string());
@@ -126,7 +125,7 @@ impl Experiment {
         language::define(&self.file(), &self.source).map(|definition| definition.topic).unwrap_or_default()
     }
 
-    /// The file's `seed`, for runs for which the user names none.
+    /// The file's `seed`: the default for runs without an explicit seed.
     #[must_use]
     pub fn seed(&self) -> Option<u64> {
         language::define(&self.file(), &self.source).ok()?.seed
@@ -159,14 +158,14 @@ impl Experiment {
         rumormill_core::parameters::with_current_names(values, |name| self.parameter(name).is_some())
     }
 
-    /// The parameter of this name.
+    /// Returns the parameter with this name.
     #[must_use]
     pub fn parameter(&self, name: &str) -> Option<&Parameter> {
         self.parameters.iter().find(|parameter| parameter.name == name)
     }
 }
 
-/// Reads any bytes as an experiment: for fuzzing. Nothing but an experiment or a problem may come of it.
+/// The fuzz target for experiment and matrix files: parses arbitrary bytes, which must never panic.
 pub fn fuzz_experiment(bytes: &[u8]) {
     let source = String::from_utf8_lossy(bytes);
     let _ = Experiment::read("fuzz", source.as_ref(), None);

@@ -11,58 +11,58 @@ use serde_json::Value as Json;
 use super::Problem;
 use super::expression::Expression;
 
-/// The largest value of a count and of an expression for one peer.
+/// Maximum value of a count, and of an expression for one peer.
 pub const COUNT_MAX: u64 = 1_000_000_000;
 
 /// One parameter of an experiment.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Parameter {
-    /// The name, by which the protocol and the command line know it.
+    /// The name, as used by the protocol and on the command line.
     pub name: String,
-    /// What kind of value it takes.
+    /// The type of its value.
     pub kind: Kind,
-    /// The value when nobody says otherwise; spans and expressions as text.
+    /// The default value; durations and expressions are strings.
     pub default: Json,
-    /// One sentence for the form.
+    /// A one-sentence help text for the form.
     pub help: String,
-    /// The least allowed value; seconds for a span.
+    /// The minimum value; in seconds for a duration.
     pub min: Option<f64>,
-    /// The greatest allowed value; seconds for a span.
+    /// The maximum value; in seconds for a duration.
     pub max: Option<f64>,
-    /// What a choice offers.
+    /// The allowed values of a choice.
     pub choices: Vec<String>,
     /// The variables that an expression may use.
     pub variables: Vec<String>,
 }
 
-/// The kinds of parameters.
+/// The type of a parameter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Kind {
-    /// A whole number.
+    /// A non-negative integer.
     Count,
-    /// A number.
+    /// A floating-point number.
     Number,
-    /// Yes or no.
+    /// A boolean.
     Flag,
-    /// Any text.
+    /// A string.
     Text,
-    /// One of several texts.
+    /// One of several strings.
     Choice,
-    /// A span of time such as `250ms`.
+    /// A duration, such as `250ms`.
     Span,
     /// A number for each peer, computed from `peerid`.
     Expression,
 }
 
 impl Parameter {
-    /// Reads a value that a person gave: JSON of the right type, or its text as typed on a command line.
+    /// Parses a user's value: JSON of the right type, or a string as entered on a command line.
     ///
     /// Expressions are only parsed here; [`Parameter::evaluate`] needs the number of peers.
     ///
     /// # Errors
-    /// When it is of another type or out of range.
+    /// Fails if the value has the wrong type or is out of range.
     pub fn read(&self, value: &Json) -> Result<Value, Problem> {
         let read = match self.kind {
             Kind::Count => self.count(value).map(Value::Count),
@@ -82,8 +82,7 @@ impl Parameter {
     /// Computes an expression's value for each peer.
     ///
     /// # Errors
-    /// When the text is no expression, or its value for some peer is not a whole number from 0 to
-    /// [`COUNT_MAX`].
+    /// Fails if the value is not a valid expression, or if a peer's result is not an integer from 0 to [`COUNT_MAX`].
     pub fn evaluate(&self, value: &Json, peers: u32, others: &BTreeMap<String, Value>) -> Result<Arc<[u64]>, Problem> {
         let named = |problem| Problem { field: Some(self.name.clone()), ..problem };
         let source = expression_text(value).map_err(named)?;
@@ -146,7 +145,7 @@ impl Parameter {
     }
 }
 
-/// The value as a person would have typed it.
+/// Returns the value in its command-line form.
 fn typed(value: &Json) -> String {
     match value {
         Json::String(text) => text.trim().into(),
@@ -162,7 +161,7 @@ fn text<'a>(value: &'a Json, expected: &str) -> Result<&'a str, Problem> {
     value.as_str().ok_or_else(|| Problem::new(format!("expected {expected}, not {value}")))
 }
 
-/// An expression's text; a page may send a plain number too.
+/// Returns an expression's source. A page may also send a plain number.
 fn expression_text(value: &Json) -> Result<String, Problem> {
     match value {
         Json::String(text) => Ok(text.clone()),

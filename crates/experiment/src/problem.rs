@@ -4,56 +4,56 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// One thing that is wrong: what, where, and what to do next.
+/// A user-facing error, with its location and a suggested fix.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
-    /// The parameter or option it is about, as in `messages`; none when it is about the file or the run.
+    /// The parameter or option concerned, such as `messages`; `None` if the error concerns the file or the run.
     pub field: Option<String>,
-    /// The experiment file it is about.
+    /// The experiment file concerned.
     pub file: Option<String>,
-    /// Line in the file or in the field's text, from 1.
+    /// The 1-based line in the file or in the field's text.
     pub line: Option<u32>,
-    /// Column in that line in characters, from 1.
+    /// The 1-based column, in characters.
     pub column: Option<u32>,
-    /// What is wrong.
+    /// The error message.
     pub message: String,
-    /// What to do, when that is not obvious.
+    /// A suggested fix, if it is not obvious.
     pub next: Option<String>,
 }
 
 impl Problem {
-    /// A problem that is nowhere in particular.
+    /// Creates a problem without a location.
     #[must_use]
     pub fn new(message: impl Into<String>) -> Self {
         Self { message: message.into(), ..Self::default() }
     }
 
-    /// A problem with the value of a field.
+    /// Creates a problem with the value of a field.
     #[must_use]
     pub fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
         Self { field: Some(field.into()), ..Self::new(message) }
     }
 
-    /// The same, at a line and a column.
+    /// Sets the line and column.
     #[must_use]
     pub fn at(self, line: u32, column: u32) -> Self {
         Self { line: Some(line), column: Some(column), ..self }
     }
 
-    /// The same, with what to do next.
+    /// Sets the suggested fix.
     #[must_use]
     pub fn next(self, next: impl Into<String>) -> Self {
         Self { next: Some(next.into()), ..self }
     }
 
-    /// The same, in this file.
+    /// Sets the file.
     #[must_use]
     pub fn in_file(self, file: impl Into<String>) -> Self {
         Self { file: Some(file.into()), ..self }
     }
 }
 
-/// `messages: line 1, column 14: expected ... (for example: ...)`, or `flood.star:3:5: ...` for a file.
+/// Formats as `messages: line 1, column 14: expected ... (for example: ...)`, or as `flood.star:3:5: ...` for a file.
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(file) = &self.file {
@@ -79,7 +79,7 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for Problem {}
 
-/// Everything that is wrong, never empty.
+/// A non-empty list of problems.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Problems(pub Vec<Problem>);
@@ -90,7 +90,7 @@ impl From<Problem> for Problems {
     }
 }
 
-/// One problem a line.
+/// Formats one problem per line.
 impl fmt::Display for Problems {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (index, problem) in self.0.iter().enumerate() {
@@ -102,7 +102,7 @@ impl fmt::Display for Problems {
 
 impl std::error::Error for Problems {}
 
-/// The known name that was probably meant: the one with the fewest edits, when these are few.
+/// Returns the known name with the smallest edit distance to `typed`, if it is close enough to be a typo.
 #[must_use]
 pub fn did_you_mean<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known

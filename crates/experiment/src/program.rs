@@ -20,7 +20,7 @@ pub struct Program {
     pub command: Vec<String>,
     /// The working directory.
     pub folder: PathBuf,
-    /// The time within which a handler must return, unless it is the default.
+    /// The timeout for each handler call; `None` for the default.
     pub timeout: Option<Duration>,
 }
 
@@ -84,7 +84,7 @@ impl Written {
     }
 }
 
-/// An absolute path, without links if it exists.
+/// Returns the absolute path, with symlinks resolved if it exists.
 fn resolved(path: &Path) -> PathBuf {
     path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_else(|_| path.into())
 }

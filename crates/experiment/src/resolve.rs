@@ -12,38 +12,38 @@ use super::gallery::MATRICES;
 use super::language::{self, LatencyPart, Parts, Scenario};
 use super::{Experiment, Kind, Problem, Problems, did_you_mean};
 
-/// Values that a person chose, by parameter: JSON of the right type, or text as typed.
+/// The user's parameter values by name: JSON of the right type, or strings as entered on a command line.
 pub type Values = BTreeMap<String, serde_json::Value>;
 
-/// The largest matrix file, in bytes.
+/// Maximum size of a matrix file.
 const MATRIX_BYTES_MAX: u64 = 32 << 20;
 
-/// Neighbors of each peer when the experiment says nothing.
+/// The degree of the default topology.
 const DEGREE: u32 = 8;
 
-/// An experiment with all its values: everything that a run needs.
+/// A fully resolved experiment: everything that a run needs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Setup {
     /// The parameters for the protocol.
     pub parameters: Parameters,
     /// Number of peers.
     pub peers: u32,
-    /// Who knows whom at the start.
+    /// The initial neighbor graph.
     pub topology: Topology,
     /// Network, disk, faults and churn.
     pub plan: Plan,
-    /// When the run ends.
+    /// The stop condition.
     pub stop: Stop,
-    /// The sum over all peers of each expression.
+    /// Each per-peer expression, summed over all peers.
     pub totals: BTreeMap<String, u64>,
 }
 
-/// When a run ends.
+/// A run's stop condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stop {
-    /// When every target is met and every peer done; otherwise only at the time limit.
+    /// Whether the run ends as soon as every target is met and every peer is done.
     pub targets_met: bool,
-    /// At the latest after this time on the run's clock.
+    /// The limit on the run's time.
     pub time_limit: Duration,
 }
 
@@ -60,11 +60,10 @@ pub struct Notes {
 }
 
 impl Experiment {
-    /// Puts the chosen values and the defaults of the others into the experiment.
+    /// Resolves the experiment with the chosen values, and with defaults for the other parameters.
     ///
     /// # Errors
-    /// Everything that is wrong with the values, or the first thing that is wrong with the world that the
-    /// file makes of them.
+    /// Returns all problems with the values, or else the first problem in the resulting scenario.
     pub fn resolve(&self, chosen: &Values) -> Result<Setup, Problems> {
         self.resolve_noting(chosen, &mut Notes::default())
     }
@@ -148,7 +147,7 @@ impl Experiment {
         if problems.is_empty() { Ok(Parameters(values)) } else { Err(Problems(problems)) }
     }
 
-    /// What is set while a run goes on, as the declarations of the parameters have it.
+    /// Validates and converts the values of a `set()` fault according to the parameters' declarations.
     fn changes(&self, raw: &Parameters, all: &Parameters, peers: u32) -> Result<Parameters, Problem> {
         let read = raw.0.iter().map(|(name, raw)| {
             let known = self.parameter(name).filter(|parameter| parameter.name != "peers");
@@ -202,7 +201,7 @@ impl Experiment {
         }
     }
 
-    /// The bytes of a file in the experiment's own folder, and nowhere else, or of one that comes with the program.
+    /// Reads a file from the experiment's own directory, or else an embedded matrix. No other file is accessible.
     fn beside(&self, name: &str) -> Result<Vec<u8>, String> {
         let ours = MATRICES.iter().find(|(known, _)| *known == name).map(|(_, text)| text.as_bytes().to_vec());
         self.own(name).or_else(|why| ours.ok_or(why))
@@ -233,7 +232,7 @@ impl Experiment {
     }
 }
 
-/// Faults that name no peer of this run would silently do nothing.
+/// Rejects faults that name a nonexistent peer, because they would silently do nothing.
 fn check_peers(plan: &Plan, peers: u32) -> Result<(), Problem> {
     for timed in &plan.faults {
         for chosen in timed.fault.peers() {

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{Experiment, Gallery, Setup, Values, fuzz_experiment};
 
-/// An experiment with these further arguments.
+/// Returns a minimal experiment file with these additional arguments.
 fn file(arguments: &str) -> String {
     format!(
         "experiment(title = \"T\", protocol = \"flood\", parameters = [count(\"peers\", 10, min = 1)], {arguments})"
@@ -254,7 +254,7 @@ proptest! {
     }
 }
 
-/// What a file with these first lines prints.
+/// Returns the output of an experiment file that starts with these lines.
 fn printed(lines: &str) -> String {
     let experiment = read(&format!("{lines}\n{}", file(""))).unwrap_or_else(|error| panic!("{error}\n{lines}"));
     experiment.notes(&Values::new()).printed.join("\n")

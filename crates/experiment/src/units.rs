@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-/// The longest span that a plan may name: a year.
+/// The longest duration that a plan may use: a year.
 pub const SPAN_MAX: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// Reads `250ms`, `1m 30s`, `0`.
+/// Parses a duration such as `250ms`, `1m 30s` or `0`.
 ///
 /// # Errors
-/// A sentence for a person.
+/// Returns a user-facing message if the text is invalid or exceeds a year.
 pub fn span(text: &str) -> Result<Duration, String> {
     let trimmed = text.trim();
     if trimmed == "0" {
@@ -23,10 +23,10 @@ pub fn span(text: &str) -> Result<Duration, String> {
     Ok(span)
 }
 
-/// Reads a rate such as `10Mbit` (per second): bits per second.
+/// Parses a rate such as `10Mbit` into bits per second.
 ///
 /// # Errors
-/// A sentence for a person.
+/// Returns a user-facing message if the text is invalid or out of range.
 pub fn rate(text: &str) -> Result<u64, String> {
     let shown: String = text.trim().chars().take(40).collect();
     let wrong = || format!("\"{shown}\" is not a bandwidth; write for example \"10Mbit\", \"512kbit\" or \"1Gbit\"");

@@ -11,18 +11,18 @@ use serde_json::Value as Json;
 
 use super::{Experiment, Kind, Parameter, Setup, Values};
 
-/// The text of an experiment file, and of the latency matrix that it names, if it does.
+/// The text of an experiment file, and of its latency matrix, if any.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Written {
     /// The experiment file.
     pub text: String,
-    /// A matrix file to lay beside it: its name and its text.
+    /// The name and text of a matrix file to save in the same directory.
     pub matrix: Option<(String, String)>,
 }
 
 impl Experiment {
-    /// Writes this experiment with these values as defaults and with this topology, plan and end written
-    /// out. `head` stands above it as a comment; `stem` names a matrix file.
+    /// Writes this experiment with `values` as its defaults, and with the literal topology, plan and stop condition of
+    /// `setup`. `head` becomes a leading comment, and `stem` names the matrix file.
     #[must_use]
     pub fn write(&self, head: &str, stem: &str, values: &Values, setup: &Setup) -> Written {
         self.write_seeded(head, stem, values, setup, None)
@@ -168,7 +168,7 @@ fn latency(latency: &Latency) -> String {
     }
 }
 
-/// Conditions as a sum of parts; empty when there are none.
+/// Writes link conditions as a sum of parts; empty if there are none.
 fn parts(conditions: &Conditions) -> String {
     let mut parts = Vec::new();
     if conditions.loss > 0.0 {
@@ -188,7 +188,7 @@ fn parts(conditions: &Conditions) -> String {
     parts.join(" + ")
 }
 
-/// The same where something must stand.
+/// Like `parts`, but writes `loss(0)` instead of an empty string.
 fn parts_or_good(conditions: &Conditions) -> String {
     let parts = parts(conditions);
     if parts.is_empty() { "loss(0)".into() } else { parts }
@@ -290,7 +290,7 @@ fn fault(fault: &Fault) -> String {
     }
 }
 
-/// What a parameter is changed to.
+/// Writes a parameter's new value in a `set()` fault.
 fn change(value: &Value) -> String {
     match value {
         Value::Count(count) => count.to_string(),

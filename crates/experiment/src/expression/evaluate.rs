@@ -16,7 +16,7 @@ impl Scope {
         Self { used: vec![false; variables.len()], variables }
     }
 
-    /// The place of a variable; it counts as used from now on.
+    /// Returns a variable's index and marks the variable as used.
     pub(super) fn find(&mut self, name: &str) -> Option<usize> {
         let place = self.variables.iter().position(|(known, _)| known == name)?;
         self.used[place] = true;
@@ -38,13 +38,13 @@ impl Scope {
     }
 }
 
-/// The numbers of a list: written out, or a range, which takes no room.
+/// A list literal, or a range, which is never materialized.
 enum Items<'a> {
     Written(&'a [Spanned]),
     Range { first: i64, step: i64, len: i64 },
 }
 
-/// The value of a node that stands for a number.
+/// Evaluates a node to a number.
 pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionError> {
     match &at.node {
         Node::Number(number) => Ok(*number),
@@ -107,7 +107,7 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
     }
 }
 
-/// The items of a node that stands for a list.
+/// Evaluates a node to a list.
 fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
     match &at.node {
         Node::List(items) => Ok(Items::Written(items)),
@@ -163,7 +163,7 @@ impl Items<'_> {
         }
     }
 
-    /// The item at `index`; negative ones count from the end.
+    /// Returns the item at `index`; a negative index counts from the end.
     fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         let len = self.len();
         let place = if index < 0 { index.saturating_add(len) } else { index };
@@ -253,7 +253,7 @@ fn ints(operator: Binary, left: i64, right: i64) -> Result<i64, String> {
         Binary::Multiply => left.checked_mul(right),
         Binary::FloorDivide | Binary::Remainder if right == 0 => return Err("division by 0".into()),
         Binary::FloorDivide => left.checked_div_euclid(right).map(|quotient| {
-            // Euclid's remainder is never negative; Starlark rounds towards minus infinity.
+            // Euclidean division keeps the remainder non-negative, whereas Starlark rounds toward minus infinity.
             if right < 0 && left.rem_euclid(right) != 0 { quotient - 1 } else { quotient }
         }),
         Binary::Remainder => left

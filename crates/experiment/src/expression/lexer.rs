@@ -2,7 +2,7 @@
 
 use super::ExpressionError;
 
-/// A token and where it stands, in bytes.
+/// A token and its byte offset.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Token<'a> {
     pub(super) kind: Kind,
@@ -10,7 +10,7 @@ pub(super) struct Token<'a> {
     pub(super) start: usize,
 }
 
-/// What a token is. Operators and keywords are told apart by their text.
+/// The kind of a token. Operators and keywords are distinguished by their text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Number,
@@ -19,13 +19,13 @@ pub(super) enum Kind {
     End,
 }
 
-/// Longer ones first, so that `//` is not read as two divisions.
+/// Longer operators come first, so that `//` is not read as two divisions.
 const OPERATORS: [&str; 27] = [
     "**", "//", "<<", ">>", "<=", ">=", "==", "!=", "+", "-", "*", "/", "%", "&", "|", "^", "~", "<", ">", "(", ")",
     "[", "]", ",", "=", ".", ":",
 ];
 
-/// All tokens of `source`, with [`Kind::End`] last.
+/// Splits `source` into tokens, ending with [`Kind::End`].
 pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
     let mut tokens = Vec::new();
     let mut start = 0;

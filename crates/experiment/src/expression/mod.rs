@@ -16,7 +16,7 @@ use parse::Spanned;
 use super::Problem;
 use super::parameter::COUNT_MAX;
 
-/// The longest expression, in bytes.
+/// Maximum length of an expression, in bytes.
 pub const LENGTH_MAX: usize = 1_000;
 
 /// A parsed expression.
@@ -27,7 +27,7 @@ pub struct Expression {
     scope: Scope,
 }
 
-/// A number on its way through an expression.
+/// An intermediate value of an evaluation.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Number {
     Int(i64),
@@ -57,7 +57,7 @@ impl Expression {
     /// Parses an expression that may use these variables.
     ///
     /// # Errors
-    /// When it is none; the problem says at which line and column.
+    /// Fails if the source is not a valid expression; the problem gives the line and column.
     pub fn parse(source: &str, variables: &[String]) -> Result<Self, Problem> {
         if source.len() > LENGTH_MAX {
             let message = format!("the expression is longer than {LENGTH_MAX} characters");
@@ -68,17 +68,16 @@ impl Expression {
         Ok(Self { source: source.into(), root, scope })
     }
 
-    /// Gives a variable other than `peerid` its value; one that the expression may not use is ignored.
+    /// Binds a variable other than `peerid`. Variables that the expression may not use are ignored.
     pub fn bind(&mut self, variable: &str, value: f64, whole: bool) {
         let number = if whole { Number::Int(value as i64) } else { Number::Float(value) };
         self.scope.bind(variable, number);
     }
 
-    /// The value for each of `peers` peers, peer 1 first.
+    /// Evaluates the expression for each of `peers` peers, starting with peer 1.
     ///
     /// # Errors
-    /// When the value for some peer is not a whole number from 0 to [`COUNT_MAX`]; the problem names the
-    /// first such peer.
+    /// Fails if a peer's value is not an integer from 0 to [`COUNT_MAX`]; the problem names the first such peer.
     pub fn values(&mut self, peers: u32) -> Result<Arc<[u64]>, Problem> {
         if !self.scope.used("peerid") {
             let value = self.value(1)?;
@@ -112,7 +111,7 @@ fn count(number: Number) -> Result<u64, String> {
     }
 }
 
-/// Turns a byte offset into line and column.
+/// Converts an error with a byte offset to a problem with a line and column.
 fn problem(source: &str, wrong: ExpressionError) -> Problem {
     let before = &source[..source.floor_char_boundary(wrong.at)];
     let line = before.matches('\n').count() + 1;
@@ -120,7 +119,7 @@ fn problem(source: &str, wrong: ExpressionError) -> Problem {
     Problem { next: wrong.next, ..Problem::new(wrong.message).at(line as u32, column as u32) }
 }
 
-/// Parses and evaluates any bytes: for fuzzing. Nothing but a value or a problem may come of it.
+/// The fuzz target for expressions: parses and evaluates arbitrary bytes, which must never panic.
 pub fn fuzz_expression(bytes: &[u8]) {
     let source = String::from_utf8_lossy(bytes);
     let variables = ["peerid".to_string(), "peers".to_string()];

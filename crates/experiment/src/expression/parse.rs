@@ -4,38 +4,37 @@ use super::evaluate::Scope;
 use super::lexer::{Kind, Token, tokens};
 use super::{ExpressionError, Number};
 
-/// How deep brackets, conditions and prefix operators may stand in each other.
+/// Maximum nesting depth of brackets, conditionals and prefix operators.
 const DEPTH_MAX: usize = 60;
 
 const EXAMPLE: &str = "for example: 100 if peerid == 1 else 0";
 
-/// A node and where it begins, in bytes.
+/// A node and the byte offset at which it starts.
 #[derive(Debug)]
 pub(super) struct Spanned {
     pub(super) node: Node,
     pub(super) start: usize,
 }
 
-/// A node of the tree.
+/// A node of the syntax tree.
 #[derive(Debug)]
 pub(super) enum Node {
     Number(Number),
-    /// A variable, by its place in the scope.
+    /// A variable, by its index in the scope.
     Variable(usize),
     Unary(Unary, Box<Spanned>),
     Binary(Binary, Box<[Spanned; 2]>),
-    /// Condition, value when it holds, value otherwise.
+    /// The condition, the value if true, and the value if false.
     If(Box<[Spanned; 3]>),
     And(Box<[Spanned; 2]>),
     Or(Box<[Spanned; 2]>),
-    /// Value, list, and whether it is `not in`.
+    /// The value and the list, and whether the test is negated (`not in`).
     In(Box<[Spanned; 2]>, bool),
     Index(Box<[Spanned; 2]>),
     List(Vec<Spanned>),
     Call(Function, Vec<Spanned>),
 }
 
-/// Operators before a value.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Unary {
     Not,
@@ -44,7 +43,6 @@ pub(super) enum Unary {
     Invert,
 }
 
-/// Operators between two values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Binary {
     Equal,
@@ -66,7 +64,7 @@ pub(super) enum Binary {
     Remainder,
 }
 
-/// The functions that there are.
+/// The built-in functions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Function {
     Abs,
@@ -92,7 +90,7 @@ const FUNCTIONS: [(&str, Function); 9] = [
     ("sum", Function::Sum),
 ];
 
-/// Operator, how tightly it binds.
+/// Each binary operator's text and precedence; higher binds more tightly.
 const BINARY: [(&str, Binary, u8); 17] = [
     ("==", Binary::Equal, 1),
     ("!=", Binary::NotEqual, 1),
@@ -159,7 +157,7 @@ impl<'a> Parser<'a, '_> {
         met
     }
 
-    /// `value if condition else other`, the loosest of all.
+    /// Parses `value if condition else other`, which has the lowest precedence.
     fn test(&mut self) -> Result<Spanned, ExpressionError> {
         self.deeper(|parser| {
             let value = parser.or()?;
@@ -205,7 +203,7 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node: Node::Unary(Unary::Not, Box::new(inner)), start })
     }
 
-    /// Operators that bind at least as tightly as `least`.
+    /// Parses binary operators with a precedence of at least `least`.
     fn binary(&mut self, least: u8) -> Result<Spanned, ExpressionError> {
         let mut left = self.unary()?;
         let mut compared = false;
@@ -290,7 +288,7 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node, start })
     }
 
-    /// `(value)`, or a tuple, which is a list here.
+    /// Parses `(value)`, or a tuple, which is treated as a list.
     fn brackets(&mut self) -> Result<Spanned, ExpressionError> {
         let open = self.advance();
         if self.peek().text == ")" {
@@ -354,7 +352,7 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    /// Where a value should stand and none does: points at what came before, for that is unfinished.
+    /// Reports a missing operand at the preceding token, which is the incomplete one.
     fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
         let Some(before) = self.place.checked_sub(1).map(|place| self.tokens[place]) else {
@@ -367,7 +365,7 @@ impl<'a> Parser<'a, '_> {
         ExpressionError::new(before.start, format!("expected an expression after \"{}\"", before.text)).next(EXAMPLE)
     }
 
-    /// A whole expression stands there, and then something more.
+    /// Reports a token that follows a complete expression.
     fn surplus(&self) -> ExpressionError {
         let token = self.peek();
         let wrong = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));

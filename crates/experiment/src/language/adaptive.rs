@@ -1,4 +1,4 @@
-//! The built-in functions for aimed faults, NAT, the nemesis and clients.
+//! The built-in functions for targeted faults, NAT, the nemesis and clients.
 #![allow(clippy::too_many_arguments, reason = "experiment files pass them by name")]
 
 use rumormill_core::Duration;
@@ -38,12 +38,12 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         })))
     }
 
-    /// Drops the next selected message, or all for a while.
+    /// Drops the next selected message, or all of them for the duration `during`.
     fn drop<'v>(messages: Value<'v>, during: Option<&str>) -> anyhow::Result<Data> {
         intercept(messages, during.map(time).transpose()?.map_or(Intercept::DropNext, Intercept::DropFor))
     }
 
-    /// Holds the selected messages for a while, or until `release`.
+    /// Holds the selected messages for the duration `during`, or until `release`.
     fn hold<'v>(messages: Value<'v>, during: Option<&str>) -> anyhow::Result<Data> {
         intercept(messages, during.map(time).transpose()?.map_or(Intercept::Hold, Intercept::HoldFor))
     }
@@ -79,32 +79,32 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         fault(Fault::Nat { peers: read::peers(peers)?, kind, timeout: time(timeout)? })
     }
 
-    /// The run does not complete before this time.
+    /// Keeps the run from completing before this fault's time.
     fn wait() -> anyhow::Result<Data> {
         fault(Fault::Wait)
     }
 
-    /// The moment after a handler wrote to its disk.
+    /// Triggers after a handler has written to its disk.
     fn after_write() -> anyhow::Result<Data> {
         Ok(Data(Datum::Trigger(Trigger::AfterWrite)))
     }
 
-    /// The moment before a message leaves.
+    /// Triggers before a message is sent.
     fn before_send(kind: Option<&str>) -> anyhow::Result<Data> {
         Ok(Data(Datum::Trigger(Trigger::BeforeSend(kind.map(Into::into)))))
     }
 
-    /// The moment after a handler reached a named point.
+    /// Triggers after a handler has reached a named point.
     fn reached(point: &str) -> anyhow::Result<Data> {
         Ok(Data(Datum::Trigger(Trigger::Reached(point.into()))))
     }
 
-    /// The moment after a handler entered a state.
+    /// Triggers after a handler has entered a state.
     fn entered(state: &str) -> anyhow::Result<Data> {
         Ok(Data(Datum::Trigger(Trigger::Entered(state.into()))))
     }
 
-    /// Causes faults at a moment; `at` gives one a delay.
+    /// Injects faults when a trigger fires; wrapping a fault in `at` delays it.
     fn when<'v>(
         trigger: Value<'v>,
         #[starlark(args)] faults: UnpackTuple<Value<'v>>,
@@ -127,7 +127,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         fault(Fault::When { trigger, peers: or_all(peers)?, nth, faults })
     }
 
-    /// Random faults for a while, then none. With a duration of 0 it does nothing.
+    /// Injects random faults for `duration`. A duration of 0 disables it.
     fn nemesis<'v>(
         duration: &str,
         #[starlark(require = named)] settle: Option<&str>,
@@ -154,7 +154,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         }))
     }
 
-    /// Clients that call the protocol's operations for a while.
+    /// Runs clients that invoke the protocol's operations for `duration`.
     fn clients<'v>(
         count: u32,
         duration: &str,

@@ -11,7 +11,7 @@ use starlark::values::{Heap, UnpackValue, Value};
 
 use super::{data, durations, text};
 
-/// The longest text or list that an operation may make.
+/// Maximum length of a string or list that an operation may produce.
 pub(super) const LENGTH_MAX: u64 = 10_000;
 
 /// Operators that become calls of the functions below, and of those in [`durations`].
@@ -32,13 +32,12 @@ const OPERATORS: [(&str, &str); 14] = [
     ("!=", "_ne"),
 ];
 
-/// Replaces the growing operators by bounded ones.
+/// Replaces the operators that can grow a value with bounded ones.
 pub(super) fn replace_operators(module: &mut AstModule) {
     let replacements = OPERATORS.map(|(operator, function)| (operator.to_string(), function.to_string()));
     module.replace_binary_operators(&HashMap::from(replacements));
 }
 
-/// The bounded operations.
 #[starlark_module]
 pub(super) fn operations(builder: &mut GlobalsBuilder) {
     fn _plus<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
@@ -84,7 +83,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         left.bit_or(right, heap)
     }
 
-    /// Whole numbers from a first to before an end, as a list.
+    /// Returns the integers from `first` up to but excluding `end`, as a list.
     fn range<'v>(
         first: i64,
         end: Option<i64>,
@@ -99,7 +98,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         Ok(heap.alloc(AllocList((0..len as i64).map(|place| first + step * place))))
     }
 
-    /// Not here: methods are called by their names.
+    /// Disabled, because it would bypass the bounded replacements of methods.
     fn getattr<'v>(#[starlark(args)] arguments: Value<'v>) -> anyhow::Result<String> {
         let _ = arguments;
         anyhow::bail!("getattr() is not supported")
@@ -131,7 +130,7 @@ fn bound(length: u64) -> starlark::Result<()> {
     Ok(())
 }
 
-/// Whole numbers stay within 64 bits, or they could grow without end.
+/// Rejects integers beyond 64 bits, which could otherwise grow without bound.
 fn small<'v>(value: Value<'v>) -> starlark::Result<Value<'v>> {
     match i64::unpack_value(value) {
         Ok(None) if value.get_type() == "int" => Err(native("the number is too large")),

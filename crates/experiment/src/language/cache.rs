@@ -1,11 +1,11 @@
-//! Keeps the results of recent evaluations, which depend on nothing but a file's name, its text and the parameters.
+//! Caches the results of recent evaluations, which depend only on a file's name, its text and the parameters.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
 /// Enough for a gallery, which the lab evaluates for every page.
 const ENTRIES_MAX: usize = 128;
-/// A larger text or result is not kept.
+/// Larger texts and results are not cached.
 const BYTES_MAX: usize = 256 << 10;
 
 pub(super) struct Cache<K, V>(Mutex<VecDeque<(K, V)>>);
@@ -15,7 +15,7 @@ impl<K: PartialEq, V: Clone> Cache<K, V> {
         Self(Mutex::new(VecDeque::new()))
     }
 
-    /// Returns the value of `key`. If there is none, `evaluate` returns it with its size in bytes.
+    /// Returns the cached value of `key`. On a miss, `evaluate` computes the value and its size in bytes.
     pub fn get<E>(&self, key: K, evaluate: impl FnOnce() -> Result<(V, usize), E>) -> Result<V, E> {
         let entries = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, value)) = entries().iter().find(|(known, _)| *known == key) {

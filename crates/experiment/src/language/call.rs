@@ -12,7 +12,7 @@ use super::read;
 
 #[starlark_module]
 pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
-    /// Says what the experiment is; called once, at the end of the file.
+    /// Defines the experiment. A file calls it exactly once.
     fn experiment<'v>(
         #[starlark(require = named)] title: &'v str,
         #[starlark(require = named)] protocol: Value<'v>,
@@ -34,7 +34,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
     ) -> anyhow::Result<NoneType> {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
         anyhow::ensure!(eval.module().extra_value().is_none(), "a file can call experiment() only once");
-        // Looked at here, so that the error stands at this call.
+        // Validate the arguments here, so that errors point at this call.
         read::explore(explore, &read::parameters(Some(parameters))?)?;
         super::programs::protocol(protocol)?;
         read::seed(seed)?;
@@ -72,7 +72,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
     }
 }
 
-/// Looks at a value unless it is a function of the parameters.
+/// Validates a value, unless it is a function of the parameters.
 fn now<'v, T>(value: Option<Value<'v>>, look: impl FnOnce(Value<'v>) -> anyhow::Result<T>) -> anyhow::Result<()> {
     match value {
         Some(value) if !value.is_none() && !read::is_function(value) => look(value).map(drop),

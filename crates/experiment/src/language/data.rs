@@ -12,7 +12,7 @@ use starlark::values::{AllocValue, Heap, Value};
 use crate::Parameter;
 use crate::matrix::Unit;
 
-/// What a function of the language returns.
+/// The result of a built-in function.
 #[derive(Clone, Debug)]
 pub(crate) enum Datum {
     Parameter(Parameter),
@@ -30,16 +30,16 @@ pub(crate) enum Datum {
     Program(crate::Program),
 }
 
-/// When a run ends.
+/// A run's stop condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
-    /// When every target is met and every peer done; at the latest after this time.
+    /// Stop when every target is met and every peer is done, or at this time limit.
     TargetsMet(Duration),
-    /// After this time.
+    /// Stop at this time limit.
     TimeLimit(Duration),
 }
 
-/// The parts of a network, combined with `+`; what is not given is as in a good network.
+/// The parts of a network, combined with `+`. Missing parts default to a fault-free network.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Parts {
     pub(crate) latency: Option<LatencyPart>,
@@ -51,7 +51,7 @@ pub(crate) struct Parts {
     pub(crate) upload: Option<u64>,
 }
 
-/// A latency, perhaps in a file that the host has yet to read.
+/// A latency model, or the name of a matrix file that has yet to be read.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum LatencyPart {
     Given(Latency),
@@ -60,10 +60,10 @@ pub(crate) enum LatencyPart {
 }
 
 impl Parts {
-    /// Both together.
+    /// Merges two sets of parts.
     ///
     /// # Errors
-    /// The name of what both say.
+    /// Returns the name of a part that both sets specify.
     pub(crate) fn and(self, other: Self) -> Result<Self, &'static str> {
         fn one<T>(name: &'static str, left: Option<T>, right: Option<T>) -> Result<Option<T>, &'static str> {
             if left.is_some() && right.is_some() { Err(name) } else { Ok(left.or(right)) }
@@ -79,7 +79,7 @@ impl Parts {
         })
     }
 
-    /// Everything but the latency.
+    /// Returns the link conditions: all parts except the latency.
     pub(crate) fn conditions(&self) -> Conditions {
         let (reordering, reordering_by) = self.reordering.unwrap_or_default();
         Conditions {
@@ -95,7 +95,7 @@ impl Parts {
 }
 
 impl Datum {
-    /// What it is, in words.
+    /// Describes the datum's type for error messages.
     pub(crate) const fn what(&self) -> &'static str {
         match self {
             Self::Parameter(_) => "a parameter",
@@ -115,21 +115,21 @@ impl Datum {
     }
 }
 
-/// A [`Datum`] as a Starlark value: a struct that says which one of this thread's it is. (A type of our
-/// own would need unsafe code.) Each file is read on a thread of its own.
+/// A [`Datum`] as a Starlark value: a struct that holds an index into a thread-local table, because a custom value
+/// type would need unsafe code. Each file is evaluated on its own thread.
 #[derive(Clone, Debug)]
 pub(crate) struct Data(pub(crate) Datum);
 
-/// The field that holds a datum's number.
+/// The struct field that holds the index.
 const NUMBER: &str = "_number";
 
 thread_local! {
-    /// The data of the file that this thread reads.
+    /// The data of the file that this thread evaluates.
     static TABLE: RefCell<Vec<Datum>> = const { RefCell::new(Vec::new()) };
 }
 
 impl Data {
-    /// The datum that a value stands for, if it does.
+    /// Returns the datum that a value refers to, if any.
     pub(crate) fn from_value(value: Value<'_>) -> Option<Self> {
         let said = StructRef::from_value(value)?;
         let (_, number) = said.iter().find(|(name, _)| name.as_str() == NUMBER)?;
@@ -156,7 +156,7 @@ impl<'v> AllocValue<'v> for Data {
     }
 }
 
-/// `left + right` of two parts of a network; none when they are something else.
+/// Returns `left + right` if both are network parts, and `None` otherwise.
 pub(crate) fn sum<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> Option<anyhow::Result<Value<'v>>> {
     let (Datum::Network(left), Datum::Network(right)) = (Data::from_value(left)?.0, Data::from_value(right)?.0) else {
         return None;

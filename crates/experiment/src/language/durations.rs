@@ -1,4 +1,4 @@
-//! Arithmetic on durations, which are strings such as `"250ms"`, and their order.
+//! Arithmetic and comparisons on durations, which are strings such as `"250ms"`.
 
 use std::cmp::Ordering;
 use std::sync::LazyLock;

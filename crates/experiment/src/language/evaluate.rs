@@ -18,21 +18,21 @@ use super::data::{Parts, Stop};
 use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
 use crate::{Parameter, Problem};
 
-/// The most steps of a file: operators, function calls and loop iterations. It is checked every thousand steps.
+/// Maximum number of steps per file: operators, function calls and loop iterations. Checked every thousand steps.
 const STEPS_MAX: u64 = 300_000;
 
-/// Bytes of memory that a file's values may take.
+/// Maximum heap size for a file's values, in bytes.
 const HEAP_MAX: usize = 64 << 20;
 
-/// Calls that may stand in each other.
+/// Maximum call depth.
 const CALLS_MAX: usize = 50;
 
-/// Stack for parser and evaluator, which recurse with the depth of the text that [`guard`] allows.
+/// The stack size for the parser and the evaluator, which recurse up to the nesting depth that `precheck` allows.
 const STACK_BYTES: usize = 64 << 20;
 
 type Parameters = BTreeMap<String, Resolved>;
 
-/// What an experiment says without knowing the values of its parameters.
+/// The fields of an experiment that do not depend on its parameter values.
 #[derive(Clone, Debug)]
 pub(crate) struct Definition {
     pub(crate) title: String,
@@ -60,7 +60,7 @@ pub(crate) struct Scenario {
     pub(crate) printed: Vec<String>,
 }
 
-/// Runs the file and returns what does not depend on parameters.
+/// Evaluates the file and returns its parameter-independent fields.
 pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
     static CACHE: Cache<[String; 2], Definition> = Cache::new();
     CACHE.get([file, source].map(String::from), || read_definition(file, source))
@@ -91,7 +91,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
     })
 }
 
-/// Runs the file and returns what holds for these values of its parameters.
+/// Evaluates the file and returns its scenario for these parameter values.
 pub(crate) fn world(file: &str, source: &str, values: &Parameters) -> Result<Scenario, Problem> {
     static CACHE: Cache<([String; 2], Parameters), Scenario> = Cache::new();
     let bytes = values.values().map(|value| match value {
@@ -143,8 +143,8 @@ fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
     false
 }
 
-/// Runs the file on its own stack. `take` gets the arguments of `experiment()`, and the functions without a `return`.
-/// Also returns the bytes of the text and of its values.
+/// Evaluates the file on a dedicated thread, then calls `take` with the arguments of `experiment()` and the names of
+/// the functions without a `return`. Also returns the total size of the source and its heap, in bytes.
 fn run<R: Send>(
     file: &str,
     source: &str,
@@ -165,7 +165,7 @@ fn run<R: Send>(
         bounded::replace_operators(&mut ast);
         Module::with_temp_heap(|module| {
             let mut eval = Evaluator::new(&module);
-            // What `experiment` was given is held outside of the evaluator's sight.
+            // The garbage collector cannot see the references to the arguments of `experiment()`.
             eval.disable_gc();
             eval.set_max_tick_count(STEPS_MAX).map_err(starlark::Error::new_other)?;
             eval.set_max_heap_size(HEAP_MAX).map_err(starlark::Error::new_other)?;
@@ -187,7 +187,7 @@ fn run<R: Send>(
     evaluated.ok_or_else(|| unusual("the file does not call experiment()").next(next))
 }
 
-/// All functions that a file may call.
+/// Returns the built-in functions.
 fn globals() -> &'static Globals {
     static GLOBALS: OnceLock<Globals> = OnceLock::new();
     GLOBALS.get_or_init(|| {
@@ -219,7 +219,7 @@ fn read_as<'v, T>(
     read.map_err(|error| starlark::Error::new_native(anyhow::anyhow!("{name}: {error}")))
 }
 
-/// A parameter's value as the file sees it: an expression as the sum over all peers, a span as text.
+/// Converts a parameter value for the file: an expression becomes its sum over all peers, and a duration a string.
 fn value_of<'v>(value: &Resolved, heap: Heap<'v>) -> Value<'v> {
     match value {
         Resolved::Count(count) => heap.alloc(*count),
@@ -232,7 +232,7 @@ fn value_of<'v>(value: &Resolved, heap: Heap<'v>) -> Value<'v> {
     }
 }
 
-/// What Starlark says, as a problem at its place.
+/// Converts a Starlark error to a problem with its location.
 fn problem(file: &str, error: &starlark::Error) -> Problem {
     let said = error.without_diagnostic().to_string();
     let said = said.strip_prefix("Parse error: ").unwrap_or(&said);

@@ -19,7 +19,7 @@ use crate::{Kind, Parameter};
 /// The functions that declare parameters.
 #[starlark_module]
 pub(super) fn parameters(builder: &mut GlobalsBuilder) {
-    /// A whole number.
+    /// Declares an integer parameter.
     fn count<'v>(
         name: &str,
         default: Value<'v>,
@@ -27,13 +27,13 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] max: Option<i64>,
         #[starlark(require = named, default = "")] help: &str,
     ) -> anyhow::Result<Data> {
-        // Without peers there is no run, and no mode runs more than the simulator.
+        // A run needs at least one peer, and no mode supports more peers than the simulator.
         let (least, most) = if name == "peers" { (Some(1), Some(i64::from(MAX_PEERS))) } else { (None, None) };
         let bounds = (min.max(least).map(|min| min as f64), max.or(most).map(|max| max as f64));
         parameter(Kind::Count, name, json(default)?, bounds, help)
     }
 
-    /// A number.
+    /// Declares a floating-point parameter.
     fn number<'v>(
         name: &str,
         default: Value<'v>,
@@ -44,17 +44,17 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
         parameter(Kind::Number, name, json(default)?, (min.map(|min| min.0), max.map(|max| max.0)), help)
     }
 
-    /// Yes or no.
+    /// Declares a boolean parameter.
     fn flag(name: &str, default: bool, #[starlark(require = named, default = "")] help: &str) -> anyhow::Result<Data> {
         parameter(Kind::Flag, name, Json::Bool(default), (None, None), help)
     }
 
-    /// Any text.
+    /// Declares a string parameter.
     fn text(name: &str, default: &str, #[starlark(require = named, default = "")] help: &str) -> anyhow::Result<Data> {
         parameter(Kind::Text, name, default.into(), (None, None), help)
     }
 
-    /// One of several texts.
+    /// Declares a parameter whose value is one of several strings.
     fn choice(
         name: &str,
         default: &str,
@@ -65,7 +65,7 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
         checked(parameter)
     }
 
-    /// A span of time.
+    /// Declares a duration parameter.
     fn span(
         name: &str,
         default: &str,
@@ -77,7 +77,7 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
         parameter(Kind::Span, name, default.into(), (seconds(min)?, seconds(max)?), help)
     }
 
-    /// A number for each peer, computed from `peerid`.
+    /// Declares a per-peer number, computed from `peerid`.
     fn expression(
         name: &str,
         default: &str,
@@ -92,7 +92,7 @@ pub(super) fn parameters(builder: &mut GlobalsBuilder) {
 /// The functions that describe network, disk and topology.
 #[starlark_module]
 pub(super) fn world(builder: &mut GlobalsBuilder) {
-    /// How long messages travel; exactly one of the arguments.
+    /// The latency model. Takes exactly one of `constant`, `uniform`, `lognormal`, `matrix` and `regions`.
     fn latency<'v>(
         #[starlark(require = named)] constant: Option<&str>,
         #[starlark(require = named)] uniform: Option<(&str, &str)>,
@@ -136,30 +136,30 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
         Ok(network(Parts { duplication: Some(probability("duplicate", p.0)?), ..Parts::default() }))
     }
 
-    /// Messages are held back by up to `by` with this probability.
+    /// Messages are delayed by up to `by` with this probability.
     fn reorder(p: UnpackFloat, by: &str) -> anyhow::Result<Data> {
         let reordering = Some((probability("reorder", p.0)?, time(by)?));
         Ok(network(Parts { reordering, ..Parts::default() }))
     }
 
-    /// Messages take this much longer.
+    /// Adds a fixed delay to every message.
     fn delay(by: &str) -> anyhow::Result<Data> {
         Ok(network(Parts { delay: Some(time(by)?), ..Parts::default() }))
     }
 
-    /// A link carries this much in a second.
+    /// The bandwidth of each link.
     fn bandwidth(rate: &str) -> anyhow::Result<Data> {
         let bandwidth = Some(self::rate(rate).map_err(anyhow::Error::msg)?);
         Ok(network(Parts { bandwidth, ..Parts::default() }))
     }
 
-    /// A peer sends this much in a second over all its links together.
+    /// Each peer's upload bandwidth, shared by all its links.
     fn upload(rate: &str) -> anyhow::Result<Data> {
         let upload = Some(self::rate(rate).map_err(anyhow::Error::msg)?);
         Ok(network(Parts { upload, ..Parts::default() }))
     }
 
-    /// How long a disk takes and what a crash does to it.
+    /// The disk model: its latency, and the probability that unsynced writes survive a crash.
     fn disk(
         latency: &str,
         #[starlark(default = UnpackFloat(0.5))] keeps_unsynced: UnpackFloat,
@@ -168,7 +168,7 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Disk(Disk { latency: time(latency)?, keeps_unsynced })))
     }
 
-    /// Everybody knows everybody.
+    /// A complete graph.
     fn full() -> anyhow::Result<Data> {
         Ok(Data(Datum::Topology(Topology::Full)))
     }
@@ -185,55 +185,54 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Topology(Topology::Random { degree })))
     }
 
-    /// Everybody knows the next `reach` on either side.
+    /// A ring in which each peer has `reach` neighbors on either side.
     fn ring(#[starlark(default = 1)] reach: u32) -> anyhow::Result<Data> {
         anyhow::ensure!((1..=500).contains(&reach), "reach {reach} is not between 1 and 500");
         Ok(Data(Datum::Topology(Topology::Ring { reach })))
     }
 
-    /// A rectangle; neighbors left, right, above and below.
+    /// A rectangular grid in which each peer's neighbors are left, right, above and below.
     fn grid() -> anyhow::Result<Data> {
         Ok(Data(Datum::Topology(Topology::Grid)))
     }
 }
 
-/// The functions that choose peers.
+/// The functions that select peers.
 #[starlark_module]
 pub(super) fn peers(builder: &mut GlobalsBuilder) {
-    /// All of them.
     fn all_peers() -> anyhow::Result<Data> {
         Ok(Data(Datum::Peers(Peers::All)))
     }
 
-    /// Those with these numbers, from 1.
+    /// The peers with these 1-based numbers.
     fn peers(#[starlark(args)] numbers: UnpackTuple<u32>) -> anyhow::Result<Data> {
         anyhow::ensure!(numbers.items.iter().all(|&number| number > 0), "peers are numbered from 1");
         Ok(Data(Datum::Peers(Peers::Numbers(numbers.items))))
     }
 
-    /// Those from one fraction of all to another.
+    /// The peers between two fractions of the peer list.
     fn share(start: UnpackFloat, end: UnpackFloat) -> anyhow::Result<Data> {
         let (from, to) = (probability("share", start.0)?, probability("share", end.0)?);
         anyhow::ensure!(from <= to, "the share's start {from} is after its end {to}");
         Ok(Data(Datum::Peers(Peers::Share { from, to })))
     }
 
-    /// The first half and the second, as groups of a partition.
+    /// The first and second half of the peers, as the groups of a partition.
     fn halves() -> anyhow::Result<Data> {
         let half = |from, to| Peers::Share { from, to };
         Ok(Data(Datum::Groups(vec![half(0.0, 0.5), half(0.5, 1.0)])))
     }
 
-    /// This many, drawn by the seed; the same draw names the same peers.
+    /// Selects `count` peers using the run's seed; the same `draw` selects the same peers.
     fn random_peers(count: u32, #[starlark(default = 0)] draw: u32) -> anyhow::Result<Data> {
         Ok(Data(Datum::Peers(Peers::Random { count, draw })))
     }
 }
 
-/// The functions that make faults.
+/// The functions that describe faults.
 #[starlark_module]
 pub(super) fn faults(builder: &mut GlobalsBuilder) {
-    /// A fault and when it happens.
+    /// Schedules a fault at a time.
     fn at<'v>(time: &str, fault: Value<'v>) -> anyhow::Result<Data> {
         let Some(Data(Datum::Fault(fault))) = Data::from_value(fault) else {
             anyhow::bail!("at() takes a fault such as crash(1) or heal(), not {}", read::what(fault));
@@ -261,18 +260,18 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Heal)
     }
 
-    /// Conditions on the links from `senders` to `receivers`; without conditions, those end.
+    /// Sets the conditions of the links from `senders` to `receivers`, or clears them if none are given.
     fn link<'v>(senders: Value<'v>, receivers: Value<'v>, conditions: Option<Value<'v>>) -> anyhow::Result<Data> {
         let conditions = conditions.filter(|value| !value.is_none()).map(read::conditions).transpose()?;
         fault(Fault::Link { from: read::peers(senders)?, to: read::peers(receivers)?, conditions })
     }
 
-    /// Conditions on all links without their own.
+    /// Sets the conditions of all links that have none of their own.
     fn conditions<'v>(network: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Conditions(read::conditions(network)?))
     }
 
-    /// The peers stop at once.
+    /// The peers stop abruptly.
     fn crash<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Crash { peers: read::peers(peers)? })
     }
@@ -302,12 +301,12 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::LoseTail { commits } })
     }
 
-    /// The peers crash, and one record on each disk is cut short.
+    /// The peers crash, and one record on each disk is truncated.
     fn corrupt_record<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Corrupt })
     }
 
-    /// From now on a write stops the peer.
+    /// Fills the peers' disks, so that a write stops the peer.
     fn fill_disk<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Fill })
     }
@@ -317,22 +316,22 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Free })
     }
 
-    /// The peers freeze.
+    /// Freezes the peers.
     fn pause<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Pause { peers: read::peers(peers)? })
     }
 
-    /// Frozen peers go on.
+    /// Resumes paused peers.
     fn resume<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Resume { peers: read::peers(peers)? })
     }
 
-    /// The peers take `by` for each message and timer.
+    /// The peers take `by` to handle each message and timer.
     fn slow<'v>(peers: Value<'v>, by: &str) -> anyhow::Result<Data> {
         fault(Fault::Slow { peers: read::peers(peers)?, by: time(by)? })
     }
 
-    /// The peers' clocks jump by `offset`, which may begin with a minus, and drift.
+    /// The peers' clocks jump by `offset`, which may be negative, and then drift by `drift_ppm`.
     fn clock<'v>(
         peers: Value<'v>,
         #[starlark(default = "0")] offset: &str,
@@ -344,18 +343,18 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Clock { peers: read::peers(peers)?, offset_ns, drift_ppm })
     }
 
-    /// The peers boot only now.
+    /// The peers boot at this time instead of at the start of the run.
     fn join<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
         fault(Fault::Join { peers: read::peers(peers)? })
     }
 
-    /// The peers are asked something, in the words that their protocol knows.
+    /// Sends the peers a protocol-specific request.
     fn request<'v>(peers: Value<'v>, text: &str) -> anyhow::Result<Data> {
         anyhow::ensure!(!text.trim().is_empty(), "the request is empty");
         fault(Fault::Request { peers: read::peers(peers)?, text: text.into() })
     }
 
-    /// Parameters have other values from now on.
+    /// Changes parameter values during the run.
     fn set<'v>(#[starlark(kwargs)] values: SmallMap<String, Value<'v>>) -> anyhow::Result<Data> {
         anyhow::ensure!(!values.is_empty(), "set() needs a parameter, as in set(messages = 5)");
         let values = values.into_iter().map(|(name, value)| {
@@ -365,7 +364,7 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         fault(Fault::Set { parameters: Parameters(values.collect::<anyhow::Result<_>>()?) })
     }
 
-    /// Peers come and go, each session and absence of random length with these means.
+    /// Peers leave and rejoin, with exponentially distributed uptimes and downtimes of these means.
     fn churn<'v>(
         #[starlark(require = named)] up: &str,
         #[starlark(require = named)] down: &str,
@@ -379,7 +378,7 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Churn(Churn::Exponential { mean_up, mean_down, peers, disk: fate(disk)?, until })))
     }
 
-    /// Exactly these absences: (peer, from, to).
+    /// Churn with an explicit list of absences: (peer, from, to).
     fn absences(
         absences: UnpackListOrTuple<(u32, String, String)>,
         #[starlark(require = named, default = "kept")] disk: &str,
@@ -393,12 +392,12 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Churn(Churn::Schedule { absences, disk: fate(disk)? })))
     }
 
-    /// Every property that the protocol has.
+    /// Selects every property of the protocol.
     fn all_properties() -> anyhow::Result<Vec<String>> {
         Ok(vec![crate::ALL_PROPERTIES.into()])
     }
 
-    /// The run ends when every target is met and every peer done.
+    /// The run ends when every target is met and every peer is done, or after `within`.
     fn targets_met(#[starlark(default = "60s")] within: &str) -> anyhow::Result<Data> {
         Ok(Data(Datum::Stop(Stop::TargetsMet(limit(within)?))))
     }
@@ -424,7 +423,7 @@ fn declared(kind: Kind, name: &str, default: Json, help: &str) -> Parameter {
     Parameter { name, kind, default, help, min: None, max: None, choices: Vec::new(), variables: Vec::new() }
 }
 
-/// A parameter whose name can stand on a command line and whose default is allowed.
+/// Checks that the parameter's name is valid on a command line, and that its default is an allowed value.
 fn checked(parameter: Parameter) -> anyhow::Result<Data> {
     let name = &parameter.name;
     let plain = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');

@@ -9,17 +9,17 @@ use super::rewrite::rewrite;
 use super::scan::scan;
 use crate::Problem;
 
-/// The largest experiment file, in bytes.
+/// Maximum size of an experiment file, in bytes.
 pub(super) const BYTES_MAX: usize = 64 << 10;
 
-/// How many tokens may stand in front of one another without a comma or the end of a line between them,
-/// over all brackets that are open: more than any experiment needs, and less than overflows a stack.
+/// Maximum number of tokens since the last comma or line end, summed over all open brackets. This is more than any
+/// experiment needs, and too few to overflow the stack.
 const PILE_MAX: usize = 600;
 
-/// How many `elif` a file may have: each stands in the one before.
+/// Maximum number of `elif` branches per file; the parser nests each one inside the previous.
 const ELIF_MAX: usize = 100;
 
-/// Methods that make much of little.
+/// Methods whose result can be much larger than their input.
 pub(super) const GROWING: [&str; 6] = ["join", "replace", "format", "extend", "rjust", "ljust"];
 
 /// Returns the text to parse. Refuses files that are too long or too deep, or that could take much memory at once.
@@ -37,7 +37,7 @@ fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
     let mut piles = vec![0_usize];
     let (mut elifs, mut after_dot) = (0, false);
     for lexeme in Lexer::new(source, dialect, codemap.clone()) {
-        // What the lexer refuses, the parser reports better.
+        // Leave lexer errors to the parser, which reports them better.
         let Ok((start, token, _)) = lexeme else { return Ok(()) };
         let refused = match &token {
             Token::Identifier(name) if after_dot && GROWING.contains(&name.as_str()) => {
@@ -73,12 +73,12 @@ fn pile(token: &Token, piles: &mut Vec<usize>, elifs: &mut usize) -> Option<Stri
     if *elifs > ELIF_MAX {
         return Some(format!("there are more than {ELIF_MAX} elif branches"));
     }
-    // An opened bracket weighs more: it takes the parser through all levels of precedence.
+    // An open bracket costs more, because the parser recurses through every precedence level.
     let weight = piles.iter().sum::<usize>() + 5 * piles.len();
     (weight > PILE_MAX).then(|| "the code is nested too deeply".into())
 }
 
-/// Assignments with an operator would pass by the bounded operators.
+/// Whether the token is an augmented assignment, which would bypass the bounded operators.
 pub(super) fn is_assignment(token: &Token) -> bool {
     use Token::{
         AmpersandEqual, CaretEqual, GreaterGreaterEqual, LessLessEqual, MinusEqual, PercentEqual, PipeEqual, PlusEqual,

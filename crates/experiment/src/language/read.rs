@@ -11,19 +11,19 @@ use super::data::{Data, Datum, Parts, Stop};
 use crate::units::span;
 use crate::{Kind, Parameter};
 
-/// The most regions of a latency table.
+/// Maximum number of regions in a latency table.
 const REGIONS_MAX: usize = 100;
 
-/// The most parameters, and the most entries of lists of texts.
+/// Maximum number of parameters, and of entries in a list of strings.
 const ENTRIES_MAX: usize = 1_000;
 
-/// The most combinations of values in `explore`.
+/// Maximum number of value combinations in `explore`.
 const COMBINATIONS_MAX: usize = 64;
 
 /// Parameter names, each with several values.
 pub(crate) type Alternatives = Vec<(String, Vec<serde_json::Value>)>;
 
-/// A choice of peers: as a function gave it, a number, or a list of numbers.
+/// Reads a peer selection: the result of a selection function, a peer number, or a list of numbers.
 pub(super) fn peers(value: Value<'_>) -> anyhow::Result<Peers> {
     if let Some(Data(Datum::Peers(peers))) = Data::from_value(value) {
         return Ok(peers);
@@ -42,7 +42,7 @@ pub(super) fn peers(value: Value<'_>) -> anyhow::Result<Peers> {
     Ok(Peers::Numbers(numbers.iter().map(number).collect::<anyhow::Result<_>>()?))
 }
 
-/// The groups of a partition: choices of peers, or what `halves()` gives.
+/// Reads the groups of a partition: peer selections, or the result of `halves()`.
 pub(super) fn groups(values: &[Value<'_>]) -> anyhow::Result<Vec<Peers>> {
     let mut groups = Vec::new();
     for value in values {
@@ -55,7 +55,7 @@ pub(super) fn groups(values: &[Value<'_>]) -> anyhow::Result<Vec<Peers>> {
     Ok(groups)
 }
 
-/// What holds on a link: a network without a latency.
+/// Reads link conditions: network parts without a latency.
 pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     let Some(Data(Datum::Network(parts))) = Data::from_value(value) else {
         anyhow::bail!("expected conditions such as loss(0.3) + delay(\"50ms\"), not {}", what(value));
@@ -64,7 +64,7 @@ pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     Ok(parts.conditions())
 }
 
-/// Regions from one-way latencies between each two names: `{("eu", "us"): "40ms", ...}`.
+/// Reads regions from the one-way latency between each pair of names: `{("eu", "us"): "40ms", ...}`.
 pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> {
     anyhow::ensure!((0.0..=10.0).contains(&jitter), "jitter {jitter} is not between 0 and 10");
     let expected = || anyhow::anyhow!("regions must be a dict such as {{(\"eu\", \"us\"): \"40ms\", ...}}");
@@ -99,7 +99,6 @@ pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> 
     Ok(Regions { latency: latency.into_iter().flatten().collect(), names, jitter })
 }
 
-/// A network.
 pub(super) fn network(value: Value<'_>) -> anyhow::Result<Parts> {
     match Data::from_value(value) {
         Some(Data(Datum::Network(parts))) => Ok(parts),
@@ -107,7 +106,6 @@ pub(super) fn network(value: Value<'_>) -> anyhow::Result<Parts> {
     }
 }
 
-/// A topology.
 pub(super) fn topology(value: Value<'_>) -> anyhow::Result<Topology> {
     match Data::from_value(value) {
         Some(Data(Datum::Topology(topology))) => Ok(topology),
@@ -115,7 +113,6 @@ pub(super) fn topology(value: Value<'_>) -> anyhow::Result<Topology> {
     }
 }
 
-/// A disk.
 pub(super) fn disk(value: Value<'_>) -> anyhow::Result<Disk> {
     match Data::from_value(value) {
         Some(Data(Datum::Disk(disk))) => Ok(disk),
@@ -123,7 +120,6 @@ pub(super) fn disk(value: Value<'_>) -> anyhow::Result<Disk> {
     }
 }
 
-/// Churn.
 pub(super) fn churn(value: Value<'_>) -> anyhow::Result<Churn> {
     match Data::from_value(value) {
         Some(Data(Datum::Churn(churn))) => Ok(churn),
@@ -131,7 +127,7 @@ pub(super) fn churn(value: Value<'_>) -> anyhow::Result<Churn> {
     }
 }
 
-/// Faults: a list of them with their times.
+/// Reads a list of timed faults, omitting any nemesis of zero duration.
 pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
     let list = UnpackListOrTuple::<Value<'_>>::unpack_value(value).ok().flatten();
     let list = list.ok_or_else(|| anyhow::anyhow!("expected a list of faults, not {}", what(value)))?;
@@ -151,7 +147,7 @@ pub(super) fn seed(value: Option<Value<'_>>) -> anyhow::Result<Option<u64>> {
     seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed must be a non-negative integer, not {}", what(value)))
 }
 
-/// The values that `explore` gives to parameters: for each, those among which the seeds alternate.
+/// Reads `explore`: for each listed parameter, the values among which the seeds alternate.
 pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<Alternatives> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
     let serde_json::Value::Object(table) = value.to_json_value()? else {
@@ -188,7 +184,6 @@ pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
     strings("allow", value)?.iter().map(named).collect()
 }
 
-/// A rule for the end.
 pub(super) fn stop(value: Value<'_>) -> anyhow::Result<Stop> {
     match Data::from_value(value) {
         Some(Data(Datum::Stop(stop))) => Ok(stop),
@@ -196,7 +191,7 @@ pub(super) fn stop(value: Value<'_>) -> anyhow::Result<Stop> {
     }
 }
 
-/// What a person may choose; the number of peers is among it.
+/// Reads the parameter declarations, which must include `peers`.
 pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Parameter>> {
     let value = value.unwrap_or_else(Value::new_none);
     let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", what(value)))?;
@@ -214,7 +209,7 @@ pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Paramet
     Ok(parameters)
 }
 
-/// A list of texts; empty when there is none.
+/// Reads a list of strings; a missing value is an empty list.
 pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Vec<String>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
     let list = items(value).ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings, not {}", what(value)))?;
@@ -227,12 +222,11 @@ fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
     (list.items.len() <= ENTRIES_MAX).then_some(list.items)
 }
 
-/// Is it a function of the parameters?
 pub(super) fn is_function(value: Value<'_>) -> bool {
     value.get_type() == "function"
 }
 
-/// What a value is, for an error.
+/// Describes a value for an error message.
 pub(super) fn what(value: Value<'_>) -> String {
     match Data::from_value(value) {
         Some(data) => data.0.what().into(),
@@ -243,7 +237,7 @@ pub(super) fn what(value: Value<'_>) -> String {
     }
 }
 
-/// The value of a parameter as it stands in the file; its declaration says later what it means.
+/// Reads a parameter's raw value, which is later interpreted according to the parameter's declaration.
 pub(super) fn parameter_value(value: Value<'_>) -> anyhow::Result<rumormill_core::Value> {
     use rumormill_core::Value as Raw;
     Ok(match value.to_json_value()? {

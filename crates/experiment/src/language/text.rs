@@ -14,10 +14,10 @@ use starlark::values::{Heap, UnpackValue, Value};
 
 use super::bounded::LENGTH_MAX;
 
-/// The most lines that a file's `print` calls keep.
+/// Maximum number of lines kept from a file's `print` calls.
 const PRINTED_MAX: usize = 100;
 
-/// The longest text of a list or another container. It also bounds the recursion into nested ones.
+/// Maximum length of a container's string form. It also bounds the recursion into nested containers.
 const CONTAINER_MAX: usize = 2_000;
 
 thread_local! {
@@ -176,7 +176,7 @@ fn text(value: Value<'_>) -> anyhow::Result<String> {
     value.unpack_str().map_or_else(|| literal(value), |text| Ok(text.into()))
 }
 
-/// A list that contains the same list twice at each level has a text of exponential length.
+/// Returns a value's `repr`, with a length limit: nested lists that share items can have exponentially long text.
 fn literal(value: Value<'_>) -> anyhow::Result<String> {
     struct Limited(String);
     impl Write for Limited {

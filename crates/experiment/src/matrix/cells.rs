@@ -4,7 +4,7 @@ use rumormill_table::{Notation, NumberError, Table};
 
 use super::SITES_MAX;
 
-/// What people and tools write for a pair that was not measured. A negative number means the same.
+/// Common markers for a pair that was not measured. A negative number means the same.
 const GAPS: [&str; 13] = ["", "-", "–", "—", "?", "na", "n/a", "#n/a", "nan", "null", "none", "inf", "infinity"];
 
 /// The unit of a file's numbers.

@@ -1,4 +1,4 @@
-//! Tests of latency files as people save them.
+//! Tests of latency files in the formats that users commonly save.
 
 use proptest::prelude::*;
 
