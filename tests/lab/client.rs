@@ -16,17 +16,16 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
-/// Anything that takes longer is stuck.
+/// The timeout after which an operation is considered stuck.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A lab under test, with a folder for its runs.
+/// A lab under test, with a temporary directory for its runs.
 pub struct Lab {
     pub serving: Serving,
     pub folder: TempDir,
     pub token: String,
 }
 
-/// An answer.
 pub struct Answer {
     pub status: u16,
     pub head: String,
@@ -46,7 +45,7 @@ impl Answer {
     }
 }
 
-/// The options of a lab for tests: any free port, runs in this folder.
+/// Returns lab options that use a free port and keep all files in `folder`.
 pub fn options(folder: &TempDir) -> LabOptions {
     let gallery = Gallery::new().with_folder(folder.path().join("experiments"));
     let peer = PeerCommand { binary: "/bin/false".into(), args: Vec::new() };
@@ -79,11 +78,11 @@ impl Lab {
         self.serving.listen().to_string()
     }
 
-    /// Sends exactly this head (without its last empty line) and body.
+    /// Sends a raw request with this head (without the final empty line) and body.
     pub async fn raw(&self, head: &str, body: &str) -> Answer {
         let mut socket = TcpStream::connect(self.serving.listen()).await.unwrap();
         let request = format!("{head}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        // A server that refuses a body may close before it has read all of it.
+        // A server that rejects a body may close the connection before reading all of it.
         let _ = socket.write_all(request.as_bytes()).await;
         let mut bytes = Vec::new();
         tokio::time::timeout(PATIENCE, socket.read_to_end(&mut bytes)).await.unwrap().unwrap();
@@ -106,7 +105,7 @@ impl Lab {
         answer.json()
     }
 
-    /// Starts flood with these fields over a small order that is quick; returns the run's id.
+    /// Starts a small, fast flood run with these fields overridden, and returns its ID.
     pub async fn start(&self, more: Value) -> String {
         let answer = self.order(more).await;
         assert_eq!(answer.status, 201, "{}", answer.body);
@@ -120,7 +119,7 @@ impl Lab {
         self.ask("POST", "/api/runs", Some(order)).await
     }
 
-    /// The run, once it has ended.
+    /// Waits until the run has ended, and returns its description.
     pub async fn end(&self, run: &str) -> Value {
         let began = Instant::now();
         loop {
@@ -133,7 +132,7 @@ impl Lab {
         }
     }
 
-    /// Watches a run, as a page does.
+    /// Opens a run's WebSocket, as a page does.
     pub async fn watch(&self, run: &str, origin: Option<&str>) -> Result<Live, Error> {
         let address = format!("ws://{}/api/runs/{run}/live", self.host());
         let mut request = address.into_client_request().unwrap();
@@ -147,13 +146,13 @@ impl Lab {
     }
 }
 
-/// A page's socket.
+/// A page's WebSocket.
 pub struct Live {
     pub socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
 }
 
 impl Live {
-    /// The next word of the lab; `None` when it said goodbye.
+    /// Returns the next message from the lab, or `None` once the socket is closed.
     pub async fn word(&mut self) -> Option<Value> {
         let word = tokio::time::timeout(PATIENCE, self.socket.next()).await.expect("the lab says nothing");
         match word {
@@ -165,7 +164,7 @@ impl Live {
         }
     }
 
-    /// All words until the run has ended and every peer was told; the greeting first.
+    /// Returns all messages, starting with `hello`, until the run has ended and every peer has been reported.
     pub async fn until_end(&mut self, peers: usize) -> Vec<Value> {
         let mut words = Vec::new();
         let mut told = std::collections::BTreeSet::new();
@@ -182,7 +181,7 @@ impl Live {
     }
 }
 
-/// The last row told of each peer.
+/// Returns the last row received for each peer.
 pub fn peers(words: &[Value]) -> std::collections::BTreeMap<u64, Value> {
     let rows = words.iter().flat_map(|word| word["peers"].as_array().cloned().unwrap_or_default());
     rows.map(|row| (row[0].as_u64().unwrap(), row)).collect()

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::client::Lab;
 
-/// A run of the experiment, and all that is recorded of it.
+/// Runs the experiment, and returns the run's API path and recorded events.
 async fn recorded(lab: &Lab, experiment: &str, values: Value) -> (String, Vec<Event>) {
     let run = lab.start(json!({ "experiment": experiment, "values": values, "seed": 3 })).await;
     let ended = lab.end(&run).await;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::client::{Lab, PATIENCE, options};
 
-/// The job, once it is over.
+/// Waits until the job has ended, and returns its status.
 async fn over(lab: &Lab, address: &str) -> Value {
     let began = std::time::Instant::now();
     loop {
@@ -27,7 +27,7 @@ async fn start(lab: &Lab, kind: &str, order: Value) -> String {
     format!("/api/{kind}/{}", answer.json()["job"].as_str().unwrap())
 }
 
-/// The same seeds fail as in runs that are started one by one.
+/// Returns the seeds that fail when each is run individually.
 async fn truly_failing(lab: &Lab, experiment: &str, values: &Value, seeds: [u64; 2]) -> Vec<u64> {
     let mut failing = Vec::new();
     for seed in seeds[0]..=seeds[1] {
@@ -60,7 +60,7 @@ async fn a_planted_bug_is_found_made_small_recorded_and_kept() {
     assert!(shrink["messages"][1].as_u64() < shrink["messages"][0].as_u64(), "{shrink}");
     assert_eq!(found["seed"], json!(truth[0]), "the lowest");
     assert_eq!((&found["property"], &found["outcome"]), (&json!("everyone_has_all"), &json!("violated")), "{found}");
-    // It is in the gallery, and the recorded run is one of it that fails likewise.
+    // The counterexample is in the gallery, and its recorded run fails in the same way.
     let experiments = lab.get("/api/experiments").await;
     let kept = experiments["experiments"].as_array().unwrap().iter().find(|one| one["name"] == found["experiment"]);
     assert!(kept.is_some_and(|kept| kept["broken"].is_null()), "{found}");
@@ -171,7 +171,7 @@ async fn what_cannot_be_worked_on_is_said_at_once() {
     assert_eq!(answer.status, 422, "{}", answer.body);
 }
 
-/// A potato that peers pass on; a few times too often for the property that it never gets hot.
+/// A hot-potato protocol: peers forward a message, which violates a property on its twelfth hop.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Potato {
     passed: u32,
@@ -235,7 +235,7 @@ experiment(
 )
 "#;
 
-/// The events of a kind of a recorded run, once so many have been read.
+/// Waits until at least `least` events of this kind have loaded, and returns them.
 async fn read(lab: &Lab, run: &str, kind: &str, least: usize) -> Vec<Value> {
     let began = std::time::Instant::now();
     loop {
@@ -249,7 +249,7 @@ async fn read(lab: &Lab, run: &str, kind: &str, least: usize) -> Vec<Value> {
     }
 }
 
-/// A lab that knows the potato.
+/// Starts a lab with the hot-potato protocol and experiment.
 async fn potato_lab() -> Lab {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("experiments")).unwrap();
@@ -290,13 +290,13 @@ async fn the_shrunk_run_opens_at_the_event_that_shows_what_is_wrong() {
     assert_eq!((&found["property"], &found["seed"]), (&json!("hot"), &told["failing"][0]), "{found}");
     assert_eq!(found["seed"], json!(letters.find('v').unwrap() + 1));
     assert_eq!(told["shrink"]["peers"], json!([12, 2]), "two peers are enough to burn");
-    // It is recorded, and says the same.
+    // The recording reports the same violation.
     let run = found["run"].as_str().unwrap();
     let recorded = lab.get(&format!("/api/runs/{run}")).await;
     let violation = &recorded["violations"][0];
     assert_eq!((&violation["property"], &violation["event"]), (&json!("hot"), &found["event"]), "{recorded}");
     assert_eq!((&recorded["outcome"], &violation["at_s"]), (&json!("violated"), &found["at_s"]));
-    // The event is the twelfth time that the potato arrived, and the violation stands right behind it.
+    // The event is the twelfth delivery, and it is the cause of the violation event.
     let delivered = read(&lab, run, "delivered", 12).await;
     assert_eq!(delivered[11]["id"], found["event"], "{delivered:?}");
     let violated = read(&lab, run, "violated", 1).await;

@@ -63,7 +63,7 @@ async fn stopping_ends_runs_and_says_goodbye_to_pages() {
     assert_eq!(recorded[0].run.as_ref().unwrap().state, rumormill_trace::State::Ended);
 }
 
-/// A protocol whose second peer is broken.
+/// A protocol whose second peer panics at startup.
 #[derive(Clone, serde::Serialize)]
 struct Broken;
 

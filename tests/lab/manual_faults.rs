@@ -17,7 +17,7 @@ fn numbers(numbers: &[u32]) -> Value {
     json!({ "numbers": numbers })
 }
 
-/// One of each kind.
+/// Returns a fault of each kind.
 fn faults() -> Vec<Value> {
     let conditions = json!({ "loss": 0.25, "duplication": 0.1, "reordering": 0.1,
         "reordering_by": { "secs": 0, "nanos": 3_000_000 }, "delay": { "secs": 0, "nanos": 1_234_567 }, "bandwidth": null, "upload": null });
@@ -105,7 +105,7 @@ async fn peers_paused_by_hand_look_paused_now_and_in_the_past() {
         page.say(json!({ "type": "seek", "t": t })).await;
         page.until("the time", |told| told.is_past && (told.cursor["t"].as_f64().unwrap() - t).abs() < 2e-9).await;
         let paused: Vec<u64> = paused(&page.told);
-        // Between the two ends of the pause, it depends on when the first one was.
+        // Between the two resumes, whether peer 2 is still paused depends on when the first one happened.
         assert!(paused == expected || expected == [9] && paused.starts_with(&[1]), "at {t}: {paused:?}");
     }
 }

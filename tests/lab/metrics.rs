@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::client::Lab;
 
-/// Values times width, summed up.
+/// Returns a counter's total: the sum of its rates times the column width.
 fn counted(metrics: &Value, id: &str) -> u64 {
     let series = metrics["series"].as_array().unwrap().iter().find(|series| series["id"] == id);
     let values = series.unwrap_or_else(|| panic!("no series {id}"))["values"].as_array().unwrap();
@@ -97,7 +97,7 @@ async fn runs_of_one_seed_agree_and_of_two_differ_where_the_first_draw_differs()
     }
 }
 
-/// A line of Prometheus' text format: name, labels, value. `None` when it is none.
+/// Parses a sample in Prometheus' text format into its name, labels and value.
 fn sample(line: &str) -> Option<(String, BTreeMap<String, String>, f64)> {
     let is_name = |name: &str| {
         let mut bytes = name.bytes();

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use rumormill_core::trace::{Event, Kind};
 use serde_json::{Value, json};
 
-/// A peer: status, done, targets (name, value, goal) as they are told.
+/// A peer's status, done flag and targets (name, value, goal).
 pub type PeerNow = (u64, bool, Vec<(String, u64, u64)>);
 
-/// A link: sender, receiver, kind of message.
+/// A link's sender, receiver and message kind.
 pub type Link = (u64, u64, String);
 
-/// What a run looks like at a moment.
+/// The state of a run at one point in time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Model {
     pub peers: BTreeMap<u64, PeerNow>,
-    /// Messages, bytes, lost.
+    /// Messages, bytes and losses.
     pub links: BTreeMap<Link, [u64; 3]>,
     pub sent: u64,
     pub delivered: u64,
@@ -25,7 +25,7 @@ pub struct Model {
 }
 
 impl Model {
-    /// After these events, in a run of so many peers.
+    /// Returns the state of a run with `peers` peers after these events.
     pub fn of(peers: u64, events: &[Event]) -> Self {
         let mut model = Self { peers: (1..=peers).map(|peer| (peer, PeerNow::default())).collect(), ..Self::default() };
         events.iter().for_each(|event| model.take(event));
@@ -71,7 +71,7 @@ impl Model {
     }
 }
 
-/// What a page knows: it believes nothing but what it is told.
+/// A page's state, built only from the messages that it receives.
 #[derive(Debug, Default)]
 pub struct Told {
     pub model: Model,

@@ -15,7 +15,7 @@ use crate::client::Lab;
 
 const KEY: &str = "open sesame";
 
-/// Finds every network whose key is [`KEY`]; the place says how it goes on there.
+/// Accepts every network whose key is [`KEY`]; the address selects the mock's behavior.
 pub struct Played;
 
 struct Play(String);
@@ -41,7 +41,7 @@ impl Network for Play {
                 return Err("there is no way to nowhere".into());
             }
             ear.publish(&Chart::new("light", "on").state("on").state_in("on", "red").state_in("on", "green"));
-            // Its clock is an hour ahead; the last event comes before the first.
+            // The events arrive out of order, and the later one has a clock that is an hour ahead.
             for (count, state) in [(2, "green"), (1, "red")] {
                 let time = Instant::ZERO + Duration::from_secs(3_600 * u64::from(count == 2));
                 let mut event = Event::new(EventId::new(1, count), time, PeerId(1), Kind::Entered);
@@ -71,7 +71,7 @@ async fn a_network_is_a_run_that_a_person_stops() {
         assert!(begun.elapsed() < crate::client::PATIENCE, "{}", chart().await.body);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    // Who is in a state is in the one around it, as it was published.
+    // A peer in a state is also in its parent state, according to the published chart.
     let states = json!([["light", "on"], ["light", "red"], ["light", "green"]]);
     assert_eq!(chart().await.json()["peers"]["1"], states, "{}", chart().await.body);
     let told = lab.get(&format!("/api/runs/{run}")).await;

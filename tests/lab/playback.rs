@@ -13,7 +13,7 @@ use crate::model::{Model, Told};
 
 const PEERS: u64 = 20;
 
-/// A run with losses and crashes, recorded, and all its events.
+/// Records a run with losses and crashes, and returns its ID and events.
 async fn recorded(lab: &Lab) -> (String, Vec<Event>) {
     let values = json!({ "peers": PEERS, "messages": "5" });
     let run = lab.start(json!({ "experiment": "flood-faults", "values": values })).await;
@@ -25,7 +25,7 @@ fn events(folder: &str) -> Vec<Event> {
     Run::at(Path::new(folder)).unwrap().events().map(Result::unwrap).collect()
 }
 
-/// A page, and what it has been told.
+/// A page's connection and its received state.
 pub struct Page {
     live: Live,
     pub told: Told,
@@ -40,7 +40,7 @@ impl Page {
         self.live.socket.send(Message::text(wish.to_string())).await.unwrap();
     }
 
-    /// Hears words until this holds.
+    /// Applies incoming messages until the state satisfies `holds`.
     pub async fn until(&mut self, what: &str, holds: impl Fn(&Told) -> bool) {
         for _ in 0..2_000 {
             let word = self.live.word().await.unwrap_or_else(|| panic!("the lab went before {what}"));
@@ -71,7 +71,7 @@ impl Page {
     }
 }
 
-/// Numbers that look random, the same each time.
+/// Returns a fixed pseudo-random sequence.
 fn draws(count: usize, below: u64) -> impl Iterator<Item = u64> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     (0..count).map(move |_| {
@@ -225,7 +225,7 @@ async fn the_course_of_a_run_counts_what_the_trace_says() {
         assert_eq!(lab.ask("GET", &format!("/api/runs/{run}/timeline?{wrong}"), None).await.status, 400, "{wrong}");
     }
 
-    // The same once it is a recording.
+    // A new lab computes the same timeline from the recording.
     let name = lab.end(&run).await["name"].as_str().unwrap().to_owned();
     let Lab { serving, folder, .. } = lab;
     assert!(serving.stop().await);

@@ -18,7 +18,7 @@ async fn a_page_sees_a_peer_as_it_was() {
     assert_eq!((&seen["peer"], &seen["t"], &seen["state"]["name"]), (&json!(3), &json!(1.5), &json!("Flood")));
     assert!(seen["timers"].as_array().unwrap().iter().all(|timer| timer["at"].as_f64().unwrap() > 1.5), "{seen}");
     assert!(seen["disk"]["bytes"].as_u64().unwrap() > 0, "{seen}");
-    // The same event in three ways: from the log, as the state's moment, as a message.
+    // The log, the state route and the message route must agree on an event.
     let log = lab.get(&format!("/api/runs/{run}/log?kind=delivered&peer=3&limit=1")).await;
     let event = &log["events"][0];
     let id = event["id"].as_str().unwrap();

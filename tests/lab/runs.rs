@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::client::{Lab, Live, options, peers};
 
-/// A run that would take hours.
+/// Returns the settings of a run that would take hours.
 fn endless() -> Value {
     json!({ "speed": "0.00001" })
 }

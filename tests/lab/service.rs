@@ -6,14 +6,14 @@ use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-/// A service that gives the same answer to everything, and remembers what it was asked.
+/// A mock service that gives the same response to every request, and records the requests.
 pub struct Service {
     pub address: String,
     asked: Arc<Mutex<Vec<String>>>,
 }
 
 impl Service {
-    /// One that answers with these bytes.
+    /// Starts a service with this raw response.
     pub async fn answering(answer: String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
@@ -40,18 +40,18 @@ impl Service {
         Self { address, asked }
     }
 
-    /// One that answers with this document.
+    /// Starts a service that responds with this JSON body.
     pub async fn saying(body: &Value) -> Self {
         Self::answering(http("200 OK", &body.to_string())).await
     }
 
-    /// The requests that came.
+    /// Returns the requests received so far.
     pub fn asked(&self) -> Vec<String> {
         self.asked.lock().unwrap().clone()
     }
 }
 
-/// An answer over HTTP.
+/// Formats an HTTP response.
 pub fn http(status: &str, body: &str) -> String {
     let length = body.len();
     format!("HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")

@@ -34,7 +34,7 @@ async fn the_list_has_those_that_are_up_and_those_that_were_named() {
     let name = async |address: &str| {
         lab.ask("POST", "/api/services", Some(json!({ "kind": "tracker", "address": address }))).await
     };
-    // Its second front end is no store of its own.
+    // The announced store's second front end is not listed separately.
     for address in ["http://127.0.0.1:40003", "http://localhost:40004/", "127.0.0.1:40004"] {
         assert_eq!(name(address).await.status, 201, "{address}");
     }
