@@ -1,5 +1,5 @@
-// Breaking runs by hand in a real browser against a real lab: simulated and real peers, links, branches,
-// and the experiment that repeats it all. Compared with run.json and the recordings.
+// Manual fault injection into simulated and real peers and links, branching, and saving a run as an
+// experiment. The results are compared with run.json and the recordings.
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
@@ -15,12 +15,11 @@ const completed = (lab) => async () =>
 const status = (lab) => lab.attribute("inspector", "status");
 const seconds = ({ secs, nanos }) => secs + nanos / 1e9;
 
-/** What the lab wrote of a run. */
 function runJson(run) {
   return JSON.parse(readFileSync(join(runs, basename(run.folder), "run.json"), "utf8"));
 }
 
-/** A loop around the left half of the picture, and a partition between it and the rest. */
+/** Selects the left half of the graph with the lasso, and partitions it from the rest. */
 async function lasso(lab) {
   const { page } = lab;
   const box = await boxOf(page.locator(id("graph-canvas")));
@@ -48,7 +47,7 @@ async function lasso(lab) {
   await press(page, "Escape");
 }
 
-/** Every fault that a button makes, on a simulation under way. */
+/** Injects every fault that has a button into a live simulation. */
 async function simulated(lab) {
   const { page } = lab;
   await startHeld(lab, 8);
@@ -111,7 +110,7 @@ async function simulated(lab) {
   await lab.picture("break-plan");
 }
 
-/** The plan in run.json is what was done, in order, and the trace has it at those times. */
+/** The plan in run.json lists the injected faults in order, and the trace has them at those times. */
 async function planned(lab) {
   const run = await openRun(lab.page);
   const { plan } = runJson(run);
@@ -131,7 +130,7 @@ async function planned(lab) {
   return run;
 }
 
-/** Saved as an experiment and run again with the same seed, it gives the same digest. */
+/** The saved experiment, run with the same seed, reproduces the digest. */
 async function saved(lab, run) {
   const { page } = lab;
   const name = `by-hand-${process.pid}`;
@@ -162,7 +161,7 @@ async function saved(lab, run) {
   }
 }
 
-/** Branches of an ended run: the same when nothing changes, another when something does. */
+/** A branch of an ended run equals its parent unless something is changed. */
 async function branches(lab) {
   const { page } = lab;
   await lab.choose("flood");
@@ -220,7 +219,7 @@ async function branches(lab) {
   await holds("it can be compared with its parent", async () => /#\/compare\?runs=/.test(link));
 }
 
-/** A real process dies by a button. */
+/** Kills and restarts a real process from the page. */
 async function processes(lab) {
   const { page } = lab;
   await startEndless(lab, "processes");

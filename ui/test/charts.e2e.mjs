@@ -1,5 +1,5 @@
-// A network of real statecharts in a real browser against a real lab: three programs keep two rooms warm, and the lab, which
-// joins them by what the first one says, shows each chart with its state, and who said what to whom.
+// Joining an external network of statecharts: the thermostat example with its two rooms. The lab
+// must show each chart's current state and the messages between the charts.
 
 import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
@@ -10,7 +10,7 @@ import { bin, deadServer } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
-/** The thermostat and its sensors: what it prints first says how to join them, then it prints its states. */
+/** The thermostat example. It prints its key and address, then each state that it enters. */
 class House {
   states = [];
 
@@ -44,7 +44,7 @@ async function joins(lab, { place, key }) {
   await lab.click("join-start");
 }
 
-/** What cannot be joined is said beside the form, and nothing begins. */
+/** The form reports an invalid address or key. */
 async function refuses(lab, house) {
   await joins(lab, { place: "nowhere", key: house.key });
   await holds("what is no address is said", () => lab.is("join-error", /amqp:\/\/.*KEY@HOST:PORT/));
@@ -58,7 +58,7 @@ async function refuses(lab, house) {
   await lab.page.keyboard.press("Escape");
 }
 
-/** Every chart is there, whole, with its state lit: that which the program itself tells. */
+/** Each chart is drawn completely, and highlights the state that the program reports. */
 async function lights(lab, house) {
   await joins(lab, house);
   await holds("both charts are drawn, with states in states", async () => {
@@ -78,7 +78,7 @@ async function lights(lab, house) {
   await lab.picture("charts-states");
 }
 
-/** Messages are links of the graph and arrows of the diagram, and lines are in the log. */
+/** Messages appear in the graph and the space-time diagram, and trace lines in the log. */
 async function tells(lab, house) {
   const { page } = lab;
   await lab.click("view-graph");
@@ -118,7 +118,7 @@ async function tells(lab, house) {
   });
 }
 
-/** Charts that end are seen to be gone; the run goes on until somebody stops it, and can be looked at then. */
+/** The run outlives the charts until it is stopped, and its recording can then be played back. */
 async function ends(lab, house) {
   await house.stop();
   const { page } = lab;
@@ -140,7 +140,7 @@ async function ends(lab, house) {
   });
 }
 
-/** A key that is another one, and a broker that is away: one sentence each, and the broker's page is linked. */
+/** A wrong key and an unreachable broker are each reported, the latter with a link to its page. */
 async function warns(lab, house) {
   const other = house.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
   await joins(lab, { place: house.place, key: other });

@@ -1,11 +1,10 @@
-// Comparing runs in a real browser: the first event that differs, totals and one timeline, against the
-// runs' own events.
+// Comparing runs: the first divergence, the totals and the shared timeline, checked against the traces.
 
 import { finish, holds, id } from "./steps.mjs";
 import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
-/** The place of the first event that differs, comparing what a person would see of it. */
+/** Returns the index of the first event whose visible fields differ. */
 function firstDifference(left, right) {
   const words = (e) =>
     JSON.stringify([e.ns, e.id, e.kind, e.other, e.name, e.value, e.bytes, e.text]);

@@ -1,5 +1,5 @@
-// Many seeds and sweeps in a real browser: the wall, the smallest case, and the points of a sweep, against
-// the command line.
+// Seed exploration and sweeps: the outcome grid, the shrunk failure and the points of a sweep,
+// checked against the command line.
 
 import { execFile } from "node:child_process";
 import { openRun, post } from "./runs.mjs";
@@ -7,7 +7,7 @@ import { bin, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** What the command line prints as JSON, whatever its exit code. */
+/** Runs the command line and parses its JSON output, whatever its exit code. */
 const command = (args) =>
   new Promise((done) => {
     execFile(bin, args, { maxBuffer: 1 << 26 }, (_, text) => done(JSON.parse(text)));

@@ -1,5 +1,5 @@
-// The whole way in a real browser against a real lab: choose flood, type the expression, see the
-// total, start real processes, see who talks to whom, and the run end with all targets met.
+// The basic workflow: configure a flood, run it as real processes, watch its messages, and see it
+// complete with all targets met.
 
 import { full } from "./sandbox.mjs";
 import { finish, holds, id, skip } from "./steps.mjs";
@@ -7,7 +7,7 @@ import { visit } from "./visit.mjs";
 
 const EXPRESSION = "100 if peerid == 1 else 0";
 
-/** The form: a wrong expression is told where, a right one is summed before the run. */
+/** The form locates errors in an expression, and shows the total of a valid one. */
 async function form(lab) {
   await holds("flood is in the gallery", () => lab.seen("experiment-flood"));
   await holds(
@@ -27,7 +27,7 @@ async function form(lab) {
   await holds("Run is enabled again", () => lab.ready());
 }
 
-/** Ten real processes: links and labels move, all targets are met, the run ends. */
+/** Ten real processes: links and labels update until all targets are met. */
 async function processes(lab) {
   await lab.click("mode-processes");
   await lab.run();
@@ -56,7 +56,7 @@ async function processes(lab) {
   await lab.picture("processes-ended");
 }
 
-/** The other views, by their keys, and the selected peer in the address. */
+/** Keyboard shortcuts open the other views, and the URL keeps the selected peer. */
 async function views(lab) {
   await lab.page.keyboard.press("5");
   await holds("the target is met by all", async () => {
@@ -85,7 +85,7 @@ async function views(lab) {
   );
 }
 
-/** A simulation is stopped by hand; the run list opens the earlier run again. */
+/** Stops a simulation, then reopens the earlier run from the run list. */
 async function stopAndReturn(lab) {
   await lab.page.keyboard.press("1");
   await lab.fill("param-messages", "20");

@@ -1,5 +1,5 @@
-// The graph in a real browser, against what truly happened: where peers stand in each layout, which links
-// there are, finding, paths, lasso, groups, partitions, and cells for runs with many peers.
+// The graph view, checked against the trace: layouts, links, search, paths, lasso, groups,
+// partitions, and the cells that aggregate large runs.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -31,25 +31,25 @@ const WORLD = `experiment(
 )
 `;
 
-/** Links from the trace: "from-to" for each that carried a message. */
+/** Returns "from-to" for each link that carried a message in the trace. */
 function linksOf(events) {
   const sent = events.filter((e) => e.kind === "sent" && e.other !== null && e.other !== e.peer);
   return new Set(sent.map((e) => `${e.peer}-${e.other}`));
 }
 
-/** The graph's own view of things: where discs are. */
+/** A page of the lab, with access to the graph's layout. */
 class Graph extends Lab {
   open = async (run, query = "") => {
     await this.load(`#/run/${run}/graph${query}`);
     await this.page.waitForSelector(id("graph-canvas"));
   };
-  /** Where each unit stands: [unit, x, y] in the picture's own coordinates. */
+  /** Returns [unit, x, y] for each unit, in layout coordinates. */
   places = () =>
     this.page.evaluate(() => {
       const { units, places } = globalThis.rumormillGraph.placed;
       return [...units].map((unit, i) => [unit, places[2 * i], places[2 * i + 1]]);
     });
-  /** Where a peer is on the screen. */
+  /** Returns a peer's screen position. */
   spot = (peer) =>
     this.page.evaluate((of) => {
       const stage = globalThis.rumormillGraph;
@@ -58,7 +58,7 @@ class Graph extends Lab {
       return [x + box.left, y + box.top];
     }, peer);
   drawn = (key) => this.number("graph-canvas", key);
-  /** Waits until the layout stands. */
+  /** Waits until this layout has placed all units. */
   settled = (layout, units) =>
     holds(`${layout} is laid out`, async () => {
       const is = await this.attribute("graph-canvas", "layout");
@@ -70,7 +70,7 @@ const far = ([, x, y]) => Math.hypot(x, y);
 const apart = ([, ax, ay], [, bx, by]) => Math.hypot(ax - bx, ay - by);
 const mean = (list) => list.reduce((sum, n) => sum + n, 0) / list.length;
 
-/** Ring: all on one circle in the order of their numbers; links are those of the trace. */
+/** The ring layout puts the peers on a circle in numeric order, and draws the trace's links. */
 async function ring(graph, run, events) {
   await graph.open(run);
   await graph.settled("ring", 40);
@@ -93,7 +93,7 @@ async function ring(graph, run, events) {
   await graph.picture("graph-ring");
 }
 
-/** Places: peers of a region together, and regions the farther the slower the way between them. */
+/** The places layout clusters peers by region, at distances that follow the latencies. */
 async function places(graph, run) {
   await graph.open(run, "?layout=places");
   await graph.settled("places", 40);
@@ -128,7 +128,7 @@ function correlation(pairs) {
   return sum((x, y) => x * y) / Math.sqrt(sum((x) => x * x) * sum((_, y) => y * y));
 }
 
-/** First deliveries by the trace: peer to [from, seconds]. */
+/** Maps each peer to the [sender, seconds] of its first delivery in the trace. */
 function firstDeliveries(events) {
   const first = new Map();
   const delivered = events.filter((e) => e.kind === "delivered").sort((a, b) => a.ns - b.ns);
@@ -138,7 +138,7 @@ function firstDeliveries(events) {
   return { first, root };
 }
 
-/** Tree: farther from the middle with each message, and the last peer reached is told with its way. */
+/** The tree layout places peers by hop count, and shows the path to the last peer reached. */
 async function tree(graph, run, events) {
   await graph.open(run, "?layout=tree");
   await graph.settled("tree", 40);
@@ -167,7 +167,7 @@ async function tree(graph, run, events) {
   await graph.picture("graph-tree");
 }
 
-/** Force: connected peers end up closer than others. */
+/** The force layout places connected peers closer together than others. */
 async function force(graph, run, events) {
   await graph.open(run, "?layout=force");
   await graph.settled("force", 40);
@@ -186,7 +186,7 @@ async function force(graph, run, events) {
   await graph.picture("graph-force");
 }
 
-/** Groups by place: a disc each, links between them summed up, opened by a click. */
+/** Collapsing by region draws one node per region with aggregated links; a click expands it. */
 async function groups(graph, run, events) {
   await graph.open(run, "?layout=places&collapse=place");
   await graph.settled("places", 5);
@@ -221,7 +221,7 @@ async function groups(graph, run, events) {
   });
 }
 
-/** Find, select, path, lasso, link. */
+/** Searching for a peer, showing a path, and selecting with the lasso. */
 async function hands(graph, run, events) {
   await graph.open(run);
   await graph.settled("ring", 40);
@@ -243,7 +243,7 @@ async function hands(graph, run, events) {
   await lasso(graph);
 }
 
-/** The length of the shortest way over links that delivered something, from the trace. */
+/** Returns the length of the shortest path over the links that carried a message in the trace. */
 function hops(events, from, to) {
   const next = new Map();
   for (const { kind, peer, other } of events)
@@ -348,7 +348,7 @@ async function link(graph) {
   await graph.picture("graph-link");
 }
 
-/** A partition is seen while it is in force, and only then. */
+/** A partition is shown only while it is in effect. */
 async function sides(graph, run, events) {
   await graph.open(run);
   await holds("at the end the halves are told apart", async () => {
@@ -377,7 +377,7 @@ async function sides(graph, run, events) {
   await holds("nobody has moved meanwhile", async () => String(before) === String(after));
 }
 
-/** More peers than a picture has room for: cells, in true counts. */
+/** A very large run is drawn as cells of peers, with exact counts. */
 async function cells(graph) {
   const run = make("flood", "--peers", "30000", "--messages", "1 if peerid == 1 else 0");
   const truth = JSON.parse(await readFile(join(runs, run, "run.json"), "utf8"));

@@ -1,5 +1,5 @@
-// What hands can do beside breaking things, in a real browser: branch with other parameters, ask a peer
-// something; and what the page offers for a run that was not recorded. Against the run folder and the trace.
+// Interactions other than faults: branching with other parameters, sending a request to a peer, and
+// viewing an unrecorded run. The results are compared with run.json and the trace.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -15,7 +15,6 @@ const runJson = (run) =>
   JSON.parse(readFileSync(join(runs, basename(run.folder), "run.json"), "utf8"));
 const seconds = ({ secs, nanos }) => secs + nanos / 1e9;
 
-/** Starts a flood. */
 async function start(lab, { messages, speed, record = true }) {
   const { page } = lab;
   await lab.choose("flood");
@@ -27,7 +26,7 @@ async function start(lab, { messages, speed, record = true }) {
   await lab.run();
 }
 
-/** Every time from setting a creation timer to its firing, seconds, with when it was set. */
+/** Returns when each Create timer was set and how long it took to fire, in seconds. */
 function creations(events) {
   const known = byId(events);
   const timers = events.filter((e) => e.kind === "timer" && e.name === "Create");
@@ -36,7 +35,7 @@ function creations(events) {
     .filter(({ set, took }) => set !== undefined && took > 0);
 }
 
-/** A branch with another value of a parameter is its parent up to there, and has that value from there on. */
+/** A branch with a changed parameter equals its parent up to the branch point, then uses the new value. */
 async function parameters(lab) {
   const { page } = lab;
   await start(lab, { messages: 20, speed: "max" });
@@ -149,7 +148,7 @@ async function asks(lab) {
   );
 }
 
-/** A run that is not recorded has its present only, and says so. */
+/** An unrecorded run shows only its latest state, and explains why. */
 async function unrecorded(lab) {
   const { page } = lab;
   const before = readdirSync(runs).length;

@@ -5,10 +5,10 @@ import { flush, holds } from "./steps.mjs";
 import { eventsOf, make } from "./truth.mjs";
 
 const PEERS = 10_000;
-/** The lab's own limits for a frame. */
+/** The lab's limit on links per frame. */
 const ROWS_MAX = 2000;
 
-/** The words of the lab for a run, with every link of it. */
+/** Builds the lab's WebSocket messages for a run, including all of its links. */
 function wordsOf(events, run) {
   const links = new Map();
   for (const { kind, peer, other, bytes } of events) {
@@ -32,7 +32,7 @@ function wordsOf(events, run) {
   return { hello, frames, links: rows.length };
 }
 
-/** Time from an input's own stamp to the end of the first turn after the page has reacted to it. */
+/** Measures the time from each input event to the first animation frame after its handlers. */
 const WATCH = () => {
   globalThis.answers = [];
   globalThis.tasks = [];
@@ -44,7 +44,7 @@ const WATCH = () => {
       type,
       (event) => {
         const channel = new MessageChannel();
-        // After all listeners and what they asked to be drawn.
+        // The message arrives after all listeners have run and requested their redraws.
         channel.port1.onmessage = () =>
           requestAnimationFrame(() => {
             globalThis.answers.push([type, performance.now() - event.timeStamp]);
@@ -91,7 +91,7 @@ async function thousand(graph) {
   await graph.picture("graph-thousand");
 }
 
-/** Hovers, pans, zooms, clicks and changes views while ten thousand peers settle. */
+/** Hovers, pans, zooms, clicks and switches views while ten thousand peers are being laid out. */
 export async function large(graph) {
   await thousand(graph);
   const name = make(

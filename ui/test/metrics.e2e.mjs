@@ -1,11 +1,11 @@
-// Metrics in a real browser: what the plots, tables and files say against what the run's events say.
+// The metrics view: its plots, tables and downloads, checked against the trace.
 
 import { readFile } from "node:fs/promises";
 import { finish, holds, id } from "./steps.mjs";
 import { messages, simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
-/** The numbers of a plot's CSV file, column by column. */
+/** Clicks a download button and returns the file's bytes. */
 async function file(lab, button) {
   const [download] = await Promise.all([lab.page.waitForEvent("download"), lab.click(button)]);
   return readFile(await download.path());
@@ -17,7 +17,7 @@ function table(bytes) {
   return { names, rows: rows.map((row) => row.split(",").map(Number)) };
 }
 
-/** Rates over columns of time, summed back into counts. */
+/** Converts each series of rates back to a total count. */
 function totals({ names, rows }) {
   const dt = rows.length > 1 ? rows[1][0] - rows[0][0] : 1;
   return Object.fromEntries(

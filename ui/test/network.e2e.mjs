@@ -1,12 +1,12 @@
-// What the page says of the network, against what truly happened on it: how fresh links are after a jump, who
-// is on which side of a partition that the seed drew, which links are cut or worse, how long messages took.
+// The page's display of network conditions, checked against the trace: link age after a seek, the
+// sides of a random partition, cut and degraded links, and message latencies.
 
 import { cursorOf, cursorWhen } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { messages, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
-/** A partition from 1 s to 3 s, a cut and worse links from 3 s to 5 s. Peers compare what they have all the time. */
+/** A partition from 1 s to 3 s, then cut and degraded links until 5 s, with constant anti-entropy traffic. */
 const NETWORK_FAULTS = `experiment(
     title = "NetworkState",
     about = "Drawn sides, then a cut and links that lose and delay.",
@@ -29,7 +29,7 @@ const NETWORK_FAULTS = `experiment(
 )
 `;
 
-/** Two peers that talk now and then, so that links grow old. */
+/** Four peers that rarely communicate, so that their links age. */
 const QUIET = `experiment(
     title = "Quiet",
     about = "Four peers that compare now and then.",
@@ -53,7 +53,7 @@ async function open(lab, run, view, query) {
   await cursorWhen(lab.page, ({ t }) => wanted === null || Math.abs(t - Number(wanted)) < 1e-6);
 }
 
-/** What is seen at these places of the page: [red, green, blue] each. */
+/** Returns the [red, green, blue] of the pixels at these positions. */
 async function colorsAt(page, places) {
   const png = (await page.screenshot({ scale: "css" })).toString("base64");
   return page.evaluate(
@@ -70,7 +70,7 @@ async function colorsAt(page, places) {
   );
 }
 
-/** Where a peer's disc is on the page, and its radius. */
+/** Returns a peer's screen position and radius. */
 const spot = (page, peer) =>
   page.evaluate((of) => {
     const stage = globalThis.rumormillGraph;
@@ -82,7 +82,7 @@ const spot = (page, peer) =>
 
 const distance = (a, b) => Math.hypot(...a.map((channel, i) => channel - b[i]));
 
-/** When each link last had a message, up to a moment: "from-to" to seconds. */
+/** Maps each link ("from-to") to the time of its last message up to `t`. */
 function lastOf(trace, t) {
   const last = new Map();
   for (const event of trace)
@@ -91,7 +91,7 @@ function lastOf(trace, t) {
   return last;
 }
 
-/** How strongly a link is drawn near its sender: how far its darkest pixel there is from the paper. */
+/** Returns how strongly a link is drawn near its sender: its pixels' greatest contrast with the background. */
 async function strength(page, from, to) {
   const [a, b] = [await spot(page, from), await spot(page, to)];
   const paper = await page.evaluate(() => {
@@ -100,7 +100,7 @@ async function strength(page, from, to) {
   });
   const along = (share) => [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share];
   const [x, y] = along(0.3);
-  // The link bows to its right; the way back bows to the other side.
+  // A link curves to its right, and the reverse link to the other side.
   const reach = Math.hypot(b[0] - a[0], b[1] - a[1]);
   const right = [-(b[1] - a[1]) / reach, (b[0] - a[0]) / reach];
   const aside = Array.from({ length: 40 }, (_, i) => (i / 40) * 0.09 * reach);
@@ -111,10 +111,10 @@ async function strength(page, from, to) {
   return Math.max(...colors.map((color) => distance(color, paper)));
 }
 
-/** After a jump, a link is as faded as its last message is old. */
+/** After a seek, a link is faded according to the age of its last message. */
 async function fades(lab, run) {
   const { trace } = run;
-  // A moment at which one link is fresh and another one long quiet, both on the rim of the ring.
+  // Find a time at which one link between ring neighbors is fresh and another has long been idle.
   const rim = ["1-2", "2-3", "3-4", "4-1"];
   const moments = trace.filter((e) => e.kind === "sent" && e.t > 3).map((e) => e.t + 0.05);
   const found = moments
@@ -142,7 +142,7 @@ async function fades(lab, run) {
   }
 }
 
-/** The ground under each peer has its side's tint: messages reach those of the same tint, and no others. */
+/** Each peer's background has the tint of its partition side, and messages stay within one tint. */
 async function tints(lab, run) {
   const { page } = lab;
   await open(lab, run, "graph", "t=2.9");
@@ -188,7 +188,7 @@ async function tints(lab, run) {
   await lab.picture("network-sides");
 }
 
-/** Cut and worse links have their signs, and are counted in words. */
+/** The summary counts and describes cut and degraded links. */
 async function signs(lab, run) {
   const t = 4.9;
   await open(lab, run, "graph", `t=${t}`);
@@ -213,7 +213,7 @@ async function signs(lab, run) {
   });
 }
 
-/** The link's panel: what holds on it now, and how long its messages took up to now. */
+/** The link panel shows the link's current conditions and its latencies so far. */
 async function panel(lab, run) {
   const { page } = lab;
   const direction = (name, from, to) =>
@@ -272,7 +272,7 @@ async function panel(lab, run) {
   await lab.picture("network-link");
 }
 
-/** What an event led to is every event that names it as its cause, however much happened in between. */
+/** An event's effects are all events that name it as their cause, however much later they occur. */
 async function effects(lab, run) {
   const { trace } = run;
   const led = new Map();

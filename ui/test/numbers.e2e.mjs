@@ -9,7 +9,7 @@ import { visit } from "./visit.mjs";
 const count = (events, kind) => events.filter((e) => e.kind === kind).length;
 const digits = (text) => Number(text.replace(/\D/g, ""));
 
-/** A peer is done once it has said so and has met all its targets. */
+/** Counts the peers that have declared themselves done and met all their targets. */
 function done(events) {
   const [declared, unmet] = [new Set(), new Map()];
   for (const e of events) {

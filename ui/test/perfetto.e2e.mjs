@@ -1,4 +1,4 @@
-// What Perfetto's own trace processor makes of an export, against the run's recording.
+// Loads an export into Perfetto's trace processor and compares the result with the recording.
 
 import { execFileSync } from "node:child_process";
 import { ask, install, openTrace } from "./perfetto.mjs";
@@ -6,7 +6,7 @@ import { bin, runs } from "./sandbox.mjs";
 import { finish, holds, skip } from "./steps.mjs";
 import { record } from "./truth.mjs";
 
-/** Everything that an export can hold: lost and doubled messages, crashes, timers, notes of the network. */
+/** Covers everything that an export can hold: lost and duplicated messages, crashes, timers and network notes. */
 const STORY = `experiment(
     title = "For another viewer",
     about = "Messages are lost and doubled, and a peer crashes.",
@@ -21,7 +21,7 @@ const STORY = `experiment(
 )
 `;
 
-/** What the processor says at once, or never. */
+/** A check that is evaluated once, without waiting. */
 const says = (what, of) => holds(what, of, 0);
 
 await finish(async () => {

@@ -1,4 +1,4 @@
-// What protocols publish, from a fresh page and in few interactions, compared with the recording.
+// The views that protocols publish, reached in a few clicks from a fresh page and checked against the trace.
 
 import { cpSync } from "node:fs";
 import { join } from "node:path";

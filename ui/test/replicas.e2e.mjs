@@ -1,5 +1,5 @@
-// The replicas of a store in a real browser against a real lab: bars are compared with what the run's
-// recording tells, at its end and at moments of its past; and a rating is followed by hand.
+// The replicas view of a simulated store: its bars are compared with the recording at the end and at
+// earlier times, and a manual update is followed from replica to replica.
 
 import { addExperiment, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
@@ -32,7 +32,7 @@ async function open(lab, run, query = "") {
   }, `#/run/${run.id}/replicas${query}`);
 }
 
-/** What each peer had measured last at a moment, by name. */
+/** Returns each peer's latest measurements at time `t`, by name. */
 function measuredAt(trace, t) {
   const of = new Map();
   for (const event of trace) {
@@ -43,7 +43,7 @@ function measuredAt(trace, t) {
   return of;
 }
 
-/** The lines of all replicas, in the order of the page. */
+/** Returns the vector-clock entries of all replicas, in the page's order. */
 function linesOf(trace) {
   const names = trace.filter((e) => e.kind === "measured").map((e) => e.name);
   const slots = names.flatMap((name) =>
@@ -53,7 +53,7 @@ function linesOf(trace) {
   return [...new Set(slots)].sort((a, b) => order(a) - order(b) || (a < b ? -1 : 1));
 }
 
-/** The rows that the page should show, at a moment; lines that nobody has yet, or that have ended, are not shown. */
+/** Returns the expected rows at time `t`. Entries that are still empty or already retired are hidden. */
 function rowsAt(trace, t) {
   const now = measuredAt(trace, t);
   const all = [...now.values()];
@@ -85,7 +85,7 @@ async function agrees(lab, trace, t) {
   return truth.length > 0 && JSON.stringify(await shown(lab)) === JSON.stringify(truth);
 }
 
-/** The bars are those of the recording, at its end and before. */
+/** The bars match the recording, at its end and at earlier times. */
 async function draws(lab, run) {
   await open(lab, run);
   await holds("at the end, every bar is the recording's", () =>
@@ -104,7 +104,7 @@ async function draws(lab, run) {
   await lab.picture("replicas-past");
 }
 
-/** An update is at one server, and not yet at another; then it is. */
+/** An update appears at one replica first, and later at the others. */
 async function travels(lab, run) {
   const { trace } = run;
   const taken = trace.filter((e) => e.kind === "measured" && e.name === `${HELD}1`);
@@ -138,7 +138,7 @@ async function travels(lab, run) {
   });
 }
 
-/** A replica that is clicked is in the inspector; the keyboard does it, too. */
+/** A replica can be selected with the mouse or the keyboard. */
 async function selects(lab, run) {
   await open(lab, run);
   await lab.page
@@ -162,7 +162,7 @@ async function selects(lab, run) {
   await lab.picture("replicas-follow");
 }
 
-/** Replicas that crashed or are paused are marked, and keep what they told. */
+/** Crashed and paused replicas are marked, and keep their last reported values. */
 async function breaks(lab, run) {
   const at = async (t, peer, status) => {
     await open(lab, run, `?t=${t}`);
@@ -180,7 +180,7 @@ async function breaks(lab, run) {
   await at(12, 2, "up");
 }
 
-/** A rating goes from server to server, by hand, in a run that goes on. */
+/** In a live run, a manual update reaches the other replicas only after gossip. */
 async function asks(lab) {
   addExperiment("manual", MANUAL);
   const run = await startRun(lab, { experiment: "manual", values: {}, seed: 5, speed: "1" });
@@ -219,7 +219,7 @@ async function asks(lab) {
   await lab.picture("replicas-offline");
 }
 
-/** A run without a store has no such view, and its address says why. */
+/** A run without a store has no replicas tab, and the view's URL explains why. */
 async function says(lab, run) {
   await lab.page.evaluate((hash) => {
     location.hash = hash;

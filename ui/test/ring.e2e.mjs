@@ -1,5 +1,5 @@
-// Whom peers know and what they answer for, in a real browser against a real lab: every line and place is
-// held against the recording, at the end and in the past; and the hops of a lookup.
+// Overlay links, ring positions and the hops of a lookup, checked against the recording at the end
+// and at earlier times.
 
 import { finish, holds, id } from "./steps.mjs";
 import { byId, simulate } from "./truth.mjs";
@@ -8,7 +8,7 @@ import { visit } from "./visit.mjs";
 const PEERS = 24;
 const ENDS = ["started", "restarted", "crashed", "stopped"];
 
-/** Whom each peer knew at a moment, as what: "peer name" to the numbers of the others. */
+/** Maps "peer relation" to that peer's neighbors at time `t`. */
 function knownAt(trace, t) {
   const known = new Map();
   for (const event of trace) {
@@ -20,19 +20,19 @@ function knownAt(trace, t) {
   return new Map([...known].filter(([, text]) => text !== ""));
 }
 
-/** Where each peer stands in the picture's coordinates, by the trace. */
+/** Returns each peer's reported position, in layout coordinates. */
 function placesOf(trace) {
   const placed = trace.filter((event) => event.kind === "note" && event.name === "position");
   return new Map(placed.map((event) => [event.peer, event.text.split(" ").map((n) => 2 * n - 1)]));
 }
 
-/** Opens the graph of a run as a page of its own. */
+/** Loads a run's graph view afresh. */
 async function open(lab, run, query = "") {
   await lab.load(`#/run/${run.id}/graph${query}`);
   await lab.page.waitForSelector(id("graph-canvas"));
 }
 
-/** The legend's count of each relation, and one peer's own list, are those of the recording. */
+/** The legend's count of each relation, and one peer's successor list, match the recording. */
 async function tells(lab, run, t, when) {
   const known = knownAt(run.trace, t);
   for (const name of ["successor", "finger"]) {
@@ -50,7 +50,7 @@ async function tells(lab, run, t, when) {
   });
 }
 
-/** Peers stand on the circle where the trace has them, or straight outside of it. */
+/** Each peer is drawn at the angle that it reported, on the circle or radially outside it. */
 async function stands(lab, run) {
   const truth = placesOf(run.trace);
   await holds("a protocol's own picture is the one that is shown", async () => {
@@ -69,7 +69,7 @@ async function stands(lab, run) {
   });
 }
 
-/** Messages since the peer last did something of its own accord, from the event that a lookup ended with. */
+/** Counts the messages in the unbroken causal chain that leads to a lookup's final event. */
 function hopsTo(trace, event) {
   const events = byId(trace);
   let hops = 0;
@@ -103,7 +103,7 @@ async function bars(lab, run) {
   await lab.picture("ring-bars");
 }
 
-/** In a hash table, the selected peer says who holds copies of what it answers for. */
+/** In a DHT, the inspector lists the replicas of the selected peer's range. */
 async function copies(lab) {
   const run = await simulate(lab, "dht", { peers: PEERS, operations: 5 }, 5);
   const told = [...knownAt(run.trace, Number.POSITIVE_INFINITY)];
@@ -116,7 +116,7 @@ async function copies(lab) {
   await lab.picture("ring-copies");
 }
 
-/** A link of the overlay says why its owner has it, as that one said last. */
+/** An overlay link shows the reason that its owner last reported for it. */
 async function reasons(lab) {
   const run = await simulate(lab, "overlay", { peers: 12, crashes: 0, seconds: 20 }, 5);
   const notes = run.trace.filter(

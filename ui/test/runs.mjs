@@ -49,7 +49,7 @@ export async function release(lab, peer) {
   await setDetails(lab.page, { peer: null });
 }
 
-/** What the lab says of a run, asked by the page itself: it has the token. */
+/** Sends a GET request to the lab's API from the page, which has the token. */
 export function ask(page, path) {
   return page.evaluate(async (path) => {
     const answer = await fetch(`/api/${path}`, { headers: { Accept: "application/json" } });
@@ -70,18 +70,18 @@ export function post(page, path, body) {
   );
 }
 
-/** The id of the run in the address. */
+/** Returns the run ID in the page's URL. */
 export function runInAddress(page) {
   return decodeURIComponent(/#\/run\/([^/?]+)/.exec(page.url())?.[1] ?? "");
 }
 
-/** The run in the address, as the lab knows it. */
+/** Fetches the description of the run in the page's URL. */
 export async function openRun(page) {
   const { body } = await ask(page, `runs/${encodeURIComponent(runInAddress(page))}`);
   return body;
 }
 
-/** Its recording's events, in the order of the recording; a run that has ended is written a moment later. */
+/** Returns the open run's recorded events, waiting until the recording is complete. */
 export async function recordingOf(page) {
   const run = await openRun(page);
   const name = basename(run.folder);
@@ -90,7 +90,7 @@ export async function recordingOf(page) {
   return eventsOf(name);
 }
 
-/** The cursor as the page shows it. */
+/** Returns the cursor as the page shows it. */
 export async function cursorOf(page) {
   const data = await page
     .locator('[data-testid="cursor"]')
@@ -109,13 +109,13 @@ export function cursorWhen(page, condition) {
   });
 }
 
-/** The page writes a resting cursor to the address after 250 ms; this waits until it has. */
+/** The page writes an idle cursor to the URL after 250 ms; this waits until it has. */
 export const addressSettled = (page) => flush(page, 260);
 
-/** Events up to a moment: the lab's clock has nanoseconds. */
+/** Counts the events up to time `t`, at the lab's nanosecond resolution. */
 export const upTo = (events, t) => events.filter((e) => e.ns <= Math.round(t * 1e9)).length;
 
-/** Drags the cursor to a share of the timeline. */
+/** Drags the cursor to a fraction of the timeline. */
 export async function dragTo(page, share, from = 1) {
   const box = await boxOf(page.locator('[data-testid="timeline"] .course'));
   const y = box.y + box.height / 2;
@@ -140,13 +140,13 @@ export async function seekTo(page, share) {
   return cursorOf(page);
 }
 
-/** Presses a key where no control has the focus. */
+/** Presses a key while no control has the focus. */
 export async function press(page, key) {
   await page.evaluate(() => document.activeElement?.blur());
   await page.keyboard.press(key);
 }
 
-/** Changes the address's details behind the ?, as a shared address would. */
+/** Sets the query parameters in the URL's fragment, as a shared link would; `null` removes one. */
 export async function setDetails(page, details) {
   await page.evaluate((details) => {
     const [path, search] = location.hash.split("?");

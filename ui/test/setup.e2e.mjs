@@ -1,11 +1,11 @@
-// What to run, in a real browser against a real lab: the gallery's pictures, many seeds, a sweep, runs
-// chosen to be compared, and addresses to share.
+// Setting up runs: the gallery, starting explorations and sweeps, choosing runs to compare, and
+// copying a link.
 
 import { ask, openRun } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** Every sound experiment has its picture and its first sentence. */
+/** Every valid experiment has a sketch and a summary. */
 async function gallery(lab) {
   const { page } = lab;
   const { body } = await ask(page, "experiments");
@@ -26,7 +26,7 @@ async function gallery(lab) {
   await lab.picture("setup-gallery");
 }
 
-/** Two runs by hand, chosen and compared. */
+/** Starts two runs, selects them in the run list and compares them. */
 async function compare(lab) {
   const { page } = lab;
   const ids = [];
@@ -55,7 +55,7 @@ async function compare(lab) {
   await lab.click("tab-experiments");
 }
 
-/** Many seeds and a sweep, from the form to their pages. */
+/** Starts an exploration and a sweep from their forms, and opens their pages. */
 async function jobs(lab) {
   const { page } = lab;
   await lab.choose("flood");
@@ -101,7 +101,7 @@ async function jobs(lab) {
   await lab.click("tab-experiments");
 }
 
-/** The address of a view can be copied. */
+/** The URL of a view can be copied. */
 async function copy(lab) {
   const { page } = lab;
   await page.goBack();

@@ -1,5 +1,4 @@
-// The space-time diagram in a real browser against a real lab: what it draws, lights, finds and lists is
-// compared with what truly happened, as the run's recording tells.
+// The space-time diagram: its marks, highlights, searches and lists, checked against the recording.
 
 import { addressSettled } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
@@ -7,13 +6,13 @@ import { finish, flush, holds, id } from "./steps.mjs";
 import { byId, cone, countOf, followed, idOf, messages, path, peerOf, simulate } from "./truth.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
-/** How the diagram lies in its box, pixels: names to the left, times and faults above. */
+/** The diagram's margins in pixels; peer names are on the left, and times and faults at the top. */
 const [GUTTER, MARGIN, TOP, BOTTOM] = [64, 14, 38, 8];
 const [ROW_MIN, ROW_MAX] = [10, 56];
-/** The page draws no more events than this one by one. */
+/** Maximum number of events that the page draws individually. */
 const EVENTS_MAX = 4000;
 
-/** A run's diagram, and what the page says of it. */
+/** Drives and inspects a run's diagram. */
 class Diagram {
   constructor(lab, run) {
     this.lab = lab;
@@ -29,7 +28,7 @@ class Diagram {
     await this.settled();
   }
 
-  /** Waits until the lab has answered and the picture stands. */
+  /** Waits until all requests have completed and the diagram is stable. */
   async settled() {
     const { page } = this.lab;
     const idle = `${id("spacetime-stage")}[aria-busy="false"] [data-rows]:not([data-rows=""])`;
@@ -45,7 +44,7 @@ class Diagram {
   words = () => this.lab.text("spacetime-words");
   rows = async () => (await this.data("rows")).split(",").map(Number);
 
-  /** Where an event is to be found on the screen, from the span and the rows that the page names. */
+  /** Computes an event's screen position from the time range and rows that the page reports. */
   async place(event) {
     const box = await this.lab.page.locator(id("spacetime")).boundingBox();
     const [from, to] = [await this.number("from"), await this.number("to")];
@@ -66,13 +65,13 @@ class Diagram {
   selected = async () => /event=(\d+)/.exec(this.lab.page.url())?.[1] ?? null;
 }
 
-/** An event that nothing else lies close to, so that a click can only mean it. */
+/** Finds an event with no close neighbor, so that a click on it is unambiguous. */
 function lonely(events, wanted, apart_ns = 2e5) {
   const near = (a, b) => a.peer === b.peer && a.id !== b.id && Math.abs(a.ns - b.ns) < apart_ns;
   return events.findLast((e) => wanted(e) && !events.some((other) => near(e, other)));
 }
 
-/** Everything that happened has its mark, and each message its arrow. */
+/** Every event has a mark, and every message an arrow. */
 async function draws(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -103,7 +102,7 @@ async function draws(lab, run) {
   await lab.picture("spacetime");
 }
 
-/** A click on an event selects that one; its cones and its path are the true ones. */
+/** A click selects an event, and the page shows its correct causal cones and chain. */
 async function explains(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -126,7 +125,7 @@ async function explains(lab, run) {
     const ids = cone(trace, event.id, side);
     const count = (n, noun) => `${n.toLocaleString("en-US")} ${noun}${n === 1 ? "" : "s"}`;
     const peers = count(new Set([...ids].map(peerOf)).size, "peer");
-    // The event itself is not counted among those that led to it or followed.
+    // The page does not count the event itself in its past or future.
     const size = ids.size === 1 ? "empty" : `${count(ids.size - 1, "event")} on ${peers}`;
     await holds(`its ${side} is as large as it truly is: ${size}`, async () =>
       (await lab.text("cone-words")).includes(`${word}: ${size}`),
@@ -158,7 +157,7 @@ async function explains(lab, run) {
   );
 }
 
-/** What a search finds is what is in the recording. */
+/** Search results match the recording. */
 async function finds(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -201,7 +200,7 @@ async function finds(lab, run) {
   await holds("an empty search ends it", async () => !(await lab.page.url()).includes("find="));
 }
 
-/** The wheel goes from the whole run to a single event, which stays under the pointer. */
+/** The wheel zooms from the whole run to a single event, which stays under the pointer. */
 async function zooms(lab, run) {
   const diagram = new Diagram(lab, run);
   const event = lonely(run.trace, (e) => e.kind === "delivered", 1e6);
@@ -236,7 +235,7 @@ async function zooms(lab, run) {
   await holds("Fit shows the whole run", async () => (await diagram.number("from")) === 0);
 }
 
-/** The keys go along a peer's events, and Enter selects. */
+/** The arrow keys move along a peer's events, and Enter selects one. */
 async function walks(lab, run) {
   const diagram = new Diagram(lab, run);
   const known = byId(run.trace);
@@ -261,7 +260,7 @@ async function walks(lab, run) {
   await holds("Esc lets go", async () => (await diagram.selected()) === null);
 }
 
-/** A click beside everything puts the cursor there. */
+/** A click on the time axis moves the cursor. */
 async function pointsInTime(lab, run) {
   const diagram = new Diagram(lab, run);
   await diagram.open();
@@ -275,7 +274,7 @@ async function pointsInTime(lab, run) {
   );
 }
 
-/** Too many events become counts, and the true numbers stand beside them; quiet peers can be folded. */
+/** A long run is drawn as densities with exact totals, and idle peers can be folded. */
 async function scales(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -339,7 +338,7 @@ async function scales(lab, run) {
   await holds("and stand in the address", async () => lab.page.url().includes(`rows=${a}`));
 }
 
-/** A span in which something happens to some peers only, and all of it can be drawn. */
+/** Finds a time range in which only some peers are active, with few enough events to draw individually. */
 function quietSpan(trace, peers) {
   for (let from = 0.5; from < trace.at(-1).t; from += 0.1) {
     const inside = trace.filter((e) => e.t >= from && e.t <= from + 0.1 && e.peer > 0);
@@ -350,7 +349,7 @@ function quietSpan(trace, peers) {
   throw new Error("every peer is busy all the time: choose another seed");
 }
 
-/** Faults and crashes stand where they happened. */
+/** Crashes and restarts are drawn at their time and peer. */
 async function marksFaults(lab, run) {
   const diagram = new Diagram(lab, run);
   const crash = run.trace.find((e) => e.kind === "crashed");
@@ -366,7 +365,7 @@ async function marksFaults(lab, run) {
   });
 }
 
-/** With the page alone: which peer was the last to have the message, through whom, and how long it took. */
+/** The page alone shows which peer received the message last, by which path, and after how long. */
 async function answersAStranger(lab, run) {
   const last = run.trace.findLast((e) => e.kind === "done");
   const way = path(run.trace, last.id);
@@ -398,7 +397,7 @@ async function answersAStranger(lab, run) {
   await lab.picture("spacetime-stranger");
 }
 
-/** Pictures of both themes and sizes, to be looked at. */
+/** Takes screenshots in both themes and two sizes, for visual review. */
 async function looks(lab, runs) {
   for (const size of [
     { width: 1280, height: 720 },

@@ -1,5 +1,4 @@
-// Statecharts in a real browser against a real lab: states, counts and transitions are compared with what
-// the run's recording tells.
+// The statechart view: its states, counts and transitions, checked against the recording.
 
 import { addressSettled } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
@@ -14,7 +13,7 @@ async function open(lab, run, query = "") {
   await addressSettled(lab.page);
 }
 
-/** How many peers are in each state at a moment. */
+/** Counts the peers in each state at time `t`. */
 function counts(trace, t) {
   const of = new Map();
   for (const states of statesAt(trace, t).values())
@@ -22,7 +21,7 @@ function counts(trace, t) {
   return of;
 }
 
-/** Transitions: what a peer leaves and enters in one activation. */
+/** Counts the transitions: the state that a peer exits and the one it enters in the same activation. */
 function transitions(trace) {
   const of = new Map();
   const left = new Map();
@@ -63,7 +62,7 @@ async function draws(lab, run) {
   await lab.picture("states");
 }
 
-/** At a moment of the past, the chart shows that moment. */
+/** The chart shows the counts at the cursor's time. */
 async function travels(lab, run) {
   const changes = run.trace.filter((e) => e.kind === "entered" && e.t > 0);
   for (const share of full ? [0.2, 0.5, 0.8] : [0.2]) {
@@ -77,7 +76,7 @@ async function travels(lab, run) {
   }
 }
 
-/** The selected peer's states are lit, and no others. */
+/** Exactly the selected peer's states are highlighted. */
 async function lights(lab, run) {
   await open(lab, run);
   const [peer, states] = [...statesAt(run.trace, Number.POSITIVE_INFINITY)].find(
@@ -93,7 +92,7 @@ async function lights(lab, run) {
   await lab.picture("states-peer");
 }
 
-/** Playing through a transition lights its arrow for a moment. */
+/** Playing through a transition briefly highlights its arrow. */
 async function flashes(lab, run) {
   const entered = run.trace.findLast((e) => e.kind === "entered" && e.t > 0);
   await open(lab, run, `?t=${entered.t - 1e-6}`);
@@ -115,7 +114,7 @@ async function flashes(lab, run) {
   );
 }
 
-/** Where no peer tells of states, a sentence says so and names an experiment that does. */
+/** If no peer reports states, the view explains why it is empty. */
 async function says(lab, run) {
   await open(lab, run);
   await holds("a run without states says so", () => lab.is("no-states", /has reported a state/));

@@ -1,5 +1,5 @@
-// A store of real servers in a real browser against a real lab: it is found, its bars are what its front end
-// tells, replicas are switched and killed, come and go, and the store goes and comes back.
+// The status view of a store of real servers: discovery, progress bars, service modes, killed
+// replicas, membership changes, and a restart of the whole store.
 
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { bin, deadServer, full, sandbox } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
-/** A store of three replicas and a spare, kept in a folder, so that it comes back where it was. */
+/** A store with three replicas and a spare. Its directory preserves its state and address across restarts. */
 class Store {
   constructor(folder) {
     this.folder = folder;
@@ -51,13 +51,13 @@ class Store {
     return answer.json();
   }
 
-  /** How far its replicas are, as its front end says; without spares. */
+  /** Returns the status of the member replicas, as the front end reports it. */
   async replicas() {
     const { replicas } = await this.ask("GET", "/v1/replicas");
     return replicas.filter(({ member }) => member);
   }
 
-  /** Takes a replica in, or lets one go. */
+  /** Adds a replica to the group, or removes it. */
   async member(replica, member) {
     return this.ask("PUT", `/v1/replicas/${replica}/member`, { member });
   }
@@ -70,19 +70,19 @@ class Store {
 
 const sum = (text) => text.split(",").reduce((total, part) => total + Number(part), 0);
 
-/** The rows of the page: how far, and how each replica is; without spares. */
+/** Returns the page's rows for the member replicas. */
 const shown = (lab) =>
   lab.page
     .locator("tbody:not(.spares) > [data-testid^=replica-].store-row")
     .evaluateAll((rows) => rows.map(({ dataset }) => ({ ...dataset })));
 
-/** The spares of the page. */
+/** Returns the page's rows for the spares. */
 const spares = (lab) =>
   lab.page
     .locator(".spares > .store-row")
     .evaluateAll((rows) => rows.map(({ dataset, textContent }) => [dataset.testid, textContent]));
 
-/** What the page should show, from what the front end tells. */
+/** Returns the expected rows for the front end's report. */
 function truth(replicas) {
   const slot = (line) => `${line.replica ?? "F"}.${line.incarnation}`;
   const lines = replicas.flatMap(({ lines }) => lines).filter(({ held }) => held > 0);
@@ -101,7 +101,7 @@ async function agrees(lab, store) {
   return JSON.stringify(rows) === JSON.stringify(wanted);
 }
 
-/** It is in the list without anybody having typed an address. */
+/** The lab discovers the store without being given its address. */
 async function found(lab, store) {
   const entry = id(`store-${store.address}`);
   await holds("the store is found", async () => {
@@ -134,7 +134,7 @@ async function found(lab, store) {
   await lab.picture("store-empty");
 }
 
-/** A spare is taken in, and a replica let go. */
+/** Adds a spare to the group and removes a replica, then reverses both changes. */
 async function comesAndGoes(lab, store) {
   await store.member(5, true);
   await holds("a spare that is added is a replica as the others", async () => {
@@ -161,7 +161,7 @@ async function comesAndGoes(lab, store) {
   });
 }
 
-/** What is written through the front end is seen, and counted. */
+/** Writes through the front end appear in the bars and the rates. */
 async function grows(lab, store) {
   await store.write(25, "few");
   await holds("the bars are what the front end tells", async () => {
@@ -213,7 +213,7 @@ async function grows(lab, store) {
   await writer;
 }
 
-/** A replica is switched by the page, with the mouse and with the keyboard. */
+/** Changes a replica's service mode with the mouse and with the keyboard. */
 async function switches(lab, store) {
   const service = async (replica) =>
     (await store.replicas()).find((one) => one.replica === replica).service;
@@ -239,7 +239,7 @@ async function switches(lab, store) {
   await holds("a replica gossips when asked", () => lab.is("toast", /Replica 1 sent gossip/));
 }
 
-/** A replica's process is killed, while nobody starts it again for a moment. */
+/** Kills a replica while its supervisor is suspended, which delays the restart. */
 async function kills(lab, store) {
   const [before] = (await shown(lab)).filter(({ testid }) => testid === "replica-3");
   store.process.kill("SIGSTOP");
@@ -273,7 +273,7 @@ async function kills(lab, store) {
   await lab.picture("store-back");
 }
 
-/** Nobody is asked while nobody looks. */
+/** A hidden page does not poll the store. */
 async function rests(lab) {
   let asked = 0;
   const count = (request) => {
@@ -295,7 +295,7 @@ async function rests(lab) {
   lab.page.off("request", count);
 }
 
-/** The store ends, and is started again. */
+/** Stops and restarts the store. */
 async function returns(lab, store) {
   await store.stop();
   await holds(
@@ -318,7 +318,7 @@ async function returns(lab, store) {
   );
 }
 
-/** An address by hand: one that is a store's, one that is nobody's, one that is elsewhere. */
+/** Adds stores by address: a non-loopback one, an unresponsive one and a malformed one. */
 async function named(lab) {
   const dead = await deadServer();
   const { address } = dead;
@@ -350,7 +350,7 @@ async function named(lab) {
   );
 }
 
-/** It is fit to be seen in the dark, on a wide and on a narrow screen. */
+/** Checks the layout in the dark theme, on wide and narrow screens. */
 async function looks(lab, store) {
   const { page } = lab;
   await page.evaluate((address) => {

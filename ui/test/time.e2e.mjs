@@ -1,5 +1,5 @@
-// Time in a real browser against a real lab: the cursor's position, what the page shows there, and the
-// inspected state, each compared with the run's recording.
+// Playback: the cursor's position, the page's contents at that position and the inspected state,
+// each checked against the recording.
 
 import {
   addressSettled,
@@ -24,7 +24,7 @@ import { visit } from "./visit.mjs";
 const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
 
-/** Starts the flood under faults and waits for its end. */
+/** Runs the flood with faults to its end, and returns its events. */
 async function recorded(lab) {
   await lab.choose("flood-faults");
   await lab.fill("param-messages", "3");
@@ -39,7 +39,7 @@ async function recorded(lab) {
   return events;
 }
 
-/** What the page shows at its cursor, against the events up to there. */
+/** Compares the page's contents with the events up to its cursor. */
 async function agrees(lab, events, what) {
   const { t, n } = await cursorOf(lab.page);
   const seen = events.slice(0, n);
@@ -64,7 +64,7 @@ async function agrees(lab, events, what) {
   return { t, n };
 }
 
-/** Dragging, marks, single steps. */
+/** Dragging the cursor and single steps. */
 async function scrub(lab, events) {
   const { page } = lab;
   await seekTo(page, 0.4);
@@ -93,7 +93,7 @@ async function scrub(lab, events) {
   await agrees(lab, events, "after steps");
 }
 
-/** Every mark is an event of the recording, and leads there. */
+/** Timeline marks correspond to recorded events, and a click seeks to them. */
 async function marks(lab, events) {
   const { page } = lab;
   for (const [kind, of] of [
@@ -124,7 +124,7 @@ async function marks(lab, events) {
   await holds("[ goes back to it", async () => (await cursorOf(page)).t <= t + 1e-9);
 }
 
-/** The keys of time. */
+/** The keyboard shortcuts for playback. */
 async function keys(lab, events) {
   const { page } = lab;
   await press(page, "Home");
@@ -147,7 +147,7 @@ async function keys(lab, events) {
   await holds("and has no moment in its address", async () => !/[?&]t=/.test(page.url()));
 }
 
-/** Any moment opens by its address. */
+/** The URL can open any point in time. */
 async function addresses(lab, events) {
   const { page } = lab;
   const last = events.at(-1).t;
@@ -190,7 +190,7 @@ async function play(lab, events) {
   });
 }
 
-/** The state of a peer at the cursor, its fields and what changed. */
+/** The inspector shows a peer's state at the cursor. */
 async function state(lab, events) {
   const { page } = lab;
   const run = runInAddress(page);
@@ -224,7 +224,7 @@ async function state(lab, events) {
   await holds("Esc lets go", () => lab.is("inspector-title", /^Run$/));
 }
 
-/** One event: fields, body, cause and effect. */
+/** The inspector shows an event's causes, effects and message body. */
 async function event(lab, events) {
   const { page } = lab;
   const delivered = events.filter((e) => e.kind === "delivered");
@@ -253,7 +253,7 @@ async function event(lab, events) {
   await press(page, "Escape");
 }
 
-/** A stranger's question: which peer got the message last, through whom, how long did it take? */
+/** A new user can find which peer received the message last, by which path, and when. */
 async function stranger(lab) {
   const { page } = lab;
   await lab.choose("flood");
@@ -281,7 +281,7 @@ async function stranger(lab) {
   await press(page, "Escape");
 }
 
-/** A run under way: its past can be looked at while it goes on. */
+/** A live run can be played back while it continues. */
 async function underWay(lab) {
   const { page } = lab;
   await startEndless(lab);

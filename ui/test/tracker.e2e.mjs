@@ -1,5 +1,5 @@
-// A tracker in a real browser against a real lab: it is found, nodes register, announce links, are reported, fall
-// silent and are gone, and the tracker goes and comes back.
+// The status view of a tracker: discovery, nodes that register, announce links, become suspect and
+// are removed, and a restart of the tracker.
 
 import { spawn } from "node:child_process";
 import { connect } from "node:net";
@@ -10,10 +10,10 @@ import { bin, deadServer, full, reservePort, sandbox } from "./sandbox.mjs";
 import { boxOf, finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** A node is suspected when it has been silent for three times as long. */
+/** A node is suspected after three epochs of silence. */
 const EPOCH_MS = 2000;
 
-/** A tracker with a folder, so that it comes back with what it knew. */
+/** A tracker whose directory preserves its state across restarts. */
 class Tracker {
   constructor(folder) {
     this.folder = folder;
@@ -40,7 +40,7 @@ class Tracker {
     await this.ended;
   }
 
-  /** Says a line, and waits until it was heard. */
+  /** Sends a line and waits until the tracker closes the connection. */
   say(line) {
     return new Promise((done, failed) => {
       if (this.port === null) return failed(new Error("the tracker is down"));
@@ -56,7 +56,7 @@ class Tracker {
 const echoes = await Promise.all(Array.from({ length: 12 }, deadServer));
 const name = (i) => `127.0.0.1:${echoes[i].port - 1}`;
 
-/** Nodes that announce their links until they are told to be silent. */
+/** Mock nodes that announce their links for as long as they are in `living`. */
 class Nodes {
   constructor(tracker, count) {
     this.tracker = tracker;
@@ -64,7 +64,7 @@ class Nodes {
     this.count = count;
   }
 
-  /** What a link costs: nodes are at three places, far from each other. */
+  /** Returns a link's cost; the nodes are spread over three distant sites. */
   cost(a, b) {
     return a % 3 === b % 3 ? 4 : 40 + 10 * ((a + b) % 3);
   }
@@ -83,7 +83,7 @@ class Nodes {
     this.isOver = false;
     this.work = (async () => {
       while (!this.isOver) {
-        // While the tracker is away, nobody hears them.
+        // Announcements fail while the tracker is down.
         for (const i of this.living) await this.announce(i).catch(() => undefined);
         await sleep(EPOCH_MS / 4);
       }
@@ -98,7 +98,7 @@ class Nodes {
 
 const row = (i) => `node-${name(i)}`;
 
-/** It is in the list without anybody having typed an address. */
+/** The lab discovers the tracker without being given its address. */
 async function found(lab, tracker) {
   const entry = id(`tracker-${tracker.http}`);
   await holds("the tracker is found", async () => {
@@ -115,7 +115,7 @@ async function found(lab, tracker) {
   await lab.picture("tracker-empty");
 }
 
-/** Nodes register and announce their links: they are drawn and listed. */
+/** Registered nodes and their links are drawn and listed. */
 async function comes(lab, { count }) {
   await holds("all nodes are drawn", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === count;
@@ -132,7 +132,7 @@ async function comes(lab, { count }) {
   await holds("the log says who came", () => lab.is("tracker-log", /registered/));
 }
 
-/** One looks at a node, in the list or in the picture. */
+/** A node can be selected in the list or in the graph. */
 async function chooses(lab, nodes) {
   await lab.page.click(`${id(row(0))} button`);
   const cost = nodes.cost(0, 1);
@@ -156,7 +156,7 @@ async function chooses(lab, nodes) {
   );
 }
 
-/** A node falls silent: it is suspected, asked, and gone. */
+/** A silent node is suspected, probed and removed. */
 async function goes(lab, nodes) {
   const last = nodes.count - 1;
   nodes.living.delete(last);
@@ -185,7 +185,7 @@ async function goes(lab, nodes) {
   });
 }
 
-/** The tracker ends, and is started again. */
+/** Stops and restarts the tracker. */
 async function returns(lab, tracker, nodes) {
   const { http } = tracker;
   await tracker.stop();
@@ -206,7 +206,7 @@ async function returns(lab, tracker, nodes) {
   });
 }
 
-/** One that is not found by itself is named by its address. */
+/** A tracker that is not discovered can be added by address. */
 async function named(lab, tracker) {
   const { address } = await deadServer();
   await lab.click("watch-service");
@@ -223,7 +223,7 @@ async function named(lab, tracker) {
   await lab.page.click(id(`tracker-${tracker.http}`));
 }
 
-/** It is fit to be seen in the dark, on a wide and on a narrow screen. */
+/** Checks the layout in the dark theme, on wide and narrow screens. */
 async function looks(lab, nodes) {
   for (const [width, height] of full
     ? [

@@ -10,7 +10,7 @@ import { until } from "./steps.mjs";
 const COUNT_BITS = 40n;
 const COUNT_MASK = (1n << COUNT_BITS) - 1n;
 
-/** One line of CSV with the quotes of RFC 4180. */
+/** Splits a line of CSV, with the quoting of RFC 4180. */
 function fields(line) {
   if (!line.includes('"')) return line.split(",");
   const out = [];
@@ -28,7 +28,7 @@ function fields(line) {
   return [...out, field];
 }
 
-/** The events of an export, as the lab's JSON has them, in the order of the file. */
+/** Parses an export into events in the lab's JSON shape, in file order. */
 function parseCsv(text) {
   const [head, ...lines] = text.split(/\r?\n/).filter(Boolean);
   const names = head.split(",");
@@ -90,12 +90,11 @@ export const peerOf = (id) => Number(BigInt(id) >> COUNT_BITS);
 export const countOf = (id) => Number(BigInt(id) & COUNT_MASK);
 export const idOf = (peer, count) => String((BigInt(peer) << COUNT_BITS) | BigInt(count));
 
-/** Events by id. */
 export function byId(events) {
   return new Map(events.map((event) => [event.id, event]));
 }
 
-/** Every sent message with what became of it: [sent, delivered or dropped or null]. */
+/** Pairs each send with its outcome: [sent, delivered or dropped or null]. */
 export function messages(events) {
   const ends = new Map();
   for (const event of events)
@@ -105,8 +104,8 @@ export function messages(events) {
 }
 
 /**
- * Everything that led to an event, or that it led to, the event itself among it: what a cause names, and
- * what came before or after at the same peer.
+ * Returns an event's causal past or future, including the event itself, by following causes and each
+ * peer's program order.
  */
 export function cone(events, id, direction) {
   const known = byId(events);
@@ -150,7 +149,7 @@ export function path(events, id) {
   return out.slice(Math.max(0, out.findLastIndex(isRepeated)));
 }
 
-/** For each a, the first b after it within so many seconds: on the same peer, or on any. */
+/** Pairs each `a` with the first `b` within `within_s` seconds after it, by default on the same peer. */
 export function followed(events, a, b, within_s, same = true) {
   const sorted = [...events].sort((x, y) => x.ns - y.ns);
   const out = [];
@@ -173,7 +172,7 @@ function after(first, second) {
   return second.ns > first.ns;
 }
 
-/** The states that each peer is in at a moment: a map from peer to the names, outermost first. */
+/** Maps each peer to its active states at time `t`, outermost first. */
 export function statesAt(events, t) {
   const active = new Map();
   for (const event of events) {

@@ -1,5 +1,4 @@
-// A run in which a property does not hold, in a real browser: what the page lists and marks, against run.json
-// and the trace.
+// A run with a violated property: the page's lists and marks, checked against run.json and the trace.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,10 +8,9 @@ import { finish, holds, id } from "./steps.mjs";
 import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
-/** How the diagram lies in its box, pixels: names to the left, a margin to the right, times above its flags. */
+/** The diagram's left gutter, right margin and axis height, in pixels. */
 const [GUTTER, MARGIN, AXIS] = [64, 14, 22];
 
-/** Opens a view of the run. */
 async function open(lab, run, view) {
   await lab.page.evaluate((hash) => {
     location.hash = hash;
@@ -20,7 +18,7 @@ async function open(lab, run, view) {
   await lab.page.waitForSelector(id("cursor"));
 }
 
-/** The header, and the list of what did not hold. */
+/** The header and the list of violations. */
 async function listed(lab, run, violations) {
   const { page } = lab;
   await open(lab, run, "graph");
@@ -47,7 +45,7 @@ async function listed(lab, run, violations) {
   });
 }
 
-/** Its mark on the timeline stands at its moment and leads there. */
+/** The timeline has a mark at the violation's time, and a click seeks to it. */
 async function marked(lab, run, violations, events) {
   const { page } = lab;
   const marks = page.locator(id("mark-violated"));
@@ -78,7 +76,7 @@ async function marked(lab, run, violations, events) {
   await lab.picture("violated-mark");
 }
 
-/** In the space-time diagram it is a flag over all rows, which answers the pointer. */
+/** The space-time diagram shows the violation as a flag across all rows, with a tooltip. */
 async function flagged(lab, run, events) {
   const { page } = lab;
   const faults = run.trace.filter((e) => e.kind === "fault");
