@@ -4,10 +4,10 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { eventsOf } from "./oracle.mjs";
 import { openRun, press, release, seekTo, setDetails, startEndless, startHeld } from "./runs.mjs";
 import { bin, runs } from "./sandbox.mjs";
 import { boxOf, finish, holds, id } from "./steps.mjs";
-import { eventsOf } from "./truth.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
 const completed = (lab) => async () =>
@@ -37,13 +37,13 @@ async function lasso(lab) {
   });
   await lab.picture("break-lasso");
   await lab.click("partition");
-  await holds("and parts them from the rest", () =>
+  await holds("the selection can be partitioned from the rest", () =>
     lab.is("toast", /partition: peers .* the rest/),
   );
   await press(page, "Escape");
   await setDetails(page, { link: "1-2" });
   await lab.click("heal");
-  await holds("until all links heal", () => lab.is("toast", /all links are healed/));
+  await holds("healing ends the partition", () => lab.is("toast", /all links are healed/));
   await press(page, "Escape");
 }
 
@@ -53,30 +53,34 @@ async function simulated(lab) {
   await startHeld(lab, 8);
   await holds("8 peers are drawn", async () => (await lab.number("graph-canvas", "peers")) === 8);
   await setDetails(page, { peer: "3" });
-  await holds("a peer under way can be broken", async () => {
+  await holds("a peer of a live run accepts faults", async () => {
     return (await lab.attribute("breaking", "can")) === "inject" && (await status(lab)) === "up";
   });
   await lab.click("kill");
   await holds("a killed peer is crashed", async () => (await status(lab)) === "crashed");
-  await holds("and the page says when", () => lab.is("toast", /^At [\d.]+ .*peer 3 crashes/));
+  await holds("a toast gives the time of the crash", () =>
+    lab.is("toast", /^At [\d.]+ .*peer 3 crashes/),
+  );
   await lab.picture("break-killed");
   await lab.click("restart-lost");
   await holds("it restarts with an empty disk", async () => (await status(lab)) === "up");
   await press(page, "p");
   await holds("p pauses it", async () => (await status(lab)) === "paused");
   await press(page, "p");
-  await holds("and lets it go on", async () => (await status(lab)) === "up");
+  await holds("p resumes it", async () => (await status(lab)) === "up");
   await lab.click("slow");
   await lab.fill("slow-by", "soon");
   await lab.click("slow-apply");
-  await holds("a wrong span is told", () => lab.is("slow-form", /delay: expected a number/));
+  await holds("an invalid duration is reported", () =>
+    lab.is("slow-form", /delay: expected a number/),
+  );
   await lab.fill("slow-by", "2ms");
   await lab.click("slow-apply");
-  await holds("it is slowed", () => lab.is("toast", /takes 2 ms/));
+  await holds("the peer can be slowed", () => lab.is("toast", /takes 2 ms/));
   await lab.click("slow");
   await lab.fill("slow-by", "0");
   await lab.click("slow-apply");
-  await holds("and fast again", () => lab.is("toast", /no longer slow/));
+  await holds("a delay of 0 restores its speed", () => lab.is("toast", /no longer slow/));
   await lab.click("clock");
   await lab.fill("clock-offset", "-10ms");
   await lab.fill("clock-drift", "200");
@@ -84,7 +88,7 @@ async function simulated(lab) {
   await holds("its clock is set back", () => lab.is("toast", /clocks of peer 3: -10 ms, 200 ppm/));
   await holds("the inspector shows its clock", () => lab.is("peer-clock", /drift 200 ppm/));
   await setDetails(page, { peer: null, link: "1-2" });
-  await holds("a link can be looked into", async () => {
+  await holds("a link can be inspected", async () => {
     return (await lab.number("link", "from")) === 1 && (await lab.seen("cut"));
   });
   await press(page, "x");
@@ -95,18 +99,18 @@ async function simulated(lab) {
   await lab.fill("conditions-delay", "3ms");
   await lab.fill("conditions-loss", "20");
   await lab.click("conditions-apply");
-  await holds("a link is made worse", () => lab.is("toast", /20 % loss, 3 ms slower/));
+  await holds("a link can be degraded", () => lab.is("toast", /20 % loss, 3 ms slower/));
   await lab.picture("break-link");
   await press(page, "Escape");
   await lasso(lab);
-  await holds("the run lists what was done by hand", async () => {
+  await holds("the run lists its manual faults", async () => {
     return (await lab.number("plan", "count")) >= 10;
   });
-  await holds("a crash has its mark", async () => {
+  await holds("the timeline marks the crash", async () => {
     return (await page.locator(id("mark-crash")).count()) > 0;
   });
   await release(lab, 8);
-  await holds("the run completes all the same", completed(lab));
+  await holds("the run completes despite the faults", completed(lab));
   await lab.picture("break-plan");
 }
 
@@ -123,7 +127,7 @@ async function planned(lab) {
     return wanted.every((name, i) => names[i] === name) && names.length >= wanted.length;
   });
   const events = eventsOf(basename(run.folder));
-  await holds("the crash happened when the plan says", async () => {
+  await holds("the crash occurred at its planned time", async () => {
     const crash = events.find((e) => e.kind === "crashed" && e.peer === 3);
     return Math.abs(crash.t - seconds(plan.faults[1].at)) < 1e-9;
   });
@@ -137,20 +141,23 @@ async function saved(lab, run) {
   await lab.click("save-open-dialog");
   await lab.fill("save-name", "../elsewhere");
   await lab.click("save-start");
-  await holds("a name that is none is refused", () => lab.seen("save-error"));
+  await holds("an invalid name is refused", () => lab.seen("save-error"));
   await lab.fill("save-name", name);
   await lab.fill("save-title", "Broken by hand");
   await lab.picture("break-save");
   const answer = page.waitForResponse((of) => of.url().endsWith("/save") && of.ok());
   await lab.click("save-start");
   const { file } = await (await answer).json();
-  await holds("it is saved", async () => (await lab.attribute("saved", "name")) === name);
+  await holds(
+    "the experiment is saved",
+    async () => (await lab.attribute("saved", "name")) === name,
+  );
   try {
     const args = ["run", name, "--seed", String(run.seed), "--experiments", dirname(file)];
     const said = execFileSync(bin, [...args, "--no-record", "--json"], { encoding: "utf8" });
     const again = JSON.parse(said);
     await holds(
-      "the command line repeats its digest",
+      "the command line reproduces its digest",
       async () => again.digest === run.digest && run.digest !== null,
     );
     await lab.click("save-open");
@@ -179,10 +186,13 @@ async function branches(lab) {
     const run = await openRun(page);
     return run.id !== parent.id && (await lab.attribute("parent", "run")) !== null;
   });
-  await holds("it completes", async () => (await openRun(page)).outcome === "completed");
+  await holds("the branch completes", async () => (await openRun(page)).outcome === "completed");
   const same = await openRun(page);
-  await holds("unchanged, it has its parent's digest", async () => same.digest === parent.digest);
-  await holds("it remembers where it came from", async () => {
+  await holds(
+    "an unchanged branch has its parent's digest",
+    async () => same.digest === parent.digest,
+  );
+  await holds("the branch records its parent and branch point", async () => {
     const { parent: of } = runJson(same);
     return of.run === basename(parent.folder) && Math.abs(of.at_s - t) < 1e-6;
   });
@@ -190,23 +200,25 @@ async function branches(lab) {
   await lab.load(`#/run/${parent.id}/graph`);
   await seekTo(page, 0.4);
   await setDetails(page, { peer: "2" });
-  await holds("in the past, buttons prepare a branch", async () => {
+  await holds("in playback, fault buttons prepare a branch", async () => {
     return (await lab.attribute("breaking", "can")) === "branch";
   });
   await press(page, "k");
-  await holds("with what was pressed", () => lab.is("branch-faults", /peer 2 crashes/));
+  await holds("the branch dialog lists the chosen fault", () =>
+    lab.is("branch-faults", /peer 2 crashes/),
+  );
   await lab.picture("break-branch-dialog");
   await page.selectOption(id("branch-speed"), "max");
   await lab.click("branch-start");
   await holds("another branch opens", async () => {
     return ![undefined, parent.id, same.id].includes((await openRun(page)).id);
   });
-  await holds("it ends", async () => (await openRun(page)).state === "ended");
+  await holds("the second branch ends", async () => (await openRun(page)).state === "ended");
   const other = await openRun(page);
-  await holds("changed, it has another digest", async () => {
+  await holds("a changed branch has a different digest", async () => {
     return other.digest !== null && other.digest !== parent.digest;
   });
-  await holds("and differs from its moment on only", async () => {
+  await holds("it equals its parent up to the branch point", async () => {
     const before = (run) =>
       eventsOf(basename(run.folder))
         .filter((e) => e.ns < Math.round(t * 1e9) - 1)
@@ -226,14 +238,14 @@ async function processes(lab) {
   await holds("real peers come up", () => lab.is("peer-2", /messages: [1-9]/));
   const before = await openRun(page);
   await setDetails(page, { peer: "2" });
-  await holds("a real peer can be broken", async () => {
+  await holds("a real peer accepts faults", async () => {
     return (await lab.attribute("breaking", "can")) === "inject";
   });
-  await holds("its state is its own", () => lab.seen("no-state"));
+  await holds("a real peer's state cannot be inspected", () => lab.seen("no-state"));
   await lab.click("kill");
   await holds("a killed process is crashed", async () => (await status(lab)) === "crashed");
   await lab.picture("break-process");
-  await holds("and gone", async () => {
+  await holds("exactly one process has exited", async () => {
     const gone = before.pids.filter((pid) => {
       try {
         process.kill(pid, 0);
@@ -245,7 +257,7 @@ async function processes(lab) {
     return gone.length === 1;
   });
   await lab.click("restart-kept");
-  await holds("it boots again", async () => (await status(lab)) === "up");
+  await holds("the process restarts", async () => (await status(lab)) === "up");
   await lab.click("stop");
   await holds("the run is stopped", async () => {
     return (await lab.attribute("run-outcome", "outcome")) !== null;

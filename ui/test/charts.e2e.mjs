@@ -36,7 +36,7 @@ class House {
   }
 }
 
-async function joins(lab, { place, key }) {
+async function joinNetwork(lab, { place, key }) {
   await lab.load("#/");
   await lab.click("join-network");
   await lab.fill("join-place", place);
@@ -45,13 +45,15 @@ async function joins(lab, { place, key }) {
 }
 
 /** The form reports an invalid address or key. */
-async function refuses(lab, house) {
-  await joins(lab, { place: "nowhere", key: house.key });
-  await holds("what is no address is said", () => lab.is("join-error", /amqp:\/\/.*KEY@HOST:PORT/));
+async function invalidJoin(lab, house) {
+  await joinNetwork(lab, { place: "nowhere", key: house.key });
+  await holds("an invalid address is reported", () =>
+    lab.is("join-error", /amqp:\/\/.*KEY@HOST:PORT/),
+  );
   await lab.fill("join-place", house.place);
   await lab.fill("join-key", "sesame");
   await lab.click("join-start");
-  await holds("what is no key is said, and what makes one", () =>
+  await holds("an invalid key is reported, with the command that generates one", () =>
     lab.is("join-error", /44 letters.*rumormill keygen/),
   );
   await lab.picture("charts-join");
@@ -59,19 +61,19 @@ async function refuses(lab, house) {
 }
 
 /** Each chart is drawn completely, and highlights the state that the program reports. */
-async function lights(lab, house) {
-  await joins(lab, house);
-  await holds("both charts are drawn, with states in states", async () => {
+async function activeStates(lab, house) {
+  await joinNetwork(lab, house);
+  await holds("both charts are drawn, with their nested states", async () => {
     for (const state of ["house", "idle", "heating", "room", "cooling", "warming"])
       if (!(await lab.seen(`state-${state}`))) return false;
     return true;
   });
   for (const state of ["heating", "idle"])
-    await holds(`the thermostat is seen ${state}, when it is`, async () => {
+    await holds(`the chart highlights ${state} when the thermostat is in it`, async () => {
       const lit = await lab.attribute(`state-${state}`, "active");
       return lit === "true" && house.states.at(-1) === state;
     });
-  await holds("two rooms are in the state around theirs", async () => {
+  await holds("both rooms are counted in their parent state", async () => {
     return (await lab.number("state-room", "count")) === 2;
   });
   house.seenAt = await lab.number("cursor", "t");
@@ -79,16 +81,16 @@ async function lights(lab, house) {
 }
 
 /** Messages appear in the graph and the space-time diagram, and trace lines in the log. */
-async function tells(lab, house) {
+async function messagesAndLog(lab, house) {
   const { page } = lab;
   await lab.click("view-graph");
-  await holds("peers have the names of charts", async () => {
+  await holds("peers are labelled with their charts' names", async () => {
     const { labels } = await page.evaluate(() => ({ labels: document.body.textContent }));
     return ["thermostat", "kitchen", "study"].every((name) => labels.includes(name));
   });
   await lab.picture("charts-graph");
   const run = await openRun(page);
-  await holds("the thermostat tells rooms to heat, in the diagram", async () => {
+  await holds("the diagram has the thermostat's HEAT messages", async () => {
     const { body } = await ask(
       page,
       `runs/${run.id}/spacetime?width=800&rows=10&fold=0&limit=5000`,
@@ -100,33 +102,35 @@ async function tells(lab, house) {
   await lab.picture("charts-spacetime");
   await lab.click("view-log");
   await lab.fill("log-filter", "e->HEAT()");
-  await holds("the lines of the trace are in the log", async () => {
+  await holds("the log has the trace lines", async () => {
     const lines = await page.locator(".log-text").allTextContents();
     return lines.some((line) => line.includes("e->HEAT() cooling->warming"));
   });
   await lab.fill("log-filter", "HEAT:cooling");
-  await holds("and those of the spy", async () => {
+  await holds("the log has the spy lines", async () => {
     const lines = await page.locator(".log-text").allTextContents();
     return lines.some((line) => line.startsWith("spy"));
   });
   await lab.fill("log-filter", "");
   await lab.picture("charts-log");
   const file = await readFile(join(run.folder, "run.json"), "utf8");
-  await holds("the key is nowhere in the run", async () => {
+  await holds("the run does not contain the key", async () => {
     const told = JSON.stringify([run, file]);
     return told.includes(house.place) && !told.includes(house.key);
   });
 }
 
 /** The run outlives the charts until it is stopped, and its recording can then be played back. */
-async function ends(lab, house) {
+async function stoppedCharts(lab, house) {
   await house.stop();
   const { page } = lab;
   await lab.click("view-states");
-  await holds("charts that are gone are in no state", async () => {
+  await holds("stopped charts have no active state", async () => {
     return (await lab.number("state-house", "count")) === 0;
   });
-  await holds("that nobody is there is said", () => lab.is("network-trouble", /trying again/));
+  await holds("the page reports that it is reconnecting", () =>
+    lab.is("network-trouble", /trying again/),
+  );
   await lab.click("stop");
   await holds("the run ends when it is stopped", async () => {
     return (await lab.attribute("run-outcome", "outcome")) === "stopped";
@@ -135,32 +139,32 @@ async function ends(lab, house) {
   await page.evaluate((hash) => {
     location.hash = hash;
   }, `#/run/${name}/states?t=${house.seenAt}`);
-  await holds("its recording shows the charts at a moment", async () => {
+  await holds("the recording shows the charts at an earlier time", async () => {
     return (await lab.number("state-house", "count")) === 1;
   });
 }
 
 /** A wrong key and an unreachable broker are each reported, the latter with a link to its page. */
-async function warns(lab, house) {
+async function connectionErrors(lab, house) {
   const other = house.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
-  await joins(lab, { place: house.place, key: other });
-  await holds("a wrong key is said", () => lab.is("no-states", /another key/));
+  await joinNetwork(lab, { place: house.place, key: other });
+  await holds("a wrong key is reported", () => lab.is("no-states", /another key/));
   const { id: run } = await openRun(lab.page);
   // More messages with the wrong key arrive meanwhile.
   await flush(lab.page, 1000);
   const { body } = await ask(lab.page, `runs/${run}/log?text=another`);
-  await holds("once", async () => body.events.length === 1, 0);
+  await holds("the wrong key is logged only once", async () => body.events.length === 1, 0);
   await lab.click("stop");
   const { address } = await deadServer();
-  await joins(lab, { place: `amqp://guest:secret@${address}`, key: house.key });
-  await holds("a broker that is away is said", () =>
+  await joinNetwork(lab, { place: `amqp://guest:secret@${address}`, key: house.key });
+  await holds("an unreachable broker is reported", () =>
     lab.is("no-states", new RegExp(`${address}.*again`)),
   );
   const link = lab.page.locator(id("link-management"));
-  await holds("its page is linked", async () => {
+  await holds("the broker's management page is linked", async () => {
     return (await link.getAttribute("href")) === "http://127.0.0.1:15672";
   });
-  await holds("its password is not shown", async () => {
+  await holds("the broker's password is not shown", async () => {
     const { body } = await ask(lab.page, `runs/${(await openRun(lab.page)).id}`);
     return !JSON.stringify(body).includes("secret");
   });
@@ -174,11 +178,11 @@ await finish(() =>
       const house = new House();
       await house.up();
       try {
-        await refuses(lab, house);
-        await warns(lab, house);
-        await lights(lab, house);
-        await tells(lab, house);
-        await ends(lab, house);
+        await invalidJoin(lab, house);
+        await connectionErrors(lab, house);
+        await activeStates(lab, house);
+        await messagesAndLog(lab, house);
+        await stoppedCharts(lab, house);
       } finally {
         await house.stop();
       }

@@ -1,7 +1,7 @@
 // Comparing runs: the first divergence, the totals and the shared timeline, checked against the traces.
 
+import { simulate } from "./oracle.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** Returns the index of the first event whose visible fields differ. */
@@ -16,26 +16,26 @@ function firstDifference(left, right) {
 const open = (lab, runs) =>
   lab.page.goto(`${lab.origin}/#/compare?runs=${runs.map((r) => r.id).join(",")}`);
 
-async function twins(lab, [one, twin]) {
+async function sameSeed(lab, [one, twin]) {
   await open(lab, [one, twin]);
-  await holds("two runs of one seed are found the same", () => lab.seen("no-difference"));
+  await holds("two runs with the same seed do not differ", () => lab.seen("no-difference"));
 }
 
-async function strangers(lab, [one, , other]) {
+async function differentSeeds(lab, [one, , other]) {
   await open(lab, [one, other]);
   const [left, right] = [one, other].map((run) => run.trace);
   const at = firstDifference(left, right);
-  await holds("the first difference comes after as many same events as in the traces", async () => {
+  await holds("the first divergence is at the same index as in the traces", async () => {
     const same = await lab.number("difference", "same");
     console.log(`        ${same} the same on the page, ${at} in the traces`);
     return same === at;
   });
-  await holds("both sides of it are those of the traces", async () => {
+  await holds("both diverging events match the traces", async () => {
     const sides = lab.page.locator(`${id("difference")} [data-side]`);
     const shown = await sides.evaluateAll((list) => list.map((li) => li.dataset["event"]));
     return shown[0] === left[at].id && shown[1] === right[at].id;
   });
-  await holds("totals are those of the traces", async () => {
+  await holds("the totals match the traces", async () => {
     const cells = lab.page.locator(`${id("compare-totals")} tr`, { hasText: /^messages sent/ });
     const values = await cells
       .locator("td")
@@ -53,13 +53,13 @@ async function scrub(lab, [one]) {
     slider.value = String(t);
     slider.dispatchEvent(new Event("input", { bubbles: true }));
   }, half);
-  await holds("the runs' pictures go to the same moment together", async () => {
+  await holds("the scrubber moves both graphs to the same time", async () => {
     const figures = lab.page.locator(".compare-picture");
     const times = await figures.evaluateAll((list) => list.map((one) => Number(one.dataset["t"])));
     return times.length === 2 && times.every((t) => Math.abs(t - half) < one.virtual_seconds / 100);
   });
   const events = one.trace;
-  await holds("and show who was done by then", async () => {
+  await holds("the graph shows the peers that were done by then", async () => {
     const done = Number(
       await lab.page.locator(".compare-picture").first().getAttribute("data-done"),
     );
@@ -69,7 +69,7 @@ async function scrub(lab, [one]) {
   await lab.picture("compare-half");
 }
 
-async function others(lab, [one, , , real]) {
+async function differentModes(lab, [one, , , real]) {
   await open(lab, [one, real]);
   await holds("a simulation and real processes are compared peer by peer", () =>
     lab.is("difference", /one peer at a time|identical from the first/),
@@ -82,7 +82,7 @@ async function tests(lab) {
   const runs = [];
   for (const seed of [7, 7, 8]) runs.push(await simulate(lab, "flood", values, seed));
   runs.push(await simulate(lab, "flood", values, 7, { as: "processes", speed: "1" }));
-  for (const part of [twins, strangers, scrub, others]) await part(lab, runs);
+  for (const part of [sameSeed, differentSeeds, scrub, differentModes]) await part(lab, runs);
 }
 
 await finish(() => visit(tests));

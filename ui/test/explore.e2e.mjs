@@ -21,9 +21,9 @@ async function wall(lab) {
   await lab.page.goto(`${lab.origin}/#/explore/${job}`);
   await holds("all seeds run", async () => (await lab.attribute("explore", "state")) === "ended");
   const outcomes = await lab.attribute("wall", "outcomes");
-  await holds("each has an outcome", async () => /^[ctvf]{40}$/.test(outcomes));
+  await holds("each seed has an outcome", async () => /^[ctvf]{40}$/.test(outcomes));
   const first = outcomes.search(/[tvf]/) + 1;
-  await holds("the first failing seed is pointed out", async () => {
+  await holds("the first failing seed is highlighted", async () => {
     return first > 0 && (await lab.number("first-failing", "seed")) === first;
   });
   const set = Object.entries(values).flatMap(([name, value]) => ["--set", `${name}=${value}`]);
@@ -38,15 +38,15 @@ async function wall(lab) {
   await lab.picture("explore");
 }
 
-async function smallest(lab) {
-  await holds("it was shrunk", async () => {
+async function shrunk(lab) {
+  await holds("the failure is shrunk to fewer peers", async () => {
     const peers = lab.page.locator(`${id("shrink")} [data-pair="peers"]`);
     const [, before, now] = /(\d+)\D+(\d+)/.exec(await peers.textContent()) ?? [];
     console.log(`        peers ${before} to ${now}`);
     return Number(now) < Number(before);
   });
   await lab.click("open-found");
-  await holds("the smallest case opens", () => lab.is("run-outcome", /./));
+  await holds("the shrunk run opens", () => lab.is("run-outcome", /./));
   await lab.picture("explore-found");
 }
 
@@ -61,7 +61,9 @@ async function explained(lab) {
   await holds("a search shows its parameters, with the experiment's nemesis", () =>
     lab.is("explore-parameters", /bug = always-truncates.*nemesis = 3s/),
   );
-  await holds("and what it checked", () => lab.is("coverage", /checked\w+.*faults applied\d/));
+  await holds("the search shows what it checked", () =>
+    lab.is("coverage", /checked\w+.*faults applied\d/),
+  );
   await lab.picture("explore-bug");
   await lab.click("open-found");
   await page.waitForSelector(id("failure"));
@@ -107,17 +109,20 @@ async function sweep(lab) {
       sent.push(run.messages.sent);
     }
     const mean = sent.reduce((a, b) => a + b, 0) / sent.length;
-    await holds(`the mean of ${peers} peers is that of the same runs by hand`, async () => {
-      const row = lab.page.locator(`${id("sweep-table")} [data-point="${peers}"] td`).first();
-      return Math.abs(Number(await row.getAttribute("data-value")) - mean) < 1e-6;
-    });
+    await holds(
+      `the mean for ${peers} peers matches the same runs on the command line`,
+      async () => {
+        const row = lab.page.locator(`${id("sweep-table")} [data-point="${peers}"] td`).first();
+        return Math.abs(Number(await row.getAttribute("data-value")) - mean) < 1e-6;
+      },
+    );
   }
   await lab.picture("sweep");
   await lab.darkPicture("sweep");
 }
 
 async function tests(lab) {
-  for (const part of [wall, smallest, explained, sweep]) await part(lab);
+  for (const part of [wall, shrunk, explained, sweep]) await part(lab);
 }
 
 await finish(() => visit(tests));

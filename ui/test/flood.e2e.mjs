@@ -17,13 +17,13 @@ async function form(lab) {
   await lab.choose("flood");
   await lab.fill("param-peers", "10");
   await lab.fill("param-messages", "100 if peerid ==");
-  await holds("a wrong expression is told with line and column", () =>
+  await holds("an invalid expression is reported with its line and column", () =>
     lab.is("error-messages", /line 1, column \d+/),
   );
   await holds("Run is disabled meanwhile", async () => !(await lab.ready()));
   await lab.picture("form-error");
   await lab.fill("param-messages", EXPRESSION);
-  await holds("the total is seen before the run", () => lab.is("total-messages", /\b100\b/));
+  await holds("the total is shown before the run", () => lab.is("total-messages", /\b100\b/));
   await holds("Run is enabled again", () => lab.ready());
 }
 
@@ -36,16 +36,21 @@ async function processes(lab) {
     async () => (await lab.number("graph-canvas", "peers")) === 10,
   );
   await holds("links are drawn", async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
-  await holds("a label moves", () => lab.is("peer-2", /messages: [1-9]\d*\/100/));
+  await holds("a peer's label shows progress", () => lab.is("peer-2", /messages: [1-9]\d*\/100/));
   await lab.picture("processes-running");
   await holds(
     "the run completes",
     async () => (await lab.attribute("run-outcome", "outcome")) === "completed",
   );
-  await holds("frames kept coming", async () => (await lab.number("graph-canvas", "frames")) >= 2);
+  await holds(
+    "several frames were received",
+    async () => (await lab.number("graph-canvas", "frames")) >= 2,
+  );
   for (const peer of [1, 5, 10])
-    await holds(`peer ${peer} has all`, () => lab.is(`peer-${peer}`, /messages: 100\/100.*done/));
-  await holds("the end is told in a sentence", () =>
+    await holds(`peer ${peer} has all messages`, () =>
+      lab.is(`peer-${peer}`, /messages: 100\/100.*done/),
+    );
+  await holds("the outcome is summarized", () =>
     lab.is("run-outcome", /^Completed: 10 of 10 peers met target "messages" after /),
   );
   await holds(
@@ -59,13 +64,15 @@ async function processes(lab) {
 /** Keyboard shortcuts open the other views, and the URL keeps the selected peer. */
 async function views(lab) {
   await lab.page.keyboard.press("5");
-  await holds("the target is met by all", async () => {
+  await holds("all peers meet the target", async () => {
     const met = await lab.number("target-row-messages", "met");
     return met === 10 && (await lab.number("target-row-messages", "peers")) === 10;
   });
   await lab.page.locator(`${id("peer-rows")} [data-peer="3"] button`).click();
   await holds("a peer is selected", () => lab.is("inspector-title", /^Peer 3$/));
-  await holds("the address names it", async () => /\/targets\?peer=3$/.test(lab.page.url()));
+  await holds("the URL names the selected peer", async () =>
+    /\/targets\?peer=3$/.test(lab.page.url()),
+  );
   await lab.picture("targets");
   await lab.page.keyboard.press("6");
   await holds("the log has lines", async () => (await lab.number("log", "count")) > 0);
@@ -78,9 +85,9 @@ async function views(lab) {
   await lab.picture("log");
   const address = lab.page.url();
   await lab.page.reload();
-  await holds("a shared address opens the same view", () => lab.is("inspector-title", /^Peer 3$/));
+  await holds("reloading the URL restores the view", () => lab.is("inspector-title", /^Peer 3$/));
   await holds(
-    "and the same run",
+    "reloading the URL restores the run",
     async () => lab.page.url() === address && (await lab.seen("run-outcome")),
   );
 }
@@ -99,7 +106,7 @@ async function stopAndReturn(lab) {
   await lab.picture("simulation-running");
   await lab.click("stop");
   await holds(
-    "it stops by hand",
+    "the simulation can be stopped",
     async () => (await lab.attribute("run-outcome", "outcome")) === "stopped",
   );
   await lab.click("tab-runs");
@@ -119,7 +126,7 @@ async function stopAndReturn(lab) {
   await holds("help opens", () => lab.seen("help"));
   await lab.picture("help");
   await lab.page.keyboard.press("Escape");
-  await holds("and closes", async () => !(await lab.seen("help")));
+  await holds("help closes", async () => !(await lab.seen("help")));
 }
 
 /** Two hundred peers: the picture keeps updating while they run. */

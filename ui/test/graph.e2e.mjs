@@ -4,9 +4,9 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { large } from "./large.mjs";
+import { eventsOf, make, record } from "./oracle.mjs";
 import { full, runs } from "./sandbox.mjs";
 import { finish, flush, holds, id, Lab, skip } from "./steps.mjs";
-import { eventsOf, make, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const REGIONS = ["europe", "america", "asia", "africa", "oceania"];
@@ -78,7 +78,7 @@ async function ring(graph, run, events) {
   await holds("all peers are on one circle", async () =>
     places.every((p) => Math.abs(far(p) - 1) < 1e-5),
   );
-  await holds("in the order of their numbers, clockwise from the top", async () =>
+  await holds("peers are in numeric order, clockwise from the top", async () =>
     places.every(([peer, x, y]) => {
       const turn = (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1;
       return Math.abs(turn - (peer - 1) / 40) < 1e-5;
@@ -103,7 +103,7 @@ async function places(graph, run) {
     const own = at.filter(([peer]) => region(peer) === r);
     return [r, mean(own.map((p) => p[1])), mean(own.map((p) => p[2]))];
   });
-  await holds("every peer is nearest to the middle of its own region", async () =>
+  await holds("every peer is nearest to the center of its own region", async () =>
     at.every((p) => {
       const best = middles.reduce((a, b) => (apart(p, b) < apart(p, a) ? b : a));
       return best[0] === region(p[0]);
@@ -145,17 +145,17 @@ async function tree(graph, run, events) {
   const { first, root } = firstDeliveries(events);
   const depth = (peer) => (peer === root ? 0 : 1 + depth(first.get(peer)[0]));
   const deepest = Math.max(...[...first.keys()].map(depth));
-  await holds("each ring is one message further from who began", async () =>
+  await holds("each ring is one hop farther from the origin", async () =>
     (await graph.places()).every(
       (p) => Math.abs(far(p) - depth(p[0]) / deepest) < (0.36 / deepest) * 2 + 1e-6,
     ),
   );
   const at = await graph.places();
-  await holds("who began is in the middle", async () => far(at.find(([p]) => p === root)) < 1e-6);
+  await holds("the origin is at the center", async () => far(at.find(([p]) => p === root)) < 1e-6);
   const [last, [, when]] = [...first].reduce((a, b) => (b[1][1] > a[1][1] ? b : a));
   const way = [last];
   while (way[0] !== root) way.unshift(first.get(way[0])[0]);
-  await holds(`the words tell that peer ${last} was last, and through whom`, async () => {
+  await holds(`the summary names peer ${last} as the last one reached, with its path`, async () => {
     const words = await graph.text("graph-tree");
     const time = when < 0.1 ? (when * 1000).toPrecision(3) : when.toPrecision(3);
     return (
@@ -172,7 +172,7 @@ async function force(graph, run, events) {
   await graph.open(run, "?layout=force");
   await graph.settled("force", 40);
   const linked = linksOf(events);
-  await holds("peers that exchange messages stand closer than others", async () => {
+  await holds("peers that exchange messages are closer than others", async () => {
     const at = await graph.places();
     const [near, others] = [[], []];
     for (const a of at)
@@ -197,7 +197,7 @@ async function groups(graph, run, events) {
       .filter(([a, b]) => a !== b)
       .map(String),
   );
-  await holds(`${between.size} links between five regions`, async () => {
+  await holds(`${between.size} links are drawn between five regions`, async () => {
     return (await graph.drawn("edges-drawn")) === between.size;
   });
   await graph.picture("graph-groups");
@@ -208,32 +208,32 @@ async function groups(graph, run, events) {
     return [px + box.left, py + box.top];
   });
   await graph.page.mouse.click(x, y);
-  await holds("a click opens one: its eight peers and four groups", async () => {
+  await holds("a click expands one group into its eight peers", async () => {
     const units = (await graph.places()).map(([unit]) => unit);
     return units.filter((u) => u > 0).every((p) => region(p) === 0) && units.length === 12;
   });
   await graph.picture("graph-group-opened");
   await graph.fill("graph-find", "7");
   await graph.page.keyboard.press("Enter");
-  await holds("finding a peer opens its group", async () => {
+  await holds("finding a peer expands its group", async () => {
     const units = (await graph.places()).map(([unit]) => unit);
     return units.includes(7) && units.includes(2) && !units.includes(3) && units.length === 19;
   });
 }
 
 /** Searching for a peer, showing a path, and selecting with the lasso. */
-async function hands(graph, run, events) {
+async function selection(graph, run, events) {
   await graph.open(run);
   await graph.settled("ring", 40);
   await graph.fill("graph-find", "77");
   await graph.page.keyboard.press("Enter");
-  await holds("a peer that is not there is told so", () =>
+  await holds("searching for an unknown peer reports an error", () =>
     graph.is("graph-find-problem", /no peer 77/),
   );
   await graph.fill("graph-find", "17");
   await graph.page.keyboard.press("Enter");
   await holds("a peer is found and selected", () => graph.is("inspector-title", /^Peer 17$/));
-  await holds("and brought to the middle", async () => {
+  await holds("the found peer is centered", async () => {
     const box = await graph.page.locator(".picture").first().boundingBox();
     const [x, y] = await graph.spot(17);
     return Math.hypot(x - box.x - box.width / 2, y - box.y - box.height / 2) < 3;
@@ -272,13 +272,15 @@ async function path(graph, events) {
   await graph.page.keyboard.down("Control");
   await graph.page.mouse.click(...(await graph.spot(15)));
   await graph.page.keyboard.up("Control");
-  await holds("control and a click show the shortest path", async () => {
+  await holds("Ctrl-click shows the shortest path", async () => {
     const peers = (await graph.attribute("graph-canvas", "path")).split("-").map(Number);
     const links = linksOf(events);
     const real = peers.slice(1).every((peer, i) => links.has(`${peers[i]}-${peer}`));
     return peers[0] === 1 && peers.at(-1) === 15 && real && peers.length - 1 >= hops(events, 1, 15);
   });
-  await holds("and say it in words", () => graph.is("graph-path", /^1 → .*15: \d+ hops?$/));
+  await holds("the path is also described in text", () =>
+    graph.is("graph-path", /^1 → .*15: \d+ hops?$/),
+  );
   await graph.picture("graph-path");
 }
 
@@ -336,7 +338,7 @@ async function link(graph) {
     return [0, 1].map((i) => u * u * a[i] + 2 * u * t * m[i] + t * t * b[i]);
   };
   const sent = eventsOf(run).filter((e) => e.kind === "sent" && e.peer === 1 && e.other === 2);
-  await holds(`the link under the pointer tells its ${sent.length} messages`, async () => {
+  await holds(`a link's tooltip shows its ${sent.length} messages`, async () => {
     await graph.page.mouse.move(...at(0.39));
     await graph.page.mouse.move(...at(0.4));
     await flush(graph.page, 200);
@@ -351,7 +353,7 @@ async function link(graph) {
 /** A partition is shown only while it is in effect. */
 async function sides(graph, run, events) {
   await graph.open(run);
-  await holds("at the end the halves are told apart", async () => {
+  await holds("the partition's sides are shown at the end", async () => {
     return (await graph.attribute("graph-canvas", "sides")) === "20-20";
   });
   await graph.open(run, "?t=0.03");
@@ -365,16 +367,16 @@ async function sides(graph, run, events) {
     );
   });
   const soFar = linksOf(events.filter((event) => event.t <= 0.03)).size;
-  await holds(`and the ${soFar} links that there were by then`, async () => {
+  await holds(`only the ${soFar} links used by then are drawn`, async () => {
     return (await graph.drawn("edges-drawn")) === soFar;
   });
   const before = await graph.places();
   await graph.page.keyboard.press("End");
-  await holds("and after a jump to the end there are", async () => {
+  await holds("the sides appear after a seek to the end", async () => {
     return (await graph.attribute("graph-canvas", "sides")) === "20-20";
   });
   const after = await graph.places();
-  await holds("nobody has moved meanwhile", async () => String(before) === String(after));
+  await holds("the seek does not move any peer", async () => String(before) === String(after));
 }
 
 /** A very large run is drawn as cells of peers, with exact counts. */
@@ -384,7 +386,7 @@ async function cells(graph) {
   const sent = truth.messages.sent.toLocaleString("en-US");
   await graph.open(run, "?layout=grid");
   await graph.settled("grid", 1000);
-  await holds("peers, done ones and messages in true counts", async () => {
+  await holds("the counts of peers, done peers and messages are exact", async () => {
     const words = await graph.text("graph-counts");
     return (
       words.includes("30,000 peers in 1,000 groups of 30") &&
@@ -396,11 +398,11 @@ async function cells(graph) {
   const box = await graph.page.locator(".picture").first().boundingBox();
   await graph.page.mouse.move(box.x + box.width / 2, box.y + box.height / 2);
   for (let i = 0; i < 14; i++) await graph.page.mouse.wheel(0, -100);
-  await holds("cells dissolve into their peers when they are close", async () => {
+  await holds("zooming in expands cells into their peers", async () => {
     const units = (await graph.places()).map(([unit]) => unit).filter((unit) => unit > 0);
     return units.length >= 30;
   });
-  await holds("and the camera stays where it was", async () => {
+  await holds("the camera stays zoomed in", async () => {
     return (await graph.page.evaluate(() => globalThis.rumormillGraph.cell)) > 100;
   });
   await graph.picture("graph-cells-dissolved");
@@ -414,7 +416,7 @@ async function cells(graph) {
 async function tests({ page, url }) {
   const { id: world, trace } = record(WORLD, 1);
   const graph = new Graph(page, url);
-  for (const part of [ring, places, tree, force, groups, hands, link, sides, cells])
+  for (const part of [ring, places, tree, force, groups, selection, link, sides, cells])
     await part(graph, world, trace);
   if (full) await large(graph);
   else skip("very large graphs", "only cargo xtask test --full runs them");

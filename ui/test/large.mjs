@@ -1,15 +1,15 @@
 // Very large graphs, for full runs only: input keeps working with 10,000 peers and 100,000 links. Latencies
 // are printed, not asserted. The links come from a real run and are replayed in the lab's frame format.
 
+import { eventsOf, make } from "./oracle.mjs";
 import { flush, holds } from "./steps.mjs";
-import { eventsOf, make } from "./truth.mjs";
 
 const PEERS = 10_000;
 /** The lab's limit on links per frame. */
 const ROWS_MAX = 2000;
 
 /** Builds the lab's WebSocket messages for a run, including all of its links. */
-function wordsOf(events, run) {
+function messagesOf(events, run) {
   const links = new Map();
   for (const { kind, peer, other, bytes } of events) {
     if (kind !== "sent" || other === null || peer === other) continue;
@@ -104,7 +104,7 @@ export async function large(graph) {
     "degree=10",
   );
   const answer = await graph.page.request.get(`${graph.origin}/api/runs/${name}`);
-  const { hello, frames, links } = wordsOf(eventsOf(name), await answer.json());
+  const { hello, frames, links } = messagesOf(eventsOf(name), await answer.json());
   await graph.page.routeWebSocket(/\/live$/, async (socket) => {
     socket.send(JSON.stringify(hello));
     for (const frame of frames) {
@@ -132,7 +132,7 @@ export async function large(graph) {
       await graph.page.keyboard.up("Alt");
     }
   };
-  await measured(graph, "hovering while links come in and forces work", async () => {
+  await measured(graph, "hovering while links load and the force layout runs", async () => {
     await open();
     await graph.page.waitForFunction(() => globalThis.rumormillGraph?.painted_count > 0);
     await sweep(false);
@@ -159,7 +159,7 @@ export async function large(graph) {
   });
   await graph.click("layout-ring");
   await graph.page.keyboard.press("f");
-  await holds("in rest, every link is drawn", async () => {
+  await holds("every link is drawn once the view is idle", async () => {
     return (await graph.drawn("edges-drawn")) === links;
   });
   await graph.picture("graph-ten-thousand");

@@ -1,8 +1,8 @@
 // The metrics view: its plots, tables and downloads, checked against the trace.
 
 import { readFile } from "node:fs/promises";
+import { messages, simulate } from "./oracle.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { messages, simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** Clicks a download button and returns the file's bytes. */
@@ -35,7 +35,7 @@ async function rates(lab, events) {
   const answer = table(await file(lab, "csv-messages"));
   const sums = totals(answer);
   const found = Object.entries(sums).filter(([name]) => name.startsWith("sent "));
-  await holds("the messages of the CSV file are those that were sent", async () => {
+  await holds("the CSV file counts all sent messages", async () => {
     const sum = found.reduce((all, [, value]) => all + value, 0);
     console.log(`        ${sum.toFixed(1)} in the file, ${sent.length} in the trace`);
     return found.length > 0 && near(sum, sent.length);
@@ -54,7 +54,7 @@ async function latencies(lab, events) {
       .sort((a, b) => a - b);
     const p50 = spans[Math.ceil(spans.length / 2) - 1];
     const words = await figure.first().locator("svg.plot").getAttribute("aria-label");
-    await holds(`the median latency of ${kind} is that of the trace`, async () => {
+    await holds(`the median latency of ${kind} matches the trace`, async () => {
       const [, number, unit] = /p50 ([\d.]+) (µs|ms|s)/.exec(words) ?? [];
       const value = Number(number) * { s: 1, ms: 1e-3, µs: 1e-6 }[unit];
       console.log(`        ${value} s in the plot, ${p50} s in the trace`);
@@ -67,7 +67,7 @@ async function latencies(lab, events) {
 
 async function files(lab) {
   const svg = (await file(lab, "svg-messages")).toString("utf8");
-  await holds("the SVG file stands alone", () =>
+  await holds("the SVG file is self-contained", () =>
     lab.page.evaluate((text) => {
       const doc = new DOMParser().parseFromString(text, "image/svg+xml");
       const paths = [...doc.querySelectorAll("path")].filter(
@@ -77,7 +77,7 @@ async function files(lab) {
     }, svg),
   );
   const png = await file(lab, "png-messages");
-  await holds("the PNG file is one, at twice the size", async () => {
+  await holds("the PNG file is valid and twice as wide", async () => {
     const width = Number(/width="(\d+)"/.exec(svg)?.[1]);
     return png.subarray(1, 4).toString() === "PNG" && png.readUInt32BE(16) === 2 * width;
   });
@@ -85,7 +85,7 @@ async function files(lab) {
 
 async function cursor(lab, run) {
   await lab.load(`#/run/${run.id}/metrics?t=${run.virtual_seconds / 2}`);
-  await holds("the cursor of the address is drawn in every plot over time", async () => {
+  await holds("the time plots draw the cursor from the URL", async () => {
     const lines = await lab.page.locator(".plot-cursor").count();
     return lines > 0;
   });

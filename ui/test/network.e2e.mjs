@@ -1,9 +1,9 @@
 // The page's display of network conditions, checked against the trace: link age after a seek, the
 // sides of a random partition, cut and degraded links, and message latencies.
 
+import { messages, record } from "./oracle.mjs";
 import { cursorOf, cursorWhen } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { messages, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** A partition from 1 s to 3 s, then cut and degraded links until 5 s, with constant anti-entropy traffic. */
@@ -146,7 +146,7 @@ async function fades(lab, run) {
 async function tints(lab, run) {
   const { page } = lab;
   await open(lab, run, "graph", "t=2.9");
-  await holds("the words tell the drawn sides", async () => {
+  await holds("the summary lists the randomly drawn sides", async () => {
     const sides = (await lab.text("graph-sides")) ?? "";
     const counts = [...sides.matchAll(/(\d+) peers?/g)].map((match) => Number(match[1]));
     return counts.length === 3 && counts[0] === 4 && counts.reduce((a, b) => a + b) === 12;
@@ -177,11 +177,11 @@ async function tints(lab, run) {
     within.filter(([, end]) => end?.text === CUT),
   ];
   await holds("there are three tints", async () => (await sample()) === 3);
-  await holds(`the ${passed.length} messages that passed stayed within a tint`, async () => {
+  await holds(`the ${passed.length} delivered messages stayed within one tint`, async () => {
     const stays = ([sent]) => tints.get(sent.peer) === tints.get(sent.other);
     return passed.length > 50 && passed.every(stays);
   });
-  await holds(`the ${lost.length} that were cut off went from one to another`, async () => {
+  await holds(`the ${lost.length} partitioned messages were between different tints`, async () => {
     const crosses = ([sent]) => tints.get(sent.peer) !== tints.get(sent.other);
     return lost.length > 50 && lost.every(crosses);
   });
@@ -197,17 +197,19 @@ async function signs(lab, run) {
     ([1, 9].includes(from) && to === 4) || (from === 4 && [1, 9].includes(to));
   const cut = seen.filter(isCut).length;
   const worse = seen.filter((link) => link[0] === 3 && !isCut(link)).length;
-  await holds(`${cut} links are cut, ${worse} worse`, async () => {
+  await holds(`${cut} links are cut and ${worse} degraded`, async () => {
     const told = [
       await lab.number("graph-network", "cut"),
       await lab.number("graph-network", "worse"),
     ];
     return cut > 0 && worse > 0 && told[0] === cut && told[1] === worse;
   });
-  await holds("the words say how", () => lab.is("graph-network", /30 % loss, 40 ms slower/));
+  await holds("the summary describes the degradation", () =>
+    lab.is("graph-network", /30 % loss, 40 ms slower/),
+  );
   await lab.picture("network-signs");
   await open(lab, run, "graph", "t=5.5");
-  await holds("after healing, only what holds everywhere is told", async () => {
+  await holds("after healing, only the global conditions are shown", async () => {
     const words = (await lab.text("graph-network")) ?? "";
     return /All links: 20 % loss/.test(words) && (await lab.number("graph-network", "cut")) === 0;
   });
@@ -227,18 +229,18 @@ async function panel(lab, run) {
     .filter(([sent, end]) => end?.text === CUT && sent.t < 3)
     .map(([sent]) => [sent.peer, sent.other])[0];
   await open(lab, run, "graph", `t=2.9&link=${apartFrom}-${apartTo}`);
-  await holds(`${apartFrom} and ${apartTo} are apart`, async () => {
+  await holds(`peers ${apartFrom} and ${apartTo} are shown as partitioned`, async () => {
     const told = await now(apartFrom, apartTo);
     return told.apart === "true" && told.cut === "false" && /partitioned/.test(told.text);
   });
   await open(lab, run, "graph", "t=4.9&link=1-4");
-  await holds("a cut link says so, both ways", async () => {
+  await holds("a cut link is shown as cut in both directions", async () => {
     return (await now(1, 4)).cut === "true" && (await now(4, 1)).cut === "true";
   });
   const heard = lastOf(run.trace, 4.9);
   const [, other] = [...heard.keys()].find((link) => link.startsWith("3-")).split("-");
   await open(lab, run, "graph", `t=4.9&link=3-${other}`);
-  await holds("a worse link says how, one way", async () => {
+  await holds("a degraded link shows its conditions in one direction only", async () => {
     const [there, back] = [await now(3, other), await now(other, 3)];
     return (
       there.own === "true" && /30 % loss, 40 ms slower/.test(there.text) && back.own === "false"
@@ -282,17 +284,20 @@ async function effects(lab, run) {
   const far = ([cause, effects]) => effects.at(-1) - (places.get(cause) ?? 0);
   const [cause, ends] = [...led].sort((a, b) => far(b) - far(a))[0];
   await open(lab, run, "graph", `event=${cause}`);
-  await holds(`${ends.length} events, the last ${far([cause, ends])} events later`, async () => {
-    const shown = await lab.page
-      .locator(`${id("effects")} [data-event]`)
-      .evaluateAll((all) => all.map((at) => at.dataset.event));
-    const truth = ends.map((place) => trace[place].id).slice(0, shown.length);
-    return (
-      (await lab.number("effects", "count")) === ends.length &&
-      shown.length > 0 &&
-      shown.every((of) => truth.includes(of))
-    );
-  });
+  await holds(
+    `${ends.length} effects are listed, the last ${far([cause, ends])} events later`,
+    async () => {
+      const shown = await lab.page
+        .locator(`${id("effects")} [data-event]`)
+        .evaluateAll((all) => all.map((at) => at.dataset.event));
+      const truth = ends.map((place) => trace[place].id).slice(0, shown.length);
+      return (
+        (await lab.number("effects", "count")) === ends.length &&
+        shown.length > 0 &&
+        shown.every((of) => truth.includes(of))
+      );
+    },
+  );
   await lab.picture("network-effects");
 }
 

@@ -1,9 +1,9 @@
 // The counts, colours and links of the page, compared with the recording.
 
+import { simulate } from "./oracle.mjs";
 import { cursorOf, runInAddress } from "./runs.mjs";
 import { startLab } from "./sandbox.mjs";
 import { finish, holds, id, until } from "./steps.mjs";
-import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const count = (events, kind) => events.filter((e) => e.kind === kind).length;

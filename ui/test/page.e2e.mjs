@@ -14,14 +14,14 @@ async function firstVisit(lab) {
   const theme = () => page.evaluate(() => document.documentElement.dataset.theme);
   await holds("the theme follows the system", async () => (await theme()) === "dark");
   await page.click('[aria-label="Use the light theme"]');
-  await holds("it can be changed", async () => (await theme()) === "light");
+  await holds("the theme can be changed", async () => (await theme()) === "light");
   await page.reload();
   await holds("the change survives a reload", async () => (await theme()) === "light");
   await lab.choose("flood");
   await page.click('[aria-label="Hide the left panel"]');
-  await holds("the left panel folds", async () => !(await lab.seen("run")));
+  await holds("the left panel collapses", async () => !(await lab.seen("run")));
   await page.click('[aria-label="Show the left panel"]');
-  await holds("and unfolds", () => lab.seen("run"));
+  await holds("the left panel expands", () => lab.seen("run"));
   await lab.click("tab-services");
   await holds("an empty list of services names the commands that start one", async () =>
     /rumormill store up.*rumormill tracker/.test(await textOf(page, ".left .runs")),
@@ -39,7 +39,7 @@ async function mistakes(lab) {
   await holds("a broken experiment reports line and column", () =>
     lab.is("broken", /mine\.star.*line 2, column \d+/),
   );
-  await holds("and cannot be run", async () => !(await lab.seen("run")));
+  await holds("a broken experiment cannot be run", async () => !(await lab.seen("run")));
   await lab.picture("broken");
   await lab.page.goto(`${lab.origin}/#/run/r999/graph`);
   await holds("an unknown run is reported", async () =>
@@ -119,10 +119,10 @@ async function communities(lab, server) {
   );
   await page.goto(`${lab.origin}/#/run/${run}/graph`);
   const pictures = () => page.locator(".pictures figure").count();
-  await holds("each community has its own picture", async () => (await pictures()) === 3);
+  await holds("each community has its own graph", async () => (await pictures()) === 3);
   await lab.picture("communities");
   await page.click('fieldset[aria-label="Community"] button:text("store")');
-  await holds("one community can be shown alone, at its own address", async () => {
+  await holds("one community can be shown alone, with its own URL", async () => {
     return (await pictures()) === 1 && /community=store/.test(page.url());
   });
   program.destroy();

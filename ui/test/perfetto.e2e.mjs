@@ -1,10 +1,10 @@
 // Loads an export into Perfetto's trace processor and compares the result with the recording.
 
 import { execFileSync } from "node:child_process";
+import { record } from "./oracle.mjs";
 import { ask, install, openTrace } from "./perfetto.mjs";
 import { bin, runs } from "./sandbox.mjs";
 import { finish, holds, skip } from "./steps.mjs";
-import { record } from "./truth.mjs";
 
 /** Covers everything that an export can hold: lost and duplicated messages, crashes, timers and network notes. */
 const STORY = `experiment(
@@ -22,7 +22,7 @@ const STORY = `experiment(
 `;
 
 /** A check that is evaluated once, without waiting. */
-const says = (what, of) => holds(what, of, 0);
+const check = (what, of) => holds(what, of, 0);
 
 await finish(async () => {
   if (!install())
@@ -33,14 +33,14 @@ await finish(async () => {
   const engine = await openTrace(new Uint8Array(bytes));
   const rows = (question) => ask(engine, question);
 
-  await says("Perfetto reads an export without an error or a loss", async () => {
+  await check("Perfetto reads an export without an error or a loss", async () => {
     const told = await rows(
       "select name, value from stats where severity in ('error', 'data_loss') and value > 0",
     );
     if (told.length > 0) throw new Error(JSON.stringify(told));
     return true;
   });
-  await says("it has a slice for each event, at its time, on its peer's track", async () => {
+  await check("each event is a slice at its time on its peer's track", async () => {
     const slices = await rows(
       `select extract_arg(slice.arg_set_id, 'args.id') as id, slice.ts as ts, thread.name as track
        from slice join thread_track on track_id = thread_track.id join thread using (utid)`,
@@ -54,7 +54,7 @@ await finish(async () => {
       throw new Error(`${JSON.stringify(strange)}: ${JSON.stringify(known.get(strange.id))}`);
     return peers.length > 1000 && slices.length === peers.length;
   });
-  await says("it has an arrow for each delivery, from its sending", async () => {
+  await check("each delivery has a flow arrow from its send", async () => {
     const arrows = await rows(
       `select extract_arg(sent.arg_set_id, 'args.id') as sent, extract_arg(got.arg_set_id, 'args.id') as got
        from flow join slice as sent on slice_out = sent.id join slice as got on slice_in = got.id`,
@@ -67,7 +67,7 @@ await finish(async () => {
       deliveries.every(({ id, cause }) => told.has(`${cause} ${id}`))
     );
   });
-  await says("it names the run and its peers", async () => {
+  await check("the run and its peers are named", async () => {
     const processes = (await rows("select name from process where name is not null")).map(
       ({ name }) => name,
     );

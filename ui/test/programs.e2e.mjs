@@ -23,18 +23,20 @@ async function launched(lab) {
   await lab.fill("param-peers", "4");
   await lab.fill("param-messages", "40");
   await lab.run();
-  await holds("a label moves", () => lab.is("peer-2", /messages: [1-9]\d*\/160/));
+  await holds("a peer's label shows progress", () => lab.is("peer-2", /messages: [1-9]\d*\/160/));
   await holds("links are drawn", async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
   await lab.picture("launched-running");
   await setDetails(lab.page, { peer: "4" });
   for (const status of ["paused", "up"]) {
     await press(lab.page, "p");
-    await holds(`a key makes a process ${status}`, async () => {
+    await holds(`p changes a process's status to ${status}`, async () => {
       return (await lab.attribute("inspector", "status")) === status;
     });
   }
   await holds("the programs end together", ends(lab, "completed"));
-  await holds("all have all", () => lab.is("run-outcome", /4 of 4 peers met target "messages"/));
+  await holds("all peers meet the target", () =>
+    lab.is("run-outcome", /4 of 4 peers met target "messages"/),
+  );
 }
 
 async function broken(lab) {
@@ -63,7 +65,7 @@ async function python(lab) {
   await holds("the inspector shows a Python state", () => lab.is("state-tree", /hops\D*[1-9]/));
   await lab.picture("python-state");
   await seekTo(lab.page, 0);
-  await holds("and the state at the start", () => lab.is("state-tree", /hops\W*null/));
+  await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*null/));
 }
 
 async function maelstrom(lab) {
@@ -73,9 +75,9 @@ async function maelstrom(lab) {
   const results = JSON.parse((await command(...args).catch((error) => error)).stdout);
   await lab.load(`#/run/${basename(results.run)}/graph`);
   await holds("the Maelstrom test is shown as violated", ends(lab, "violated"));
-  await holds("with its anomaly", () => lab.is("violations", /nonlinearizable/));
-  await holds("nodes have their names", () => lab.is("peer-2", /n1/));
-  await holds("every message is there", async () => {
+  await holds("the anomaly is listed", () => lab.is("violations", /nonlinearizable/));
+  await holds("nodes are labelled with their names", () => lab.is("peer-2", /n1/));
+  await holds("every message is counted", async () => {
     const { clients, servers } = results.messages;
     return (await lab.number("messages-sent", "value")) === clients + servers;
   });

@@ -3,10 +3,10 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { byId, simulate } from "./oracle.mjs";
 import { cursorOf, recordingOf, setDetails } from "./runs.mjs";
 import { experiments } from "./sandbox.mjs";
 import { finish, holds, id, until } from "./steps.mjs";
-import { byId, simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const EXAMPLES = fileURLToPath(new URL("../../examples/python/", import.meta.url));
@@ -74,7 +74,7 @@ async function raft(lab) {
   await once("the trace has that leader", elected.peer === leader.peer);
   const t = elected.t + 0.2;
   await setDetails(page, { t: String(t), peer: null });
-  await holds("each log's commit index and length are those of the trace", async () => {
+  await holds("each log's commit index and length match the trace", async () => {
     const [logs, { rows }] = [latest(trace, "log", t), await logsShown(page)];
     const agrees = ({ peer, commit, last }) => {
       const [, first, committed, ...runs] = logs.get(peer);
@@ -112,7 +112,7 @@ async function lookup(lab) {
   let messages = 0;
   for (let at = end; at.id !== begin.cause; at = known.get(at.cause))
     if (at.kind === "delivered" && at.peer !== at.other) messages += 1;
-  await holds("they are the messages since its invocation", async () => hops === messages, 0);
+  await holds("the hops are the messages since the invocation", async () => hops === messages, 0);
   await holds("its key is on the ring", async () => key === Number(begin.text.split("\t")[1]), 0);
   await holds("all operations are counted", async () => {
     return (await lab.number("operations-total", "total")) === notes(trace, "invoked").length;
@@ -144,7 +144,7 @@ async function python(lab) {
   const [, detail] = latest(trace, "role").get(2);
   await holds("a Python peer shows its role", async () => (await lab.text("role")) === detail);
   await lab.click("request");
-  await holds("and lists its requests", () => lab.is("requests", /write 5.*read/));
+  await holds("a Python peer lists its requests", () => lab.is("requests", /write 5.*read/));
   await lab.picture("python-published");
 }
 

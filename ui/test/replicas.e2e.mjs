@@ -1,9 +1,9 @@
 // The replicas view of a simulated store: its bars are compared with the recording at the end and at
 // earlier times, and a manual update is followed from replica to replica.
 
+import { simulate, startRun } from "./oracle.mjs";
 import { addExperiment, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { simulate, startRun } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** A store without clients whose replicas gossip only on request, so that no check races against gossip. */
@@ -86,12 +86,12 @@ async function agrees(lab, trace, t) {
 }
 
 /** The bars match the recording, at its end and at earlier times. */
-async function draws(lab, run) {
+async function bars(lab, run) {
   await open(lab, run);
-  await holds("at the end, every bar is the recording's", () =>
+  await holds("every bar matches the recording at the end", () =>
     agrees(lab, run.trace, Number.MAX_SAFE_INTEGER / 1e9),
   );
-  await holds("the sentence says that all have executed all", () =>
+  await holds("the summary says that all replicas have executed all updates", () =>
     lab.is("replicas-words", /\d+ updates, executed at all 3 replicas/),
   );
   await lab.picture("replicas-end");
@@ -99,13 +99,15 @@ async function draws(lab, run) {
   for (const share of full ? [0.15, 0.4, 0.65, 0.9] : [0.4]) {
     const { t } = moments[Math.floor(moments.length * share)];
     await open(lab, run, `?t=${t}`);
-    await holds(`so it is at ${t.toFixed(6)} s`, () => agrees(lab, run.trace, t));
+    await holds(`every bar matches the recording at ${t.toFixed(6)} s`, () =>
+      agrees(lab, run.trace, t),
+    );
   }
   await lab.picture("replicas-past");
 }
 
 /** An update appears at one replica first, and later at the others. */
-async function travels(lab, run) {
+async function propagation(lab, run) {
   const { trace } = run;
   const taken = trace.filter((e) => e.kind === "measured" && e.name === `${HELD}1`);
   const first = taken.find((e) => e.peer === 1 && e.value === 1);
@@ -118,41 +120,41 @@ async function travels(lab, run) {
       return of / at.getBoundingClientRect().width;
     }, part);
   await open(lab, run, `?t=${first.t}`);
-  await holds("the first update is at replica 1 alone", async () => {
+  await holds("the first update is only at replica 1", async () => {
     const full = [await width(1, "executed"), await width(2, "held"), await width(3, "held")];
     return full[0] > 0.99 && full[1] < 0.01 && full[2] < 0.01;
   });
-  await holds("the sentence names those who lack it", () =>
+  await holds("the summary names the replicas that lack it", () =>
     lab.is("replicas-words", /replica 2 is missing 1; replica 3 is missing [12]/),
   );
-  await holds("a screen reader hears it, too", async () =>
+  await holds("the bar's accessible label reports it too", async () =>
     /Replica 2, updates from replica 1: received 0 of 1/.test(
       await bar(2).getAttribute("aria-label"),
     ),
   );
   await lab.picture("replicas-travels");
   await open(lab, run, `?t=${there}`);
-  await holds(`at ${there.toFixed(6)} s it is everywhere`, async () => {
+  await holds(`all replicas have the update at ${there.toFixed(6)} s`, async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every(({ held }) => Number(held.split(",")[0]) >= 1);
   });
 }
 
 /** A replica can be selected with the mouse or the keyboard. */
-async function selects(lab, run) {
+async function selection(lab, run) {
   await open(lab, run);
   await lab.page
     .locator(`${id("replica-2")} .replica-bar`)
     .first()
     .click();
-  await holds("a bar's click selects its replica", async () => /peer=2/.test(lab.page.url()));
+  await holds("a click on a bar selects its replica", async () => /peer=2/.test(lab.page.url()));
   await lab.page.locator(`${id("replica-3")} button`).focus();
   await lab.page.keyboard.press("Enter");
-  await holds("so does Enter on its name", async () => /peer=3/.test(lab.page.url()));
+  await holds("Enter on a replica's name selects it", async () => /peer=3/.test(lab.page.url()));
   await lab.picture("replicas-selected");
   await lab.page.keyboard.press("6");
   await lab.page.keyboard.press("7");
-  await holds("7 is the key of the view", async () => /\/replicas/.test(lab.page.url()));
+  await holds("the key 7 opens the replicas view", async () => /\/replicas/.test(lab.page.url()));
   await lab.click("follow-update");
   await holds("updates are found in the space-time diagram", async () => {
     const url = new URL(lab.page.url());
@@ -163,7 +165,7 @@ async function selects(lab, run) {
 }
 
 /** Crashed and paused replicas are marked, and keep their last reported values. */
-async function breaks(lab, run) {
+async function faultyReplicas(lab, run) {
   const at = async (t, peer, status) => {
     await open(lab, run, `?t=${t}`);
     await holds(
@@ -174,14 +176,14 @@ async function breaks(lab, run) {
     );
   };
   await at(2.5, 2, "crashed");
-  await holds("what it held is still shown", () => agrees(lab, run.trace, 2.5));
+  await holds("a crashed replica's last state is still shown", () => agrees(lab, run.trace, 2.5));
   await lab.picture("replicas-crashed");
   await at(8.5, 3, "paused");
   await at(12, 2, "up");
 }
 
 /** In a live run, a manual update reaches the other replicas only after gossip. */
-async function asks(lab) {
+async function manualGossip(lab) {
   addExperiment("manual", MANUAL);
   const run = await startRun(lab, { experiment: "manual", values: {}, seed: 5, speed: "1" });
   await open(lab, { id: run });
@@ -193,25 +195,27 @@ async function asks(lab) {
   };
   await ask(4, "set x 5");
   const first = (of) => Number(of.held.split(",")[0]);
-  await holds("an update typed at a front end is at its server first", async () => {
+  await holds("an update entered at a front end reaches its own replica first", async () => {
     const [one, two] = await shown(lab);
     return first(one) >= 1 && (first(two) || 0) < first(one);
   });
   await ask(5, "get x");
-  await holds("the other front end's server does not know it yet", () =>
+  await holds("the other front end's replica does not have it yet", () =>
     lab.is("answers", /peer 5 returned nothing/),
   );
   await lab.picture("replicas-asked");
   await ask(1, "gossip");
-  await holds("after gossip it is everywhere", async () => {
+  await holds("all replicas have it after gossip", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every((row) => first(row) >= 1);
   });
   await ask(5, "get x");
-  await holds("and the other front end says so", () => lab.is("answers", /peer 5 returned "5"/));
+  await holds("the other front end then returns the value", () =>
+    lab.is("answers", /peer 5 returned "5"/),
+  );
   await ask(3, "offline");
   await holds(
-    "a replica that is told to go offline says so",
+    "a replica that is set offline is shown as offline",
     async () =>
       (await lab.attribute("replica-3", "service")) === "offline" &&
       (await lab.is("replica-3", /offline/)),
@@ -220,16 +224,16 @@ async function asks(lab) {
 }
 
 /** A run without a store has no replicas tab, and the view's URL explains why. */
-async function says(lab, run) {
+async function withoutStore(lab, run) {
   await lab.page.evaluate((hash) => {
     location.hash = hash;
   }, `#/run/${run.id}/graph`);
-  await holds("a flood offers no replicas", async () => {
+  await holds("a flood has no replicas tab", async () => {
     const tabs = await lab.page.locator(".views .tab").allTextContents();
     return tabs.includes("Log") && !tabs.includes("Replicas");
   });
   await open(lab, run);
-  await holds("their address says that there are none", () =>
+  await holds("the replicas URL explains that there are none", () =>
     lab.is("no-replicas", /No peer in this run/),
   );
 }
@@ -239,15 +243,15 @@ async function main() {
     const store = await simulate(lab, "store", { calls: 20, gossip_every: "700ms" }, 3);
     const faults = await simulate(lab, "store-faults", { calls: 60 }, 3);
     const flood = await simulate(lab, "flood", { peers: 5 }, 3);
-    for (const part of [draws, travels, selects]) await part(lab, store);
-    await breaks(lab, faults);
-    await asks(lab);
-    await says(lab, flood);
+    for (const part of [bars, propagation, selection]) await part(lab, store);
+    await faultyReplicas(lab, faults);
+    await manualGossip(lab);
+    await withoutStore(lab, flood);
     if (!full) return;
     await lab.page.emulateMedia({ colorScheme: "dark" });
     await lab.page.setViewportSize({ width: 1920, height: 1080 });
     await open(lab, faults, "?t=5.5&peer=2");
-    await holds("so it is in the dark", () => agrees(lab, faults.trace, 5.5));
+    await holds("the bars also match in the dark theme", () => agrees(lab, faults.trace, 5.5));
     await lab.picture("replicas-1920-dark");
   });
 }

@@ -1,8 +1,8 @@
 // Overlay links, ring positions and the hops of a lookup, checked against the recording at the end
 // and at earlier times.
 
+import { byId, simulate } from "./oracle.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { byId, simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const PEERS = 24;
@@ -33,12 +33,12 @@ async function open(lab, run, query = "") {
 }
 
 /** The legend's count of each relation, and one peer's successor list, match the recording. */
-async function tells(lab, run, t, when) {
+async function relations(lab, run, t, when) {
   const known = knownAt(run.trace, t);
   for (const name of ["successor", "finger"]) {
     const lists = [...known].filter(([key]) => key.endsWith(` ${name}`));
     const links = lists.reduce((sum, [, text]) => sum + text.split(" ").length, 0);
-    await holds(`${links} links as ${name} are known ${when}`, async () => {
+    await holds(`${links} ${name} links are counted ${when}`, async () => {
       return links > 0 && (await lab.number(`relation-${name}`, "links")) === links;
     });
   }
@@ -51,12 +51,12 @@ async function tells(lab, run, t, when) {
 }
 
 /** Each peer is drawn at the angle that it reported, on the circle or radially outside it. */
-async function stands(lab, run) {
+async function positions(lab, run) {
   const truth = placesOf(run.trace);
-  await holds("a protocol's own picture is the one that is shown", async () => {
+  await holds("the protocol's own layout is the default", async () => {
     return (await lab.attribute("graph-canvas", "layout")) === "own";
   });
-  await holds("every peer stands at its place on the circle", async () => {
+  await holds("every peer is at its reported position on the ring", async () => {
     const placed = await lab.page.evaluate(() => {
       const { units, places } = globalThis.rumormillGraph.placed;
       return [...units].map((unit, i) => [unit, places[2 * i], places[2 * i + 1]]);
@@ -80,7 +80,7 @@ function hopsTo(trace, event) {
   return hops;
 }
 
-async function lights(lab, run) {
+async function lookupHops(lab, run) {
   const found = run.trace.filter((event) => event.kind === "indicated" && event.name === "Found");
   const far = found.map((event) => [event, hopsTo(run.trace, event)]);
   const [event, hops] = far.reduce((most, one) => (one[1] > most[1] ? one : most));
@@ -96,7 +96,7 @@ async function bars(lab, run) {
   const last = new Map();
   for (const event of run.trace)
     if (event.kind === "measured" && event.name === "successors") last.set(event.peer, event.value);
-  await holds("the longest bar is the greatest value", async () => {
+  await holds("the longest bar is the maximum value", async () => {
     const most = Math.max(...last.values());
     return most > 0 && (await lab.is("graph-related", new RegExp(`Longest bar: ${most}$`)));
   });
@@ -104,13 +104,13 @@ async function bars(lab, run) {
 }
 
 /** In a DHT, the inspector lists the replicas of the selected peer's range. */
-async function copies(lab) {
+async function replicaSets(lab) {
   const run = await simulate(lab, "dht", { peers: PEERS, operations: 5 }, 5);
   const told = [...knownAt(run.trace, Number.POSITIVE_INFINITY)];
   const [key, others] = told.find(([key]) => key.endsWith(" copy"));
   const [peer] = key.split(" ");
   await open(lab, run, `?peer=${peer}`);
-  await holds(`copies of what peer ${peer} answers for are at ${others}`, async () => {
+  await holds(`the replicas of peer ${peer}'s range are ${others}`, async () => {
     return others.includes(" ") && (await lab.attribute("knows-copy", "peers")) === others;
   });
   await lab.picture("ring-copies");
@@ -136,17 +136,17 @@ await finish(() =>
   visit(async (lab) => {
     const run = await simulate(lab, "ring", { peers: PEERS, lookups: 5, crashes: 2 }, 5);
     await open(lab, run);
-    await stands(lab, run);
+    await positions(lab, run);
     await lab.picture("ring");
-    await tells(lab, run, Number.POSITIVE_INFINITY, "at the end");
+    await relations(lab, run, Number.POSITIVE_INFINITY, "at the end");
     // Between the crash of a peer and its restart.
     const crash = run.trace.find((event) => event.kind === "crashed");
     const t = Number((crash.t + 0.9).toFixed(3));
     await open(lab, run, `?t=${t}`);
-    await tells(lab, run, t, `at ${t} s`);
-    await lights(lab, run);
+    await relations(lab, run, t, `at ${t} s`);
+    await lookupHops(lab, run);
     await bars(lab, run);
-    await copies(lab);
+    await replicaSets(lab);
     await reasons(lab);
   }),
 );

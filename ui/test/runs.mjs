@@ -2,9 +2,9 @@
 
 import { readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { eventsOf } from "./oracle.mjs";
 import { addExperiment, runs } from "./sandbox.mjs";
 import { boxOf, flush, id, until } from "./steps.mjs";
-import { eventsOf } from "./truth.mjs";
 
 const flood = (title, messages, every, faults) => `experiment(
     title = "${title}",

@@ -11,12 +11,12 @@ async function gallery(lab) {
   const { body } = await ask(page, "experiments");
   const sound = body.experiments.filter((e) => !e.broken);
   for (const of of sound) {
-    await holds(`${of.name} has a picture`, async () => {
+    await holds(`${of.name} has a sketch`, async () => {
       const peers = await lab.number(`sketch-${of.name}`, "peers");
       const links = await lab.number(`sketch-${of.name}`, "links");
       return peers >= 2 && peers <= 12 && links >= peers - 1;
     });
-    await holds(`${of.name} says what it teaches`, async () => {
+    await holds(`${of.name} has a summary`, async () => {
       const text = await lab.page
         .locator(`${id(`experiment-${of.name}`)} .entry-about`)
         .innerText();
@@ -43,13 +43,13 @@ async function compare(lab) {
   }
   await lab.click("tab-runs");
   await lab.click(`pick-${ids[0]}`);
-  await holds("one run alone is not compared", async () => {
+  await holds("a single run cannot be compared", async () => {
     return page.locator(id("compare")).isDisabled();
   });
   await lab.click(`pick-${ids[1]}`);
   await lab.picture("setup-pick");
   await lab.click("compare");
-  await holds("two are, at an address of their own", async () =>
+  await holds("two runs open a comparison with its own URL", async () =>
     page.url().endsWith(`#/compare?runs=${ids.map(encodeURIComponent).join(",")}`),
   );
   await lab.click("tab-experiments");
@@ -63,14 +63,14 @@ async function jobs(lab) {
   await lab.click("explore-open");
   await lab.fill("explore-seeds", "5..1");
   await lab.click("explore-start");
-  await holds("a wrong range is told", () => lab.is("job-error", /write 1\.\.5/));
+  await holds("an invalid seed range is reported", () => lab.is("job-error", /write 1\.\.5/));
   await lab.fill("explore-seeds", "1..5");
-  await holds("a right one is counted", () => lab.is("explore-start", /5 seeds/));
+  await holds("a valid range shows its number of seeds", () => lab.is("explore-start", /5 seeds/));
   await lab.picture("setup-explore");
   await lab.click("explore-start");
   await holds("an exploration opens", async () => /#\/explore\/[^/]+$/.test(page.url()));
   const job = page.url().split("/").at(-1);
-  await holds("of five seeds, and it ends", async () => {
+  await holds("the exploration runs five seeds and ends", async () => {
     const { body } = await ask(page, `explore/${job}`);
     return body.seeds[0] === 1 && body.seeds[1] === 5 && body.state === "ended";
   });
@@ -80,23 +80,25 @@ async function jobs(lab) {
   await page.selectOption(id("sweep-parameter"), "peers");
   await lab.fill("sweep-points", "5, many");
   await lab.click("sweep-start");
-  await holds("a wrong value is told", () => lab.is("job-error", /"many" is not a number/));
+  await holds("an invalid sweep value is reported", () =>
+    lab.is("job-error", /"many" is not a number/),
+  );
   await lab.fill("sweep-points", "5, 10, 20");
   await lab.fill("sweep-seeds", "1..2");
-  await holds("runs are counted", () => lab.is("sweep-start", /6 runs/));
+  await holds("the sweep form shows its number of runs", () => lab.is("sweep-start", /6 runs/));
   await lab.picture("setup-sweep");
   await lab.click("sweep-start");
   await holds("a sweep opens", async () => /#\/sweep\/[^/]+$/.test(page.url()));
-  await holds("over the values", async () => {
+  await holds("the sweep has the entered points", async () => {
     const { body } = await ask(page, `sweeps/${page.url().split("/").at(-1)}`);
     return JSON.stringify(body.points.map((p) => p.value)) === "[5,10,20]";
   });
   await lab.click("tab-runs");
-  await holds("both are in the list", async () => {
+  await holds("both jobs are listed", async () => {
     return (await page.locator(`${id("jobs")} li`).count()) >= 2;
   });
   await lab.click(`job-${job}`);
-  await holds("from where they open again", async () => page.url().endsWith(`/explore/${job}`));
+  await holds("a job opens from the list", async () => page.url().endsWith(`/explore/${job}`));
   await lab.picture("setup-jobs");
   await lab.click("tab-experiments");
 }
@@ -106,10 +108,10 @@ async function copy(lab) {
   const { page } = lab;
   await page.goBack();
   await lab.click("copy-address");
-  await holds("the address is copied", async () => {
+  await holds("the URL is copied", async () => {
     return (await page.evaluate(() => navigator.clipboard.readText())) === page.url();
   });
-  await holds("and the page says so", () => lab.is("toast", /copied/));
+  await holds("a toast confirms the copy", () => lab.is("toast", /copied/));
 }
 
 async function tests(lab) {

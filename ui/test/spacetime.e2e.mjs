@@ -1,9 +1,19 @@
 // The space-time diagram: its marks, highlights, searches and lists, checked against the recording.
 
+import {
+  byId,
+  cone,
+  countOf,
+  followed,
+  idOf,
+  messages,
+  path,
+  peerOf,
+  simulate,
+} from "./oracle.mjs";
 import { addressSettled } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
-import { byId, cone, countOf, followed, idOf, messages, path, peerOf, simulate } from "./truth.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
 /** The diagram's margins in pixels; peer names are on the left, and times and faults at the top. */
@@ -66,13 +76,13 @@ class Diagram {
 }
 
 /** Finds an event with no close neighbor, so that a click on it is unambiguous. */
-function lonely(events, wanted, apart_ns = 2e5) {
+function isolatedEvent(events, wanted, apart_ns = 2e5) {
   const near = (a, b) => a.peer === b.peer && a.id !== b.id && Math.abs(a.ns - b.ns) < apart_ns;
   return events.findLast((e) => wanted(e) && !events.some((other) => near(e, other)));
 }
 
 /** Every event has a mark, and every message an arrow. */
-async function draws(lab, run) {
+async function marksAndArrows(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
   const atPeers = trace.filter((e) => e.peer > 0);
@@ -91,7 +101,7 @@ async function draws(lab, run) {
       (await diagram.number("arrows")) === messages(trace).length &&
       (await diagram.number("drawn")) === messages(trace).length,
   );
-  await holds("the words say the same numbers", async () =>
+  await holds("the summary has the same message count", async () =>
     (await diagram.words()).includes(`${messages(trace).length} messages`),
   );
   const peers = [...new Set(atPeers.map((e) => e.peer))].sort((a, b) => a - b);
@@ -103,11 +113,11 @@ async function draws(lab, run) {
 }
 
 /** A click selects an event, and the page shows its correct causal cones and chain. */
-async function explains(lab, run) {
+async function causality(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
   const middle = trace.at(-1).t * 0.75;
-  const event = lonely(
+  const event = isolatedEvent(
     trace,
     (e) => e.kind === "delivered" && e.t < middle && path(trace, e.id).length > 6,
   );
@@ -115,7 +125,7 @@ async function explains(lab, run) {
   await diagram.open(`?from=${event.t - around}&to=${event.t + around}`);
   await diagram.click(event);
   await holds(
-    "a click where an event lies selects it",
+    "a click on an event selects it",
     async () => (await diagram.selected()) === event.id,
   );
   for (const [side, word] of [
@@ -127,18 +137,18 @@ async function explains(lab, run) {
     const peers = count(new Set([...ids].map(peerOf)).size, "peer");
     // The page does not count the event itself in its past or future.
     const size = ids.size === 1 ? "empty" : `${count(ids.size - 1, "event")} on ${peers}`;
-    await holds(`its ${side} is as large as it truly is: ${size}`, async () =>
+    await holds(`its causal ${side} has the expected size: ${size}`, async () =>
       (await lab.text("cone-words")).includes(`${word}: ${size}`),
     );
   }
-  await holds("the path that led to it is its chain of causes", async () => {
+  await holds("the path shown is its chain of causes", async () => {
     const steps = lab.page.locator(`${id("path")} [data-event]`);
     const ids = await steps.evaluateAll((all) => all.map((e) => e.dataset.event));
     return String(ids) === String(path(trace, event.id).map((e) => e.id));
   });
   await holds("the path begins at a root", async () => path(trace, event.id)[0].cause === null);
   const hops = path(trace, event.id).filter((e) => e.kind === "delivered").length;
-  await holds("the sentence counts the messages on the path", () =>
+  await holds("the summary counts the messages on the path", () =>
     lab.is("why-words", new RegExp(`through ${hops} messages?,`)),
   );
   await lab.page.click("text=Zoom to chain");
@@ -158,7 +168,7 @@ async function explains(lab, run) {
 }
 
 /** Search results match the recording. */
-async function finds(lab, run) {
+async function searching(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
   await diagram.open();
@@ -179,9 +189,12 @@ async function finds(lab, run) {
     async () => (await diagram.selected()) === pushes[0].id,
   );
   await lab.page.keyboard.press("n");
-  await holds("n again the second", async () => (await diagram.selected()) === pushes[1].id);
+  await holds(
+    "n again selects the second",
+    async () => (await diagram.selected()) === pushes[1].id,
+  );
   await lab.page.keyboard.press("N");
-  await holds("N the first again", async () => (await diagram.selected()) === pushes[0].id);
+  await holds("N returns to the first", async () => (await diagram.selected()) === pushes[0].id);
   await lab.picture("spacetime-found");
   const isPush = (kind) => (e) => e.kind === kind && e.name === "push";
   const pairs = followed(trace, isPush("delivered"), isPush("sent"), 0.002);
@@ -194,16 +207,21 @@ async function finds(lab, run) {
   );
   await lab.picture("spacetime-pattern");
   await search("sent push then within 2s");
-  await holds("a wrong pattern is told, with the column", () => lab.is("search-error", /▸|column/));
+  await holds("an invalid pattern is reported with its column", () =>
+    lab.is("search-error", /▸|column/),
+  );
   await lab.picture("spacetime-pattern-error");
   await search("");
-  await holds("an empty search ends it", async () => !(await lab.page.url()).includes("find="));
+  await holds(
+    "an empty query clears the search",
+    async () => !(await lab.page.url()).includes("find="),
+  );
 }
 
 /** The wheel zooms from the whole run to a single event, which stays under the pointer. */
-async function zooms(lab, run) {
+async function zooming(lab, run) {
   const diagram = new Diagram(lab, run);
-  const event = lonely(run.trace, (e) => e.kind === "delivered", 1e6);
+  const event = isolatedEvent(run.trace, (e) => e.kind === "delivered", 1e6);
   await diagram.open();
   const { x, y } = await diagram.place(event);
   await lab.page.mouse.move(x, y);
@@ -215,11 +233,11 @@ async function zooms(lab, run) {
   await holds("the wheel zooms to a fifth of a millisecond", zoomed);
   await diagram.settled();
   await holds(
-    "the event stays within the span",
+    "the event stays in view",
     async () =>
       (await diagram.number("from")) <= event.t && event.t <= (await diagram.number("to")),
   );
-  await holds("the words count what is left in sight", async () => {
+  await holds("the summary counts the visible events", async () => {
     const [from, to] = [await diagram.number("from"), await diagram.number("to")];
     const left = run.trace.filter((e) => e.peer > 0 && e.t >= from && e.t <= to).length;
     return left > 0 && (await diagram.words()).includes(`· ${left} event`);
@@ -229,14 +247,14 @@ async function zooms(lab, run) {
     "the single event can be selected",
     async () => (await diagram.selected()) === event.id,
   );
-  await holds("the span is in the address", async () => /from=.*to=/.test(lab.page.url()));
+  await holds("the time range is in the URL", async () => /from=.*to=/.test(lab.page.url()));
   await lab.picture("spacetime-single-event");
   await lab.click("spacetime-fit");
   await holds("Fit shows the whole run", async () => (await diagram.number("from")) === 0);
 }
 
 /** The arrow keys move along a peer's events, and Enter selects one. */
-async function walks(lab, run) {
+async function keyboardNavigation(lab, run) {
   const diagram = new Diagram(lab, run);
   const known = byId(run.trace);
   await diagram.open();
@@ -253,11 +271,11 @@ async function walks(lab, run) {
   await lab.page.keyboard.press("Enter");
   const next = idOf(peerOf(at), countOf(at) + 1);
   await holds(
-    "one more selects the peer's next event",
+    "another step selects the peer's next event",
     async () => (await diagram.selected()) === next,
   );
   await lab.page.keyboard.press("Escape");
-  await holds("Esc lets go", async () => (await diagram.selected()) === null);
+  await holds("Esc clears the selection", async () => (await diagram.selected()) === null);
 }
 
 /** A click on the time axis moves the cursor. */
@@ -269,13 +287,13 @@ async function pointsInTime(lab, run) {
   const { x, y } = await diagram.place({ t: end * 0.4, peer: rows[0] });
   await lab.page.mouse.click(x, y - TOP / 2 - 8);
   await holds(
-    "the axis moves the cursor",
+    "a click on the axis moves the cursor",
     async () => Math.abs((await lab.number("cursor", "t")) - end * 0.4) < end * 0.01,
   );
 }
 
 /** A long run is drawn as densities with exact totals, and idle peers can be folded. */
-async function scales(lab, run) {
+async function longRun(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
   await diagram.open();
@@ -284,10 +302,10 @@ async function scales(lab, run) {
     async () => (await diagram.data("detail")) === "false",
   );
   const sent = trace.filter((e) => e.kind === "sent").length;
-  await holds(`the words say how many messages there truly are: ${sent}`, async () =>
+  await holds(`the summary has the exact message count: ${sent}`, async () =>
     (await diagram.words()).includes(`of ${sent.toLocaleString("en-US")} messages`),
   );
-  await holds(`and how many events: ${trace.length}`, async () =>
+  await holds(`the summary has the exact event count: ${trace.length}`, async () =>
     (await diagram.words()).includes(`${trace.length.toLocaleString("en-US")} events`),
   );
   await lab.picture("spacetime-density");
@@ -295,7 +313,7 @@ async function scales(lab, run) {
   const [from, to, loud] = quietSpan(trace, peers);
   await diagram.open(`?from=${from}&to=${to}`);
   await holds(
-    "what is in sight is drawn event by event",
+    "a short time range is drawn event by event",
     async () => (await diagram.data("detail")) === "true",
   );
   await holds(
@@ -305,17 +323,14 @@ async function scales(lab, run) {
   await lab.click("fold-quiet");
   await diagram.settled();
   const words = `${peers.length - loud.size} idle peer`;
-  await holds(
-    `folding leaves the ${loud.size} peers to whom something happens, and says ${words}`,
-    async () => {
-      const rows = await diagram.rows();
-      return (
-        rows.length === loud.size &&
-        rows.every((p) => loud.has(p)) &&
-        (await diagram.words()).includes(words)
-      );
-    },
-  );
+  await holds(`folding keeps the ${loud.size} active peers, and reports ${words}`, async () => {
+    const rows = await diagram.rows();
+    return (
+      rows.length === loud.size &&
+      rows.every((p) => loud.has(p)) &&
+      (await diagram.words()).includes(words)
+    );
+  });
   await lab.picture("spacetime-folded");
   const [a, b] = [peers[4], peers[1]];
   await lab.click("rows-button");
@@ -327,7 +342,7 @@ async function scales(lab, run) {
     async () => (await diagram.rows()).length === peers.length,
   );
   await holds(
-    "what is being typed stays, though the rows change",
+    "text being typed survives a change of rows",
     async () => (await lab.page.inputValue(id("rows-input"))) === `${a}, ${b}`,
   );
   await lab.page.press(id("rows-input"), "Enter");
@@ -335,7 +350,7 @@ async function scales(lab, run) {
     "rows can be chosen, in any order",
     async () => String(await diagram.rows()) === `${a},${b}`,
   );
-  await holds("and stand in the address", async () => lab.page.url().includes(`rows=${a}`));
+  await holds("the chosen rows are in the URL", async () => lab.page.url().includes(`rows=${a}`));
 }
 
 /** Finds a time range in which only some peers are active, with few enough events to draw individually. */
@@ -356,17 +371,20 @@ async function marksFaults(lab, run) {
   const restart = run.trace.find((e) => e.kind === "restarted" && e.peer === crash.peer);
   await diagram.open(`?from=${crash.t - 0.05}&to=${crash.t + 0.05}`);
   await diagram.click(crash);
-  await holds("a crash is where it happened", async () => (await diagram.selected()) === crash.id);
+  await holds(
+    "a crash is drawn at its time and peer",
+    async () => (await diagram.selected()) === crash.id,
+  );
   await diagram.open(`?from=${restart.t - 0.05}&to=${restart.t + 0.05}`);
   await diagram.click(restart);
-  await holds("a restart is where it happened", async () => {
+  await holds("a restart is drawn at its time and peer", async () => {
     const at = await diagram.selected();
     return at !== null && peerOf(at) === restart.peer;
   });
 }
 
 /** The page alone shows which peer received the message last, by which path, and after how long. */
-async function answersAStranger(lab, run) {
+async function lastDelivery(lab, run) {
   const last = run.trace.findLast((e) => e.kind === "done");
   const way = path(run.trace, last.id);
   const through = way.filter((e) => e.kind === "delivered").map((e) => e.peer);
@@ -375,30 +393,30 @@ async function answersAStranger(lab, run) {
   await lab.page.fill("#search", "done");
   await lab.page.press("#search", "Enter");
   await holds(
-    "every peer's end is found",
+    "the search finds every peer's done event",
     async () => (await lab.number("found-words", "count")) === run.peers,
   );
   await lab.page.click("text=Previous");
   await holds(
-    `the last is peer ${last.peer}'s`,
+    `the last done event is peer ${last.peer}'s`,
     async () => (await diagram.selected()) === last.id,
   );
   await lab.click("drawer-why");
-  await holds(`it got there through ${through.join(", ")}`, async () => {
+  await holds(`the message travelled through ${through.join(", ")}`, async () => {
     const hops = await lab.page
       .locator(`${id("path")} .hop`)
       .evaluateAll((all) => all.map((e) => e.querySelectorAll(".number")[2].textContent));
     return String(hops) === String(through);
   });
   const took = `${((last.t - way[0].t) * 1000).toPrecision(3)} ms later`;
-  await holds(`the sentence says how long it took: ${took}`, async () =>
+  await holds(`the summary gives the elapsed time: ${took}`, async () =>
     (await lab.text("why-words")).includes(took),
   );
   await lab.picture("spacetime-stranger");
 }
 
 /** Takes screenshots in both themes and two sizes, for visual review. */
-async function looks(lab, runs) {
+async function screenshots(lab, runs) {
   for (const size of [
     { width: 1280, height: 720 },
     { width: 1920, height: 1080 },
@@ -422,12 +440,20 @@ async function tests(lab) {
     5,
   );
   const faults = await simulate(lab, "flood-faults", {}, 2);
-  for (const part of [draws, explains, finds, zooms, walks, pointsInTime]) await part(lab, flood);
-  await answersAStranger(lab, single);
-  for (const part of [scales, marksFaults]) await part(lab, faults);
+  for (const part of [
+    marksAndArrows,
+    causality,
+    searching,
+    zooming,
+    keyboardNavigation,
+    pointsInTime,
+  ])
+    await part(lab, flood);
+  await lastDelivery(lab, single);
+  for (const part of [longRun, marksFaults]) await part(lab, faults);
   if (!full) return;
   const last = flood.trace.findLast((e) => e.kind === "delivered");
-  await looks(lab, [
+  await screenshots(lab, [
     ["flood", flood, `?event=${last.id}`],
     ["faults", faults, "?from=0.9&to=3.2"],
   ]);

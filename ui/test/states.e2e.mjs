@@ -1,9 +1,9 @@
 // The statechart view: its states, counts and transitions, checked against the recording.
 
+import { simulate, statesAt } from "./oracle.mjs";
 import { addressSettled } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
 import { finish, holds, id, until } from "./steps.mjs";
-import { simulate, statesAt } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 async function open(lab, run, query = "") {
@@ -38,7 +38,7 @@ function transitions(trace) {
 const countShown = (lab, state) => lab.number(`state-${state}`, "count");
 
 /** Every state and every transition of the recording is in the chart, with its count. */
-async function draws(lab, run) {
+async function statesAndTransitions(lab, run) {
   await open(lab, run);
   const names = [...new Set(run.trace.filter((e) => e.kind === "entered").map((e) => e.name))];
   await holds(`the chart has the states ${names.join(", ")}`, async () => {
@@ -46,13 +46,13 @@ async function draws(lab, run) {
     return names.length > 1;
   });
   const end = counts(run.trace, Number.POSITIVE_INFINITY);
-  await holds("the counts are those at the end", async () => {
+  await holds("the counts match the end of the run", async () => {
     for (const name of names)
       if ((await countShown(lab, name)) !== (end.get(name) ?? 0)) return false;
     return true;
   });
   const ways = transitions(run.trace);
-  await holds(`its ${ways.size} transitions have their true counts`, async () => {
+  await holds(`all ${ways.size} transitions have the expected counts`, async () => {
     for (const [key, count] of ways) {
       const [from, to] = key.split(" ");
       if ((await lab.number(`transition-${from}-${to}`, "count")) !== count) return false;
@@ -63,7 +63,7 @@ async function draws(lab, run) {
 }
 
 /** The chart shows the counts at the cursor's time. */
-async function travels(lab, run) {
+async function earlierTimes(lab, run) {
   const changes = run.trace.filter((e) => e.kind === "entered" && e.t > 0);
   for (const share of full ? [0.2, 0.5, 0.8] : [0.2]) {
     const { t } = changes[Math.floor(changes.length * share)];
@@ -77,7 +77,7 @@ async function travels(lab, run) {
 }
 
 /** Exactly the selected peer's states are highlighted. */
-async function lights(lab, run) {
+async function selectedPeer(lab, run) {
   await open(lab, run);
   const [peer, states] = [...statesAt(run.trace, Number.POSITIVE_INFINITY)].find(
     ([, s]) => s.length > 0,
@@ -97,7 +97,7 @@ async function flashes(lab, run) {
   const entered = run.trace.findLast((e) => e.kind === "entered" && e.t > 0);
   await open(lab, run, `?t=${entered.t - 1e-6}`);
   await holds(
-    "the cursor stands before the transition",
+    "the cursor is before the transition",
     async () => (await lab.number("cursor", "t")) < entered.t,
   );
   await addressSettled(lab.page);
@@ -109,13 +109,13 @@ async function flashes(lab, run) {
     }).observe(document.body, { subtree: true, childList: true, attributes: true });
   });
   await lab.click("play");
-  await holds("a transition that happens lights its arrow", () =>
+  await holds("playing through a transition highlights its arrow", () =>
     lab.page.evaluate(() => globalThis.wasLit),
   );
 }
 
 /** If no peer reports states, the view explains why it is empty. */
-async function says(lab, run) {
+async function withoutStates(lab, run) {
   await open(lab, run);
   await holds("a run without states says so", () => lab.is("no-states", /has reported a state/));
   await lab.picture("states-none");
@@ -123,9 +123,10 @@ async function says(lab, run) {
 
 async function tests(lab) {
   const election = await simulate(lab, "election", {}, 3);
-  for (const part of [draws, travels, lights, flashes]) await part(lab, election);
+  for (const part of [statesAndTransitions, earlierTimes, selectedPeer, flashes])
+    await part(lab, election);
   await lab.darkPicture("states");
-  await says(lab, await simulate(lab, "flood", { peers: 5 }, 3));
+  await withoutStates(lab, await simulate(lab, "flood", { peers: 5 }, 3));
 }
 
 await finish(() => visit(tests));

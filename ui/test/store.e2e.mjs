@@ -102,27 +102,27 @@ async function agrees(lab, store) {
 }
 
 /** The lab discovers the store without being given its address. */
-async function found(lab, store) {
+async function discovery(lab, store) {
   const entry = id(`store-${store.address}`);
-  await holds("the store is found", async () => {
+  await holds("the store is discovered", async () => {
     await lab.click("tab-services");
     return lab.page.locator(entry).isVisible();
   });
   await lab.page.click(entry);
-  await holds("its view has an address of its own", async () =>
+  await holds("its view has its own URL", async () =>
     lab.page.url().endsWith(`#/store/${store.address}`),
   );
   await holds("it has a row for each replica, and all are online", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every(({ standing }) => standing === "online");
   });
-  await holds("the document is called after it", async () =>
+  await holds("the page's title names the store", async () =>
     (await lab.page.title()).includes(store.address),
   );
-  await holds("an empty store says what to type", () =>
+  await holds("an empty store suggests a command", () =>
     lab.is("store-words", /No replica has an update yet\..*curl -X PUT http:\/\/127/),
   );
-  await holds("the spare serves nobody, and says how it would", async () => {
+  await holds("the spare is listed with the command that adds it", async () => {
     const [[name, words] = [], ...more] = await spares(lab);
     return (
       more.length === 0 &&
@@ -135,45 +135,47 @@ async function found(lab, store) {
 }
 
 /** Adds a spare to the group and removes a replica, then reverses both changes. */
-async function comesAndGoes(lab, store) {
+async function membership(lab, store) {
   await store.member(5, true);
-  await holds("a spare that is added is a replica as the others", async () => {
+  await holds("an added spare comes online as a replica", async () => {
     const rows = await shown(lab);
     return rows.length === 4 && rows.every(({ standing }) => standing === "online");
   });
-  await holds("and has what they have", () => agrees(lab, store));
-  await holds("there is no spare then", async () => (await spares(lab)).length === 0);
-  await holds("who hears the page is told", () =>
+  await holds("the new replica has the same updates as the others", () => agrees(lab, store));
+  await holds("no spare remains", async () => (await spares(lab)).length === 0);
+  await holds("the change is announced to screen readers", () =>
     lab.is("store-changes", /Replica 5 is (online|catching up)\./),
   );
   await store.member(2, false);
-  await holds("one that is let go is a spare", async () => {
+  await holds("a removed replica becomes a spare", async () => {
     const [[name] = []] = await spares(lab);
     return name === "replica-2" && (await shown(lab)).length === 3;
   });
-  await holds("nobody waits for it", () => lab.is("store-words", /executed at all 3 replicas\./));
+  await holds("the summary ignores the removed replica", () =>
+    lab.is("store-words", /executed at all 3 replicas\./),
+  );
   await lab.picture("store-let-go");
   await store.member(2, true);
   await store.member(5, false);
-  await holds("they may come back", async () => {
+  await holds("both changes can be reversed", async () => {
     const [[name] = []] = await spares(lab);
     return name === "replica-5" && (await agrees(lab, store));
   });
 }
 
 /** Writes through the front end appear in the bars and the rates. */
-async function grows(lab, store) {
+async function writes(lab, store) {
   await store.write(25, "few");
-  await holds("the bars are what the front end tells", async () => {
+  await holds("every replica has executed all writes", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every((row) => sum(row.executed) === 25);
   });
-  await holds("line by line", () => agrees(lab, store));
-  await holds("the sentence says so", () =>
+  await holds("each vector-clock entry matches the front end's report", () => agrees(lab, store));
+  await holds("the summary counts the updates", () =>
     lab.is("store-words", /^25 updates, executed at all 3 replicas\./),
   );
   const full = lab.page.locator(`${id("replica-2")} .replica-bar .executed`).first();
-  await holds("the bar of a replica that has all is full", async () => {
+  await holds("an up-to-date replica has a full bar", async () => {
     const [of, whole] = await full.evaluate((at) => [
       at.getBoundingClientRect().width,
       at.parentElement.getBoundingClientRect().width,
@@ -192,19 +194,19 @@ async function grows(lab, store) {
       await sleep(100);
     }
   })();
-  await holds("updates a second are counted at every replica", async () => {
+  await holds("every replica shows an update rate", async () => {
     const rates = await Promise.all([1, 2, 3].map((one) => rate(one, "executed")));
     return rates.every((one) => one > 0);
   });
-  await holds("gossip too", async () => {
+  await holds("gossip rates are shown", async () => {
     const rates = [await rate(1, "gossip_sent"), await rate(3, "gossip_received")];
     return rates.every((one) => one > 0);
   });
-  await holds("and queries at the one that answers them", async () => {
+  await holds("the serving replica shows a query rate", async () => {
     const rates = await Promise.all([1, 2, 3].map((one) => rate(one, "queries")));
     return rates.some((one) => one > 0);
   });
-  await holds("the line of the last minutes has points", async () => {
+  await holds("the sparkline has points", async () => {
     const line = lab.page.locator(`${id("traffic-1")} [data-counter=executed] .spark-line`);
     return ((await line.first().getAttribute("d")).match(/L/g) ?? []).length >= 4;
   });
@@ -214,67 +216,75 @@ async function grows(lab, store) {
 }
 
 /** Changes a replica's service mode with the mouse and with the keyboard. */
-async function switches(lab, store) {
+async function serviceModes(lab, store) {
   const service = async (replica) =>
     (await store.replicas()).find((one) => one.replica === replica).service;
   await lab.click("replica-2-offline");
-  await holds("the replica says that it is offline", async () => (await service(2)) === "offline");
-  await holds("and so does the page", async () => {
+  await holds(
+    "the replica reports that it is offline",
+    async () => (await service(2)) === "offline",
+  );
+  await holds("the page shows the replica as offline", async () => {
     const pressed = lab.page.locator(id("replica-2-offline"));
     return (
       (await lab.attribute("replica-2", "standing")) === "offline" &&
       (await pressed.getAttribute("aria-pressed")) === "true"
     );
   });
-  await holds("who hears the page is told", () =>
+  await holds("the change is announced to screen readers", () =>
     lab.is("store-changes", /Replica 2 is offline\./),
   );
   await lab.picture("store-offline");
   await lab.page.locator(id("replica-2-overloaded")).focus();
   await lab.page.keyboard.press("Enter");
-  await holds("the keyboard does it too", async () => (await service(2)) === "overloaded");
+  await holds(
+    "the keyboard can change the service mode",
+    async () => (await service(2)) === "overloaded",
+  );
   await lab.click("replica-2-online");
-  await holds("and back", async () => (await service(2)) === "online");
+  await holds("the replica can be set online again", async () => (await service(2)) === "online");
   await lab.click("gossip-1");
   await holds("a replica gossips when asked", () => lab.is("toast", /Replica 1 sent gossip/));
 }
 
 /** Kills a replica while its supervisor is suspended, which delays the restart. */
-async function kills(lab, store) {
+async function killedReplica(lab, store) {
   const [before] = (await shown(lab)).filter(({ testid }) => testid === "replica-3");
   store.process.kill("SIGSTOP");
   process.kill(store.line.replicas[2].pid, "SIGKILL");
   await holds(
-    "a killed replica is not reached",
+    "a killed replica is shown as unreachable",
     async () =>
       (await lab.attribute("replica-3", "standing")) === "not reached" &&
       (await lab.is("replica-3", /unreachable.*last seen/)),
   );
-  await holds("what it told last is still there", async () => {
+  await holds("its last known state is still shown", async () => {
     const [now] = (await shown(lab)).filter(({ testid }) => testid === "replica-3");
     return sum(now.executed) >= sum(before.executed);
   });
   await store.write(30, "without");
-  await holds("the others go on, and it lacks what they have", async () => {
+  await holds("the other replicas continue without it", async () => {
     const [one, , three] = await shown(lab);
     return sum(one.executed) === sum(three.executed) + 30;
   });
-  await holds("the sentence says how much", () => lab.is("store-words", /replica 3 is missing 30/));
-  await holds("nobody can switch it now", () =>
+  await holds("the summary says how many updates it is missing", () =>
+    lab.is("store-words", /replica 3 is missing 30/),
+  );
+  await holds("its service controls are disabled", () =>
     lab.page.locator(id("replica-3-offline")).isDisabled(),
   );
   await lab.picture("store-killed");
   store.process.kill("SIGCONT");
-  await holds("it is back, and catches up", async () => {
+  await holds("the replica restarts and catches up", async () => {
     const rows = await shown(lab);
     return rows.every(({ standing }) => standing === "online") && (await agrees(lab, store));
   });
-  await holds("the page says that it was started again", () => lab.is("replica-3", /restarted/));
+  await holds("the page shows that it restarted", () => lab.is("replica-3", /restarted/));
   await lab.picture("store-back");
 }
 
 /** A hidden page does not poll the store. */
-async function rests(lab) {
+async function hiddenPage(lab) {
   let asked = 0;
   const count = (request) => {
     if (/\/api\/stores\/./.test(request.url())) asked += 1;
@@ -289,82 +299,82 @@ async function rests(lab) {
   await flush(lab.page, 1100);
   lab.page.on("request", count);
   await flush(lab.page, 1500);
-  await holds("a hidden page asks nothing", async () => asked === 0, 0);
+  await holds("a hidden page does not poll", async () => asked === 0, 0);
   await hide(false);
-  await holds("one that is seen again does", async () => asked > 0);
+  await holds("polling resumes when the page is visible", async () => asked > 0);
   lab.page.off("request", count);
 }
 
 /** Stops and restarts the store. */
-async function returns(lab, store) {
+async function restart(lab, store) {
   await store.stop();
   await holds(
-    "a store that is gone is said to be gone",
+    "a stopped store is reported as unresponsive",
     async () =>
       (await lab.is("store-away", /The store has not responded.*last known state/)) &&
       (await lab.attribute("store", "answers")) === "false",
   );
-  await holds("and is no longer listed", async () => {
+  await holds("a stopped store is no longer listed", async () => {
     await lab.click("tab-services");
     return (await lab.page.locator(id(`store-${store.address}`)).count()) === 0;
   });
   await lab.picture("store-gone");
   const { address } = store;
   await store.up();
-  await holds("it comes back where it was", async () => store.address === address);
+  await holds("the store restarts at the same address", async () => store.address === address);
   await holds(
-    "the page goes on by itself",
+    "the page recovers automatically",
     async () => (await lab.attribute("store", "answers")) === "true" && (await agrees(lab, store)),
   );
 }
 
 /** Adds stores by address: a non-loopback one, an unresponsive one and a malformed one. */
-async function named(lab) {
+async function addedByAddress(lab) {
   const dead = await deadServer();
   const { address } = dead;
   await lab.click("watch-service");
   // 0.0.0.0 is not a loopback address, but a connection to it would reach the mock server.
   await lab.fill("watch-address", `http://0.0.0.0:${dead.port}`);
   await lab.click("watch-start");
-  await holds("one elsewhere is refused with a reason", () =>
+  await holds("a non-loopback address is refused with a reason", () =>
     lab.is("watch-error", /not on this machine.*ssh -L/),
   );
-  await holds("and is not contacted", async () => dead.connections === 0, 0);
+  await holds("the refused address is not contacted", async () => dead.connections === 0, 0);
   await lab.picture("store-refused");
   await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
-  await holds("one where nobody listens is waited for", () =>
+  await holds("an unresponsive address is reported", () =>
     lab.is("store-away", new RegExp(`No store is responding at ${address}`)),
   );
-  await holds("it stands in the list", () => lab.seen(`store-${address}`));
+  await holds("the added address is listed", () => lab.seen(`store-${address}`));
   await lab.picture("store-nobody");
   await lab.click(`forget-${address}`);
-  await holds("until it is let go of", async () => {
+  await holds("the added address can be removed", async () => {
     return (await lab.page.locator(id(`store-${address}`)).count()) === 0;
   });
   await lab.page.evaluate(() => {
     location.hash = "#/store/no-address";
   });
-  await holds("an address that is none says what one looks like", async () =>
+  await holds("a malformed address shows a valid example", async () =>
     /http:\/\/127\.0\.0\.1:40123/.test(await lab.page.locator(".centre").textContent()),
   );
 }
 
 /** Checks the layout in the dark theme, on wide and narrow screens. */
-async function looks(lab, store) {
+async function layout(lab, store) {
   const { page } = lab;
   await page.evaluate((address) => {
     location.hash = `#/store/${address}`;
   }, store.address);
-  await holds("the store is there", async () => (await shown(lab)).length === 3);
+  await holds("the store is shown", async () => (await shown(lab)).length === 3);
   const width = () => page.locator(`${id("replica-1")} .segments`).evaluate((at) => at.offsetWidth);
   const before = await width();
   await lab.click("replica-1-offline");
   await holds(
-    "it is offline",
+    "replica 1 is offline",
     async () => (await lab.attribute("replica-1", "standing")) === "offline",
   );
-  await holds("its switch is as wide as before", async () => (await width()) === before);
+  await holds("its service control keeps its width", async () => (await width()) === before);
   await store.write(40, "look");
   const wide = () =>
     page.locator(id("store-stage")).evaluate((at) => at.scrollWidth <= at.clientWidth + 1);
@@ -379,12 +389,12 @@ async function looks(lab, store) {
     for (const colorScheme of full ? ["light", "dark"] : ["dark"]) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height });
-      await holds(`nothing is cut off at ${width} in the ${colorScheme}`, wide);
+      await holds(`nothing overflows at ${width} px in the ${colorScheme} theme`, wide);
       await lab.picture(`store-${width}-${colorScheme}`);
     }
-  await holds("a narrow page folds its panel", async () => !(await lab.seen("tab-services")));
+  await holds("a narrow page collapses its panel", async () => !(await lab.seen("tab-services")));
   await page.getByLabel("Show the left panel").click();
-  await holds("which opens over it", () => lab.seen(`store-${store.address}`));
+  await holds("the panel can be opened as an overlay", () => lab.seen(`store-${store.address}`));
   await page.click(id(`store-${store.address}`));
   await page.evaluate(
     (address) => {
@@ -392,9 +402,9 @@ async function looks(lab, store) {
     },
     (await deadServer()).address,
   );
-  await holds("until something is chosen", async () => !(await lab.seen("tab-services")));
+  await holds("the panel closes after a selection", async () => !(await lab.seen("tab-services")));
   await page.setViewportSize({ width: 1280, height: 720 });
-  await holds("a wide page has it again", () => lab.seen("tab-services"));
+  await holds("a wide page shows the panel again", () => lab.seen("tab-services"));
   await page.evaluate((address) => {
     location.hash = `#/store/${address}`;
   }, store.address);
@@ -407,8 +417,9 @@ async function main() {
   try {
     await visit(
       async (lab) => {
-        for (const part of [found, grows, switches, kills, comesAndGoes]) await part(lab, store);
-        for (const part of [rests, returns, looks, named]) await part(lab, store);
+        for (const part of [discovery, writes, serviceModes, killedReplica, membership])
+          await part(lab, store);
+        for (const part of [hiddenPage, restart, layout, addedByAddress]) await part(lab, store);
       },
       { expected: BAD_REQUEST },
     );

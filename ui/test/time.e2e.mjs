@@ -1,6 +1,7 @@
 // Playback: the cursor's position, the page's contents at that position and the inspected state,
 // each checked against the recording.
 
+import { path } from "./oracle.mjs";
 import {
   addressSettled,
   ask,
@@ -18,7 +19,6 @@ import {
 } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
-import { path } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const completed = (lab) => async () =>
@@ -32,7 +32,7 @@ async function recorded(lab) {
   await lab.run();
   await holds("a run with faults completes", completed(lab));
   const events = await recordingOf(lab.page);
-  await holds("the timeline knows how many events there are", async () => {
+  await holds("the timeline has the number of events", async () => {
     const { of } = await cursorOf(lab.page);
     return of === events.length && of > 1000;
   });
@@ -43,7 +43,7 @@ async function recorded(lab) {
 async function agrees(lab, events, what) {
   const { t, n } = await cursorOf(lab.page);
   const seen = events.slice(0, n);
-  await holds(`${what}: as many messages as were sent by event ${n}`, async () => {
+  await holds(`${what}: the message count matches the first ${n} events`, async () => {
     const sent = seen.filter((e) => e.kind === "sent").length;
     return (await lab.number("messages-sent", "value")) === sent;
   });
@@ -55,7 +55,7 @@ async function agrees(lab, events, what) {
     if (event.kind === "restarted" || event.kind === "started") status.set(event.peer, "up");
   }
   for (const peer of [1, 7, 20])
-    await holds(`${what}: peer ${peer} has what it had`, async () => {
+    await holds(`${what}: peer ${peer} shows its state at that time`, async () => {
       const text = (await lab.text(`peer-${peer}`)) ?? "";
       const mine = progress.get(peer);
       const down = status.get(peer) === "crashed";
@@ -68,28 +68,28 @@ async function agrees(lab, events, what) {
 async function scrub(lab, events) {
   const { page } = lab;
   await seekTo(page, 0.4);
-  await holds("dragging the cursor goes back", async () => {
+  await holds("dragging the cursor seeks back", async () => {
     const { t, n, live } = await cursorOf(page);
     return !live && n > 0 && n < events.length && n === upTo(events, t);
   });
   const { n } = await agrees(lab, events, "after a drag");
-  await holds("the past is told in words", () =>
+  await holds("the timeline describes the playback position", () =>
     lab.is("band", /^past[\d.]+ .*s of [\d.]+ s.*event [\d,]+ of [\d,]+/),
   );
   await holds("the last event is named", async () => {
     return (await lab.attribute("cursor-event", "event")) === events[n - 1].id;
   });
-  await holds("the address has the moment", async () => /[?&]t=[\d.]+/.test(page.url()));
+  await holds("the URL has the time", async () => /[?&]t=[\d.]+/.test(page.url()));
   await lab.picture("time-past");
   await lab.click("step-forward");
-  await holds("one event forward", async () => {
+  await holds("a step forward advances one event", async () => {
     const now = await cursorOf(page);
     const event = await lab.attribute("cursor-event", "event");
     return now.n === n + 1 && event === events[n].id;
   });
   await lab.click("step-back");
   await lab.click("step-back");
-  await holds("two back", async () => (await cursorOf(page)).n === n - 1);
+  await holds("two steps back rewind two events", async () => (await cursorOf(page)).n === n - 1);
   await agrees(lab, events, "after steps");
 }
 
@@ -111,11 +111,13 @@ async function marks(lab, events) {
   await holds("faults have marks", async () => (await page.locator(id("mark-fault")).count()) > 0);
   const first = events.find((e) => e.kind === "crashed");
   await page.locator(id("mark-crash")).first().click();
-  await holds("a click on a mark goes there", async () => {
+  await holds("a click on a mark seeks to it", async () => {
     const { t } = await cursorOf(page);
     return Math.abs(t - first.t) < 1e-6;
   });
-  await holds("the crashed peer is crashed there", () => lab.is(`peer-${first.peer}`, /crashed/));
+  await holds("the peer is shown as crashed at that mark", () =>
+    lab.is(`peer-${first.peer}`, /crashed/),
+  );
   await lab.picture("time-crash");
   const { t } = await cursorOf(page);
   await press(page, "]");
@@ -128,23 +130,23 @@ async function marks(lab, events) {
 async function keys(lab, events) {
   const { page } = lab;
   await press(page, "Home");
-  await holds("Home is the start", async () => {
+  await holds("Home seeks to the start", async () => {
     const { t, n } = await cursorOf(page);
     return t === 0 && n === upTo(events, 0);
   });
   await press(page, "ArrowRight");
   const start = upTo(events, 0);
-  await holds("→ is one event", async () => (await cursorOf(page)).n === start + 1);
+  await holds("→ steps forward one event", async () => (await cursorOf(page)).n === start + 1);
   await press(page, "ArrowLeft");
-  await holds("← takes it back", async () => (await cursorOf(page)).n === start);
+  await holds("← steps back one event", async () => (await cursorOf(page)).n === start);
   await press(page, "Shift+ArrowRight");
-  await holds("with Shift a second", async () => {
+  await holds("Shift+→ advances about a second", async () => {
     const { t, n } = await cursorOf(page);
     return t > 0.5 && t < 1.5 && n === upTo(events, t);
   });
   await press(page, "End");
-  await holds("End is the end", async () => (await cursorOf(page)).n === events.length);
-  await holds("and has no moment in its address", async () => !/[?&]t=/.test(page.url()));
+  await holds("End seeks to the end", async () => (await cursorOf(page)).n === events.length);
+  await holds("the URL has no time at the end", async () => !/[?&]t=/.test(page.url()));
 }
 
 /** The URL can open any point in time. */
@@ -154,7 +156,7 @@ async function addresses(lab, events) {
   for (const share of full ? [0.03, 0.21, 0.5, 0.77, 0.93] : [0.21, 0.77]) {
     const t = Number((share * last).toFixed(6));
     await setDetails(page, { t: String(t) });
-    await holds(`the address opens ${t} s`, async () => {
+    await holds(`the URL opens ${t} s`, async () => {
       const now = await cursorOf(page);
       return Math.abs(now.t - t) < 1e-9 && now.n === upTo(events, t);
     });
@@ -162,7 +164,7 @@ async function addresses(lab, events) {
   await addressSettled(page);
   const before = await cursorOf(page);
   await page.reload();
-  await holds("also in a fresh page", async () => {
+  await holds("the position survives a reload", async () => {
     const now = await cursorOf(page);
     return now.n === before.n && Math.abs(now.t - before.t) < 1e-9;
   });
@@ -176,15 +178,18 @@ async function play(lab, events) {
   await cursorWhen(page, ({ t }) => t === 0);
   await page.selectOption(id("play-speed"), "0.1");
   await lab.click("play");
-  await holds("playing moves on", async () => (await cursorOf(page)).t > 0.05);
+  await holds("playing advances the cursor", async () => (await cursorOf(page)).t > 0.05);
   await lab.picture("time-playing");
   await press(page, " ");
   const still = await cursorWhen(page, ({ speed }) => speed === 0);
-  await holds("Space stops it", async () => still.speed === 0 && still.n < events.length);
-  await holds("where it stands is where it is", async () => still.n === upTo(events, still.t));
+  await holds("Space pauses playback", async () => still.speed === 0 && still.n < events.length);
+  await holds(
+    "the paused cursor's time and event count agree",
+    async () => still.n === upTo(events, still.t),
+  );
   await page.selectOption(id("play-speed"), "30");
   await press(page, " ");
-  await holds("faster, it reaches the end", async () => {
+  await holds("fast playback reaches the end", async () => {
     const { n, speed } = await cursorOf(page);
     return n === events.length && speed === 0;
   });
@@ -203,7 +208,7 @@ async function state(lab, events) {
   });
   const { t } = await cursorOf(page);
   const second = await ask(page, `runs/${encodeURIComponent(run)}/state?peer=3&t=${t}`);
-  await holds("every field shown is the lab's", async () => {
+  await holds("every field shown matches the API", async () => {
     const rows = await page
       .locator(`${id("state-tree")} li`)
       .evaluateAll((list) => list.map((at) => [at.dataset.path, at.dataset.value]));
@@ -216,12 +221,12 @@ async function state(lab, events) {
   await lab.picture("time-state");
   const before = await page.locator(id("state-tree")).innerText();
   await press(page, "End");
-  await holds("at the end it is another", async () => {
+  await holds("the state is different at the end", async () => {
     const now = await page.locator(id("state-tree")).innerText();
     return now !== before && (await lab.attribute("peer-state", "t")) !== String(event.t);
   });
   await press(page, "Escape");
-  await holds("Esc lets go", () => lab.is("inspector-title", /^Run$/));
+  await holds("Esc clears the selection", () => lab.is("inspector-title", /^Run$/));
 }
 
 /** The inspector shows an event's causes, effects and message body. */
@@ -230,7 +235,7 @@ async function event(lab, events) {
   const delivered = events.filter((e) => e.kind === "delivered");
   const one = delivered[Math.floor(delivered.length / 3)];
   await setDetails(page, { event: one.id, peer: null });
-  await holds("an event opens by its address", async () => {
+  await holds("an event opens from its URL", async () => {
     return (await lab.attribute("event", "event")) === one.id;
   });
   const chain = path(events, one.id);
@@ -249,18 +254,21 @@ async function event(lab, events) {
   await lab.picture("time-event");
   if (await lab.seen("go-there")) await lab.click("go-there");
   const n = events.findIndex((e) => e.id === one.id) + 1;
-  await holds("Go there moves the cursor behind it", async () => (await cursorOf(page)).n === n);
+  await holds(
+    "Go there moves the cursor just after the event",
+    async () => (await cursorOf(page)).n === n,
+  );
   await press(page, "Escape");
 }
 
 /** A new user can find which peer received the message last, by which path, and when. */
-async function stranger(lab) {
+async function lastDelivery(lab) {
   const { page } = lab;
   await lab.choose("flood");
   await lab.fill("param-messages", "1 if peerid == 1 else 0");
   await page.selectOption(id("speed"), "max");
   await lab.run();
-  await holds("one message reaches all", completed(lab));
+  await holds("one message reaches all peers", completed(lab));
   const events = await recordingOf(page);
   const last = events.filter((e) => e.kind === "progress" && e.value === e.goal).at(-1);
   await page.locator(id("mark-target")).click();
@@ -276,31 +284,34 @@ async function stranger(lab) {
     const wanted = chain.slice(0, -1).map((e) => e.id);
     return wanted.length >= 2 && JSON.stringify(shown) === JSON.stringify(wanted.slice(-12));
   });
-  await holds("and the event its time", () => lab.is("event", new RegExp(last.t.toFixed(6))));
+  await holds("the event shows its time", () => lab.is("event", new RegExp(last.t.toFixed(6))));
   await lab.picture("time-stranger");
   await press(page, "Escape");
 }
 
 /** A live run can be played back while it continues. */
-async function underWay(lab) {
+async function liveRun(lab) {
   const { page } = lab;
   await startEndless(lab);
-  await holds("a run under way is followed", async () => {
+  await holds("the cursor follows a live run", async () => {
     const { live, of } = await cursorOf(page);
     return live && of > 100;
   });
   await lab.picture("time-live");
   await dragTo(page, 0.3);
-  await holds("its past can be looked at", async () => {
+  await holds("a live run can be played back", async () => {
     const { live, n, of } = await cursorOf(page);
     return !live && n < of;
   });
   await addressSettled(page);
   const then = await cursorOf(page);
   await lab.picture("time-live-past");
-  await holds("while it goes on", async () => (await openRun(page)).events > then.of);
+  await holds(
+    "the run continues during playback",
+    async () => (await openRun(page)).events > then.of,
+  );
   await lab.click("live");
-  await holds("and back to the present", async () => {
+  await holds("the cursor can return to the live run", async () => {
     const { live, n } = await cursorOf(page);
     return live && n > then.of;
   });
@@ -318,10 +329,10 @@ async function tour(open) {
   await lab.picture("tour-1");
   await lab.click("experiment-flood");
   await holds(
-    "running one is its first step",
+    "running an experiment completes the first step",
     async () => (await lab.number("tour", "step")) === 2,
   );
-  await holds("its words leave the panel beside the picture free", async () =>
+  await holds("the tour does not cover the right panel", async () =>
     page.evaluate(() => {
       const box = (selector) => document.querySelector(selector).getBoundingClientRect();
       return box(".tour").right <= box(".panel.right").left;
@@ -329,33 +340,45 @@ async function tour(open) {
   );
   await lab.picture("tour-2");
   await setDetails(page, { peer: "3" });
-  await holds("selecting a peer its second", async () => (await lab.number("tour", "step")) === 3);
+  await holds(
+    "selecting a peer completes the second step",
+    async () => (await lab.number("tour", "step")) === 3,
+  );
   await page.selectOption(id("run-speed"), "max");
   await holds("the run completes", completed(lab));
   await lab.picture("tour-3");
   await dragTo(page, 0.5);
-  await holds("going back its third", async () => (await lab.number("tour", "step")) === 4);
+  await holds(
+    "seeking back completes the third step",
+    async () => (await lab.number("tour", "step")) === 4,
+  );
   await lab.picture("tour-4");
   await lab.click("tour-end");
   await page.goto(lab.url);
   await page.waitForSelector(id("experiment-flood"));
   await flush(page, 300);
-  await holds("it does not come again", async () => !(await lab.seen("tour")));
+  await holds("the tour is not shown again", async () => !(await lab.seen("tour")));
   await page.keyboard.press("?");
   await lab.click("tour-start");
-  await holds("unless asked for in help", async () => (await lab.number("tour", "step")) === 1);
+  await holds(
+    "the tour can be restarted from the help",
+    async () => (await lab.number("tour", "step")) === 1,
+  );
   await page.context().close();
   const other = await open({ tour: true }, "&tour=off");
   await other.page.waitForSelector(id("experiment-flood"));
   await flush(other.page, 300);
-  await holds("nor with ?tour=off", async () => !(await other.seen("tour")));
+  await holds("?tour=off suppresses the tour", async () => !(await other.seen("tour")));
   await other.page.context().close();
   const theirs = await open({ tour: true });
-  await holds("it begins for others", async () => (await theirs.number("tour", "step")) === 1);
+  await holds(
+    "the tour begins for another new visitor",
+    async () => (await theirs.number("tour", "step")) === 1,
+  );
   await theirs.choose("ring");
   await theirs.run();
   await holds(
-    "and goes on with whatever they run",
+    "the tour continues with any experiment",
     async () => (await theirs.number("tour", "step")) === 2,
   );
   await theirs.picture("tour-own");
@@ -365,8 +388,8 @@ async function tests(lab, { open }) {
   const events = await recorded(lab);
   for (const part of [scrub, marks, keys, addresses, play, state, event]) await part(lab, events);
   await lab.darkPicture("time");
-  await stranger(lab);
-  await underWay(lab);
+  await lastDelivery(lab);
+  await liveRun(lab);
   await lab.page.context().close();
   await tour(open);
 }

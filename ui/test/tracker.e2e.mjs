@@ -99,105 +99,105 @@ class Nodes {
 const row = (i) => `node-${name(i)}`;
 
 /** The lab discovers the tracker without being given its address. */
-async function found(lab, tracker) {
+async function discovery(lab, tracker) {
   const entry = id(`tracker-${tracker.http}`);
-  await holds("the tracker is found", async () => {
+  await holds("the tracker is discovered", async () => {
     await lab.click("tab-services");
     return lab.page.locator(entry).isVisible();
   });
   await lab.page.click(entry);
-  await holds("its view has an address of its own", async () =>
+  await holds("its view has its own URL", async () =>
     lab.page.url().endsWith(`#/tracker/${tracker.http}`),
   );
-  await holds("an empty overlay says how nodes come", async () =>
+  await holds("an empty overlay says that no nodes are registered", async () =>
     /No nodes are registered/.test(await lab.text("tracker")),
   );
   await lab.picture("tracker-empty");
 }
 
 /** Registered nodes and their links are drawn and listed. */
-async function comes(lab, { count }) {
+async function registration(lab, { count }) {
   await holds("all nodes are drawn", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === count;
   });
-  await holds("with their links", async () => {
+  await holds("all links are drawn", async () => {
     return (await lab.number("tracker-canvas", "links")) === 3 * count;
   });
-  await holds("the sentence counts them", () =>
+  await holds("the summary counts nodes and links", () =>
     lab.is("tracker-words", new RegExp(`^${count} nodes and ${3 * count} links\\.$`)),
   );
-  await holds("each has its row, with what its links cost", () =>
+  await holds("a node's row shows its average link cost", () =>
     lab.is(row(1), /up.*seen .*3 links, .* ms on average/),
   );
-  await holds("the log says who came", () => lab.is("tracker-log", /registered/));
+  await holds("the log lists registrations", () => lab.is("tracker-log", /registered/));
 }
 
 /** A node can be selected in the list or in the graph. */
-async function chooses(lab, nodes) {
+async function selection(lab, nodes) {
   await lab.page.click(`${id(row(0))} button`);
   const cost = nodes.cost(0, 1);
-  await holds("a chosen node says what each link costs", () =>
+  await holds("a selected node shows the cost of each link", () =>
     lab.is("tracker-chosen", new RegExp(`^${name(0)}.*${name(1)} ${cost}\\.0 ms`)),
   );
   await lab.picture("tracker-chosen");
   const canvas = await boxOf(lab.page.locator(id("tracker-canvas")));
   const ring = await boxOf(lab.page.locator(".tracker .ring.selected"));
-  await holds("it is ringed in the picture", async () => {
+  await holds("the selected node is highlighted in the graph", async () => {
     const x = ring.x + ring.width / 2;
     return x > canvas.x && x < canvas.x + canvas.width;
   });
   await lab.page.click(`${id(row(0))} button`);
-  await holds("until it is let go of", async () => {
+  await holds("a second click clears the selection", async () => {
     return (await lab.page.locator(id("tracker-chosen")).count()) === 0;
   });
   await lab.page.mouse.click(ring.x + ring.width / 2, ring.y + ring.height / 2);
-  await holds("a click on its disc chooses it too", () =>
+  await holds("a click in the graph also selects a node", () =>
     lab.is("tracker-chosen", new RegExp(`^${name(0)}`)),
   );
 }
 
 /** A silent node is suspected, probed and removed. */
-async function goes(lab, nodes) {
+async function removal(lab, nodes) {
   const last = nodes.count - 1;
   nodes.living.delete(last);
   await nodes.tracker.say(`RMV@${name(last)}@${name(0)}`);
-  await holds("one that is reported may be gone", async () => {
+  await holds("a reported node becomes suspect", async () => {
     return (await lab.attribute(row(last), "standing")) === "suspect";
   });
   await holds("the log says who reported it", () =>
     lab.is("tracker-log", new RegExp(`${name(last)}reported by ${name(0)}`)),
   );
   await lab.picture("tracker-suspect");
-  await holds("it is gone when it stays silent", () =>
+  await holds("a suspect that stays silent is removed", () =>
     lab.is("tracker-gone", new RegExp(`^Removed: ${name(last)}`)),
   );
-  await holds("the picture has one less", async () => {
+  await holds("the graph has one node fewer", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count - 1;
   });
-  await holds("who hears the page is told", () =>
+  await holds("the removal is announced to screen readers", () =>
     lab.is("tracker-changes", new RegExp(`${name(last)} was removed\\.`)),
   );
   await lab.picture("tracker-gone");
   nodes.living.add(last);
   await nodes.tracker.say(`REG@${name(last)}`);
-  await holds("it may come back", async () => {
+  await holds("a removed node can register again", async () => {
     return (await lab.attribute(row(last), "standing")) === "alive";
   });
 }
 
 /** Stops and restarts the tracker. */
-async function returns(lab, tracker, nodes) {
+async function restart(lab, tracker, nodes) {
   const { http } = tracker;
   await tracker.stop();
-  await holds("a tracker that is gone is said to be gone", () =>
+  await holds("a stopped tracker is reported as unresponsive", () =>
     lab.is("tracker-away", /The tracker has not responded.*last known state/),
   );
-  await holds("what it told last is still there", async () => {
+  await holds("its last known state is still shown", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count;
   });
   await lab.picture("tracker-away");
   await tracker.up();
-  await holds("the page goes on by itself", async () => {
+  await holds("the page recovers automatically", async () => {
     return (
       tracker.http === http &&
       (await lab.attribute("tracker", "answers")) === "true" &&
@@ -207,24 +207,24 @@ async function returns(lab, tracker, nodes) {
 }
 
 /** A tracker that is not discovered can be added by address. */
-async function named(lab, tracker) {
+async function addedByAddress(lab, tracker) {
   const { address } = await deadServer();
   await lab.click("watch-service");
   await lab.click("watch-tracker");
   await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
-  await holds("one where nobody listens is waited for", () =>
+  await holds("an unresponsive address is reported", () =>
     lab.is("tracker-away", new RegExp(`No tracker is responding at ${address}.*rumormill tracker`)),
   );
   await lab.click(`forget-${address}`);
-  await holds("until it is let go of", async () => {
+  await holds("the added address can be removed", async () => {
     return (await lab.page.locator(id(`tracker-${address}`)).count()) === 0;
   });
   await lab.page.click(id(`tracker-${tracker.http}`));
 }
 
 /** Checks the layout in the dark theme, on wide and narrow screens. */
-async function looks(lab, nodes) {
+async function layout(lab, nodes) {
   for (const [width, height] of full
     ? [
         [1920, 1080],
@@ -235,7 +235,7 @@ async function looks(lab, nodes) {
     for (const colorScheme of full ? ["light", "dark"] : ["dark"]) {
       await lab.page.emulateMedia({ colorScheme });
       await lab.page.setViewportSize({ width, height });
-      await holds(`all is there at ${width} in the ${colorScheme}`, async () => {
+      await holds(`everything fits at ${width} px in the ${colorScheme} theme`, async () => {
         const fits = await lab.page
           .locator(id("tracker"))
           .evaluate((at) => at.scrollWidth <= at.clientWidth + 1);
@@ -251,12 +251,12 @@ async function main() {
   const nodes = new Nodes(tracker, echoes.length);
   try {
     await visit(async (lab) => {
-      await found(lab, tracker);
+      await discovery(lab, tracker);
       await nodes.begin();
-      for (const part of [comes, chooses, goes]) await part(lab, nodes);
-      await returns(lab, tracker, nodes);
-      await named(lab, tracker);
-      await looks(lab, nodes);
+      for (const part of [registration, selection, removal]) await part(lab, nodes);
+      await restart(lab, tracker, nodes);
+      await addedByAddress(lab, tracker);
+      await layout(lab, nodes);
     });
   } finally {
     await nodes.end();

@@ -2,10 +2,10 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { simulate } from "./oracle.mjs";
 import { addressSettled, cursorOf, seekTo, setDetails } from "./runs.mjs";
 import { runs } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** The diagram's left gutter, right margin and axis height, in pixels. */
@@ -25,21 +25,24 @@ async function listed(lab, run, violations) {
   await holds("the run is violated", async () => {
     return (await lab.attribute("run-outcome", "outcome")) === "violated";
   });
-  await holds(`the list has ${violations.length}, with its name and what is wrong`, async () => {
-    const items = await page.locator(`${id("violations")} li`).allInnerTexts();
-    const says = (item, of) => item.includes(of.property) && item.includes(of.text);
-    return (
-      items.length === violations.length && violations.every((of, i) => says(items[i] ?? "", of))
-    );
-  });
+  await holds(
+    `all ${violations.length} violations are listed with their property and cause`,
+    async () => {
+      const items = await page.locator(`${id("violations")} li`).allInnerTexts();
+      const says = (item, of) => item.includes(of.property) && item.includes(of.text);
+      return (
+        items.length === violations.length && violations.every((of, i) => says(items[i] ?? "", of))
+      );
+    },
+  );
   await lab.picture("violated-list");
   await seekTo(page, 0.3);
-  await holds("the cursor goes elsewhere", async () => (await cursorOf(page)).t < 30);
+  await holds("the cursor seeks to an earlier time", async () => (await cursorOf(page)).t < 30);
   await page
     .locator(`${id("violations")} button`)
     .first()
     .click();
-  await holds("a click on it leads to its moment", async () => {
+  await holds("a click on a violation seeks to its time", async () => {
     const { t } = await cursorOf(page);
     return Math.abs(t - violations[0].at_s) < 1e-6;
   });
@@ -49,15 +52,15 @@ async function listed(lab, run, violations) {
 async function marked(lab, run, violations, events) {
   const { page } = lab;
   const marks = page.locator(id("mark-violated"));
-  await holds("the timeline has a mark for it", async () => {
+  await holds("the timeline has a mark for the violation", async () => {
     const counts = await marks.evaluateAll((all) => all.map((at) => Number(at.dataset.count)));
     return counts.reduce((sum, count) => sum + count, 0) === events.length;
   });
-  await holds("at its moment", async () => {
+  await holds("the mark is at the violation's time", async () => {
     const t = Number(await marks.first().getAttribute("data-t"));
     return Math.abs(t - violations[0].at_s) < 1e-9;
   });
-  await holds("that says what is wrong", async () => {
+  await holds("the mark's label describes the violation", async () => {
     const name = await marks.first().getAttribute("aria-label");
     return (
       name.includes(`property "${violations[0].property}" violated`) &&
@@ -66,10 +69,10 @@ async function marked(lab, run, violations, events) {
   });
   await seekTo(page, 0.5);
   await marks.first().click();
-  await holds("a click goes to the event that shows it", async () => {
+  await holds("a click on the mark seeks to the violating event", async () => {
     return (await lab.attribute("cursor-event", "event")) === events[0].id;
   });
-  await holds("which is the last one of the run", async () => {
+  await holds("the violating event is the last of the run", async () => {
     const { n, of } = await cursorOf(page);
     return n === run.trace.length && of === n;
   });
@@ -93,7 +96,7 @@ async function flagged(lab, run, events) {
   const [from, to] = [await lab.number("spacetime", "from"), await lab.number("spacetime", "to")];
   const x = box.x + GUTTER + ((events[0].t - from) / (to - from)) * (box.width - GUTTER - MARGIN);
   const y = box.y + AXIS + 8;
-  await holds("pointed at, it says what does not hold", async () => {
+  await holds("the flag's tooltip describes the violation", async () => {
     await page.mouse.move(x - 30, y + 60);
     await page.mouse.move(x, y);
     const tip = (await lab.text("spacetime-tip")) ?? "";
@@ -101,10 +104,13 @@ async function flagged(lab, run, events) {
   });
   await lab.picture("violated-flag");
   await page.mouse.click(x, y);
-  await holds("a click opens the event", async () => {
+  await holds("a click on the flag opens the event", async () => {
     return (await lab.attribute("event", "event")) === events[0].id;
   });
-  await holds("as a violation", async () => (await lab.attribute("event", "kind")) === "violated");
+  await holds(
+    "the event is shown as a violation",
+    async () => (await lab.attribute("event", "kind")) === "violated",
+  );
   await lab.picture("violated-event");
 }
 
@@ -113,7 +119,7 @@ async function main() {
     const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
     const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
     const events = run.trace.filter((e) => e.kind === "violated");
-    await holds("the run folder tells of it, and so does the trace", async () => {
+    await holds("run.json and the trace report the same violations", async () => {
       const told = file.violations.map((of) => `${of.property} ${of.at_s} ${of.text}`);
       const traced = events.map((e) => `${e.name} ${e.t} ${e.text}`);
       return told.length > 0 && String(told) === String(traced);

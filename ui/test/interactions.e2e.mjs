@@ -3,10 +3,10 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { byId, eventsOf } from "./oracle.mjs";
 import { dragTo, openRun, release, seekTo, setDetails, startHeld } from "./runs.mjs";
 import { runs } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { byId, eventsOf } from "./truth.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
 const completed = (lab) => async () =>
@@ -44,16 +44,18 @@ async function parameters(lab) {
   const { t } = await seekTo(page, 0.4);
   await lab.click("branch-here");
   await page.click(`${id("branch")} summary`);
-  await holds("the dialog shows what the run had", async () => {
+  await holds("the dialog shows the parent's parameter values", async () => {
     return (await page.inputValue(id("branch-create_every"))) === "20ms";
   });
-  await holds("but not the number of peers, which cannot change", async () => {
+  await holds("the dialog omits the number of peers, which cannot change", async () => {
     return (await page.locator(id("branch-peers")).count()) === 0;
   });
   await page.selectOption(id("branch-speed"), "max");
   await lab.fill("branch-create_every", "soon");
   await lab.click("branch-start");
-  await holds("a wrong value is told, with its name", () => lab.is("branch-error", /create.every/));
+  await holds("an invalid value is reported with its parameter's name", () =>
+    lab.is("branch-error", /create.every/),
+  );
   await lab.picture("hands-branch-wrong");
   await lab.fill("branch-create_every", "100ms");
   await lab.picture("hands-branch-parameters");
@@ -63,10 +65,10 @@ async function parameters(lab) {
       (await openRun(page)).id !== parent.id && (await lab.attribute("parent", "run")) !== null
     );
   });
-  await holds("it completes", async () => (await openRun(page)).outcome === "completed");
+  await holds("the branch completes", async () => (await openRun(page)).outcome === "completed");
   const branch = await openRun(page);
   const { plan, parent: of } = runJson(branch);
-  await holds("run.json has the change at its moment", async () => {
+  await holds("run.json has the change at the branch point", async () => {
     const [{ at, fault }] = plan.faults;
     const value = fault.set.parameters.create_every.span;
     return (
@@ -78,7 +80,7 @@ async function parameters(lab) {
     );
   });
   const [before, after] = [eventsOf(basename(parent.folder)), eventsOf(basename(branch.folder))];
-  await holds("up to there both are the same", async () => {
+  await holds("the traces are equal up to the branch point", async () => {
     const lines = (events) =>
       events
         .filter((e) => e.t < t - 1e-9)
@@ -87,7 +89,7 @@ async function parameters(lab) {
         .join("\n");
     return lines(before) === lines(after) && lines(before).length > 1000;
   });
-  await holds("then peers wait 100 ms between two messages, no longer 20", async () => {
+  await holds("afterwards, peers create a message every 100 ms instead of 20 ms", async () => {
     const late = (events) => creations(events).filter(({ set }) => set >= t);
     const is = (wanted) => (one) => Math.abs(one.took - wanted) < 1e-9;
     return (
@@ -97,34 +99,36 @@ async function parameters(lab) {
       late(after).every(is(0.1))
     );
   });
-  await holds("the run's panel lists it", () => lab.is("plan", /create_every is now 100 ms/));
+  await holds("the run's panel lists the change", () =>
+    lab.is("plan", /create_every is now 100 ms/),
+  );
   await lab.picture("hands-branch-run");
 }
 
 /** A request typed in the dialog reaches the peer. */
-async function asks(lab) {
+async function requests(lab) {
   const { page } = lab;
   await startHeld(lab, 6);
   await setDetails(page, { peer: "2" });
-  await holds("a peer under way can be asked", async () => {
+  await holds("a peer of a live run accepts requests", async () => {
     return (await lab.attribute("breaking", "can")) === "inject";
   });
   await lab.click("request");
   await lab.click("request-apply");
-  await holds("to say nothing is no request", async () => {
+  await holds("an empty request is rejected", async () => {
     return (await page.locator(`${id("request-form")} [role="alert"]`).count()) === 1;
   });
   await lab.fill("request-text", "sing");
   await lab.picture("hands-ask");
   await lab.click("request-apply");
-  await holds("what the protocol does not know is refused", () => lab.is("toast", /sing/));
+  await holds("an unknown request is refused", () => lab.is("toast", /sing/));
   if (!(await lab.seen("request-form"))) await lab.click("request");
   await lab.fill("request-text", "sync");
   await lab.click("request-apply");
-  await holds("what it knows is asked", () => lab.is("toast", /peer 2 .*asked.*sync/));
+  await holds("a known request is sent", () => lab.is("toast", /peer 2 .*asked.*sync/));
   await lab.picture("hands-asked");
   await release(lab, 6);
-  await holds("and the run completes", completed(lab));
+  await holds("the run completes", completed(lab));
   const run = await openRun(page);
   const { plan, by_hand } = runJson(run);
   const { at, fault } = plan.faults[1];
@@ -135,17 +139,14 @@ async function asks(lab) {
     );
   });
   const events = eventsOf(basename(run.folder));
-  await holds(
-    "peer 2 then compares with all its neighbors, as soon as its disk lets it",
-    async () => {
-      const asked = seconds(at);
-      const compares = events.filter(
-        (e) => e.kind === "sent" && e.name === "compare" && e.peer === 2,
-      );
-      const then = compares.filter((e) => e.t >= asked && e.t < asked + 0.005);
-      return new Set(then.map((e) => e.other)).size === 5;
-    },
-  );
+  await holds("peer 2 then syncs with all its neighbors, after its disk delay", async () => {
+    const asked = seconds(at);
+    const compares = events.filter(
+      (e) => e.kind === "sent" && e.name === "compare" && e.peer === 2,
+    );
+    const then = compares.filter((e) => e.t >= asked && e.t < asked + 0.005);
+    return new Set(then.map((e) => e.other)).size === 5;
+  });
 }
 
 /** An unrecorded run shows only its latest state, and explains why. */
@@ -158,13 +159,13 @@ async function unrecorded(lab) {
   await holds("nothing was recorded", async () => {
     return run.folder === null && readdirSync(runs).length === before;
   });
-  await holds("the strip says that there is no past", () =>
+  await holds("the timeline says that the run cannot be rewound", () =>
     lab.is("band", /has no recording, so it cannot be rewound/),
   );
-  await holds("the totals are there all the same", async () => {
+  await holds("the totals are still shown", async () => {
     return (await lab.number("messages-sent", "value")) === run.messages.sent;
   });
-  await holds("time cannot be moved", async () => {
+  await holds("the playback controls are disabled", async () => {
     const slider = page.locator(`${id("timeline")} [role="slider"]`);
     const buttons = ["step-back", "play", "step-forward", "live"].map((name) =>
       page.locator(id(name)).isDisabled(),
@@ -175,7 +176,7 @@ async function unrecorded(lab) {
     );
   });
   await dragTo(page, 0.3);
-  await holds("nor dragged", async () => {
+  await holds("the cursor cannot be dragged", async () => {
     return (await lab.attribute("cursor", "live")) !== "false" && !/[?&]t=/.test(page.url());
   });
   await holds("every peer's targets are still shown", async () => {
@@ -188,7 +189,7 @@ async function unrecorded(lab) {
 async function main() {
   await visit(
     async (lab) => {
-      for (const part of [parameters, asks, unrecorded]) await part(lab);
+      for (const part of [parameters, requests, unrecorded]) await part(lab);
     },
     { expected: BAD_REQUEST },
   );
