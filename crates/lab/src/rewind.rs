@@ -28,10 +28,7 @@ struct Open {
 #[non_exhaustive]
 pub(crate) enum RewindStartError {
     #[error("{run} ran as {mode}, and only a simulation can be re-executed to show its state")]
-    NotSimulated {
-        run: String,
-        mode: rumormill_trace::Mode,
-    },
+    NotSimulated { run: String, mode: rumormill_trace::Mode },
     /// The run's protocol is unknown to this program.
     #[error(transparent)]
     Protocol(#[from] rumormill_experiment::Problem),
@@ -54,15 +51,15 @@ impl Rewinds {
             return Err(RewindStartError::NotSimulated { run: file.name.clone(), mode: file.mode });
         }
         let mut open = self.lock();
-        if let Some(place) = open.iter().position(|known| known.run == run && known.plan == file.plan)
-            && let Some(known) = open.remove(place)
+        if let Some(index) = open.iter().position(|entry| entry.run == run && entry.plan == file.plan)
+            && let Some(entry) = open.remove(index)
         {
-            let rewind = Arc::clone(&known.rewind);
-            open.push_back(known);
+            let rewind = Arc::clone(&entry.rewind);
+            open.push_back(entry);
             return Ok(rewind);
         }
         let protocol = workbench.protocol_of_run(file)?;
-        open.retain(|known| known.run != run);
+        open.retain(|entry| entry.run != run);
         while open.len() >= OPEN_MAX {
             open.pop_front();
         }
@@ -73,7 +70,7 @@ impl Rewinds {
 
     /// Evicts a deleted run.
     pub fn forget(&self, run: &str) {
-        self.lock().retain(|known| known.run != run);
+        self.lock().retain(|entry| entry.run != run);
     }
 
     fn lock(&self) -> MutexGuard<'_, VecDeque<Open>> {

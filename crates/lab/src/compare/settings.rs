@@ -24,41 +24,41 @@ pub struct SettingDiff {
 pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
     let files: Vec<&RunFile> = runs.iter().map(|(_, run)| run.file()).collect();
     let mut all: Vec<SettingDiff> = Vec::new();
-    let mut ask = |name: &str, value: &dyn Fn(&RunFile) -> Value| {
+    let mut add = |name: &str, value: &dyn Fn(&RunFile) -> Value| {
         let values: Vec<Value> = files.iter().map(|file| value(file)).collect();
         all.push(SettingDiff { name: name.into(), values });
     };
-    ask("experiment", &|file| json!(file.experiment));
-    ask("protocol", &|file| json!(file.protocol));
-    ask("as", &|file| json!(file.mode));
-    ask("seed", &|file| json!(file.seed));
-    ask("peers", &|file| json!(file.peers));
+    add("experiment", &|file| json!(file.experiment));
+    add("protocol", &|file| json!(file.protocol));
+    add("as", &|file| json!(file.mode));
+    add("seed", &|file| json!(file.seed));
+    add("peers", &|file| json!(file.peers));
     let mut names: Vec<&String> = files.iter().flat_map(|file| file.parameters.0.keys()).collect();
     names.sort_unstable();
     names.dedup();
     for name in names {
         if name != "peers" {
-            let is_typed = files.iter().all(|file| typed(file, name).is_some());
-            ask(name, &|file| if is_typed { json!(typed(file, name)) } else { resolved(file, name) });
+            let is_entered = files.iter().all(|file| entered(file, name).is_some());
+            add(name, &|file| if is_entered { json!(entered(file, name)) } else { resolved(file, name) });
         }
     }
-    ask("topology", &|file| json!(file.topology));
-    ask("latency", &|file| json!(file.plan.network.latency.to_string()));
-    ask("network", &|file| json!(file.plan.network.conditions.to_string()));
-    ask("disk", &|file| json!(file.plan.disk));
-    ask("faults", &|file| json!(faults(&file.plan)));
-    ask("churn", &|file| json!(file.plan.churn));
-    ask("ends", &|file| json!(file.stop));
-    ask("time limit", &|file| json!(file.time_limit_s));
-    ask("version", &|file| json!(file.build.version));
-    ask("commit", &|file| json!(file.build.commit));
-    ask("machine", &|file| json!(format!("{} {}, {} processors", file.host.os, file.host.arch, file.host.cpus)));
-    all.retain(|asked| asked.values.iter().any(|value| Some(value) != asked.values.first()));
+    add("topology", &|file| json!(file.topology));
+    add("latency", &|file| json!(file.plan.network.latency.to_string()));
+    add("network", &|file| json!(file.plan.network.conditions.to_string()));
+    add("disk", &|file| json!(file.plan.disk));
+    add("faults", &|file| json!(faults(&file.plan)));
+    add("churn", &|file| json!(file.plan.churn));
+    add("ends", &|file| json!(file.stop));
+    add("time limit", &|file| json!(file.time_limit_s));
+    add("version", &|file| json!(file.build.version));
+    add("commit", &|file| json!(file.build.commit));
+    add("machine", &|file| json!(format!("{} {}, {} processors", file.host.os, file.host.arch, file.host.cpus)));
+    all.retain(|setting| setting.values.iter().any(|value| Some(value) != setting.values.first()));
     all
 }
 
 /// Returns the parameter's value as the user entered it.
-fn typed<'a>(file: &'a RunFile, name: &str) -> Option<&'a Value> {
+fn entered<'a>(file: &'a RunFile, name: &str) -> Option<&'a Value> {
     file.values.get(name).filter(|value| !value.is_null())
 }
 

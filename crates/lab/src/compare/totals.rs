@@ -37,12 +37,12 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
         total("wall time", "s", &|file, _| Some(file.wall_seconds)),
         total("peers done", "peers", &|_, metrics| last(metrics, "done")),
         total("events handled", "events", &|file, _| Some(file.events as f64)),
-        total("messages sent", "messages", &|_, metrics| counted(metrics, "sent")),
-        total("messages delivered", "messages", &|_, metrics| counted(metrics, "delivered")),
-        total("messages lost", "messages", &|_, metrics| counted(metrics, "lost")),
-        total("bytes sent", "B", &|_, metrics| counted(metrics, "sent_bytes")),
+        total("messages sent", "messages", &|_, metrics| counter_total(metrics, "sent")),
+        total("messages delivered", "messages", &|_, metrics| counter_total(metrics, "delivered")),
+        total("messages lost", "messages", &|_, metrics| counter_total(metrics, "lost")),
+        total("bytes sent", "B", &|_, metrics| counter_total(metrics, "sent_bytes")),
         total("messages sent per peer", "messages", &|file, metrics| {
-            Some(counted(metrics, "sent")? / f64::from(file.peers.max(1)))
+            Some(counter_total(metrics, "sent")? / f64::from(file.peers.max(1)))
         }),
         total("latency, median", "s", &|_, metrics| Some(metrics.histograms.first()?.p50)),
         total("latency, 99 %", "s", &|_, metrics| Some(metrics.histograms.first()?.p99)),
@@ -51,7 +51,7 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     ];
     for name in names(&metrics, |series| series.id.strip_prefix("sent:")) {
         let id = format!("sent:{name}");
-        totals.push(total(&format!("{name} sent"), "messages", &|_, metrics| counted(metrics, &id)));
+        totals.push(total(&format!("{name} sent"), "messages", &|_, metrics| counter_total(metrics, &id)));
     }
     for name in names(&metrics, |series| series.id.strip_prefix("target:")?.strip_suffix(":met")) {
         let (met, sum) = (format!("target:{name}:met"), format!("target:{name}:sum"));
@@ -71,7 +71,7 @@ fn series<'a>(metrics: &'a Metrics, id: &str) -> Option<&'a Series> {
 }
 
 /// Returns a counter's total: its rate times the width of the single column.
-fn counted(metrics: &Metrics, id: &str) -> Option<f64> {
+fn counter_total(metrics: &Metrics, id: &str) -> Option<f64> {
     let rates = series(metrics, id)?.values.iter().flatten();
     // The count is an integer; rounding removes the error of the division.
     Some((rates.sum::<f64>() * metrics.dt).round())
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ratio_needs_two_values_of_which_the_first_is_not_zero() {
+    fn ratios_need_both_values_and_a_nonzero_baseline() {
         assert_eq!(ratios(&[Some(2.0), Some(3.0), None]), [Some(1.0), Some(1.5), None]);
         assert_eq!(ratios(&[Some(0.0), Some(0.0), Some(1.0)]), [Some(1.0), Some(1.0), None]);
         assert_eq!(ratios(&[None, Some(1.0)]), [None, None]);

@@ -19,10 +19,10 @@ pub(crate) const SEEDS_MAX: u64 = 10_000;
 const NOT_YET: u8 = b'.';
 
 /// The state of an exploration job.
-pub(crate) struct Exploring {
+pub(crate) struct ExploreJob {
     values: Values,
     seeds: (u64, u64),
-    told: Mutex<ExploreStatus>,
+    status: Mutex<ExploreStatus>,
 }
 
 struct ExploreStatus {
@@ -42,40 +42,41 @@ struct Shrink {
 }
 
 /// The output directories of an exploration.
-pub(crate) struct Places {
+pub(crate) struct OutputDirs {
     pub(crate) experiments: PathBuf,
     pub(crate) runs: PathBuf,
 }
 
-impl Exploring {
+impl ExploreJob {
     /// Prepares an exploration of the inclusive range `seeds`, of at most [`SEEDS_MAX`] seeds.
     pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
-        let told = ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
-        Self { values, seeds, told: Mutex::new(told) }
+        let status =
+            ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
+        Self { values, seeds, status: Mutex::new(status) }
     }
 
     /// Returns the numbers of tried and requested seeds.
     pub(crate) fn progress(&self) -> (u64, u64) {
-        let told = self.lock();
-        (told.done, told.outcomes.len() as u64)
+        let status = self.lock();
+        (status.done, status.outcomes.len() as u64)
     }
 
     /// Runs all seeds, then shrinks, records and saves the lowest failing one.
     ///
     /// # Errors
     /// Fails if the exploration cannot run, is inconclusive or detects nondeterminism.
-    pub(crate) fn go(&self, job: &Job, workbench: &Workbench, order: &Order, places: &Places) -> Result<(), String> {
+    pub(crate) fn run(&self, job: &Job, workbench: &Workbench, order: &Order, dirs: &OutputDirs) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
-        let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
-        let found = workbench.explore(order, &search, |step| self.hear(step), job.cancel());
+        let search = Search { seeds, threads: super::threads(), folder: &dirs.experiments, all: true };
+        let found = workbench.explore(order, &search, |step| self.on_step(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
             shrink.is_over = true;
         }
         if let Some(failure) = found.failure {
-            self.show(job, workbench, &failure, places);
+            self.record_failure(job, workbench, &failure, dirs);
         }
         if let Some(why) = found.inconclusive {
             return Err(format!("Inconclusive: {why}"));
@@ -83,28 +84,28 @@ impl Exploring {
         found.nondeterminism.map_or(Ok(()), |found| Err(format!("seed {}: {}", found.seed, found.text)))
     }
 
-    fn hear(&self, step: Step) {
-        let told = &mut *self.lock();
+    fn on_step(&self, step: Step) {
+        let status = &mut *self.lock();
         match step {
             Step::Tried { seed, outcome } => {
-                let place = usize::try_from(seed - self.seeds.0).unwrap_or(usize::MAX);
-                if let Some(letter) = told.outcomes.get_mut(place) {
+                let index = usize::try_from(seed - self.seeds.0).unwrap_or(usize::MAX);
+                if let Some(letter) = status.outcomes.get_mut(index) {
                     *letter = letter_of(outcome);
-                    told.done += 1;
+                    status.done += 1;
                 }
             }
             Step::Shrinking { tries, was, now, .. } => {
-                told.shrink = Some(Shrink { tries, was, now, is_over: false });
+                status.shrink = Some(Shrink { tries, was, now, is_over: false });
             }
             _ => {}
         }
     }
 
     /// Records the shrunk run, so that the page can open it at the violating event.
-    fn show(&self, job: &Job, workbench: &Workbench, failure: &Failure, places: &Places) {
+    fn record_failure(&self, job: &Job, workbench: &Workbench, failure: &Failure, dirs: &OutputDirs) {
         let order = Order {
             seed: failure.seed,
-            record: Some(places.runs.clone()),
+            record: Some(dirs.runs.clone()),
             ..Order::new(failure.file.display().to_string())
         };
         let file = workbench.resolve(order).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
@@ -135,28 +136,28 @@ impl Exploring {
 
     /// Returns the job's status for the page.
     pub(crate) fn json(&self, job: &Job) -> Value {
-        let told = self.lock();
+        let status = self.lock();
         let failing = |(&letter, seed): (&u8, u64)| (letter != NOT_YET && letter != b'c').then_some(seed);
-        let failing: Vec<u64> = told.outcomes.iter().zip(self.seeds.0..).filter_map(failing).collect();
+        let failing: Vec<u64> = status.outcomes.iter().zip(self.seeds.0..).filter_map(failing).collect();
         json!({
             "job": job.id(),
             "experiment": job.experiment(),
             "values": self.values,
             "state": job.state(),
             "seeds": [self.seeds.0, self.seeds.1],
-            "done": told.done,
-            "outcomes": String::from_utf8_lossy(&told.outcomes),
+            "done": status.done,
+            "outcomes": String::from_utf8_lossy(&status.outcomes),
             "failing": failing,
-            "shrink": told.shrink.as_ref().map(Shrink::json),
-            "found": told.found,
-            "summary": told.summary,
+            "shrink": status.shrink.as_ref().map(Shrink::json),
+            "found": status.found,
+            "summary": status.summary,
             "error": job.error(),
             "stopping": job.cancel().load(Ordering::Relaxed),
         })
     }
 
     fn lock(&self) -> MutexGuard<'_, ExploreStatus> {
-        self.told.lock().unwrap_or_else(PoisonError::into_inner)
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -13,8 +13,8 @@ use std::time::SystemTime;
 
 use serde::Serialize;
 
-use explore::Exploring;
-use sweep::Sweeping;
+use explore::ExploreJob;
+use sweep::SweepJob;
 
 /// Maximum number of concurrent jobs; further ones are refused.
 pub(crate) const LIVE_MAX: usize = 4;
@@ -29,7 +29,7 @@ pub(crate) struct TooManyJobs;
 
 #[derive(Default)]
 pub(crate) struct Jobs {
-    known: Mutex<JobTable>,
+    table: Mutex<JobTable>,
 }
 
 #[derive(Default)]
@@ -65,13 +65,13 @@ pub(crate) enum State {
 
 /// The state specific to each kind of job.
 pub(crate) enum Work {
-    Explore(Exploring),
-    Sweep(Sweeping),
+    Explore(ExploreJob),
+    Sweep(SweepJob),
 }
 
 /// An entry in the job list.
 #[derive(Debug, Serialize)]
-pub(crate) struct Line {
+pub(crate) struct JobSummary {
     job: String,
     link: String,
     kind: &'static str,
@@ -85,7 +85,7 @@ pub(crate) struct Line {
 }
 
 impl Jobs {
-    /// Starts a job that runs `go` on its own thread. An error from `go` becomes the job's error.
+    /// Starts a job that runs `run` on its own thread. An error from `run` becomes the job's error.
     ///
     /// # Errors
     /// Fails if [`LIVE_MAX`] jobs are running.
@@ -93,24 +93,24 @@ impl Jobs {
         &self,
         experiment: String,
         work: Work,
-        go: impl FnOnce(&Job) -> Result<(), String> + Send + 'static,
+        run: impl FnOnce(&Job) -> Result<(), String> + Send + 'static,
     ) -> Result<Arc<Job>, TooManyJobs> {
         let job = {
-            let mut known = self.lock();
-            if known.jobs.values().filter(|job| job.state() == State::Running).count() >= LIVE_MAX {
+            let mut table = self.lock();
+            if table.jobs.values().filter(|job| job.state() == State::Running).count() >= LIVE_MAX {
                 return Err(TooManyJobs);
             }
-            known.forget_old();
-            known.count += 1;
-            let count = known.count;
+            table.evict_finished();
+            table.count += 1;
+            let count = table.count;
             let job = Arc::new(Job::new(count, experiment, work));
-            known.jobs.insert(count, Arc::clone(&job));
+            table.jobs.insert(count, Arc::clone(&job));
             job
         };
         let worker = Arc::clone(&job);
         let thread = std::thread::Builder::new().name(format!("job {}", job.id));
         let started = thread.spawn(move || {
-            let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| go(&worker)));
+            let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| run(&worker)));
             worker.end(done.unwrap_or_else(|_| Err("internal error: the job panicked".into())));
         });
         if let Err(error) = started {
@@ -125,8 +125,8 @@ impl Jobs {
     }
 
     /// Lists all jobs, newest first.
-    pub(crate) fn list(&self) -> Vec<Line> {
-        self.lock().jobs.values().rev().map(|job| job.line()).collect()
+    pub(crate) fn list(&self) -> Vec<JobSummary> {
+        self.lock().jobs.values().rev().map(|job| job.summary()).collect()
     }
 
     pub(crate) fn stop_all(&self) {
@@ -139,17 +139,17 @@ impl Jobs {
     }
 
     fn lock(&self) -> MutexGuard<'_, JobTable> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl JobTable {
     /// Evicts the oldest finished jobs to make room for a new one.
-    fn forget_old(&mut self) {
-        let over: Vec<u64> =
+    fn evict_finished(&mut self) {
+        let finished: Vec<u64> =
             self.jobs.iter().filter(|(_, job)| job.state() != State::Running).map(|(&number, _)| number).collect();
         let too_many = (self.jobs.len() + 1).saturating_sub(KEPT_MAX);
-        over.into_iter().take(too_many).for_each(|number| drop(self.jobs.remove(&number)));
+        finished.into_iter().take(too_many).for_each(|number| drop(self.jobs.remove(&number)));
     }
 }
 
@@ -198,9 +198,9 @@ impl Job {
     }
 
     fn end(&self, done: Result<(), String>) {
-        let is_whole = done.is_ok() && !self.cancel.load(Ordering::SeqCst);
+        let is_complete = done.is_ok() && !self.cancel.load(Ordering::SeqCst);
         let mut status = self.status();
-        status.state = if is_whole { State::Ended } else { State::Stopped };
+        status.state = if is_complete { State::Ended } else { State::Stopped };
         status.error = done.err();
     }
 
@@ -208,12 +208,12 @@ impl Job {
         self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn line(&self) -> Line {
+    fn summary(&self) -> JobSummary {
         let (kind, (done, total)) = match &self.work {
             Work::Explore(exploring) => ("explore", exploring.progress()),
             Work::Sweep(sweeping) => ("sweep", sweeping.progress()),
         };
-        Line {
+        JobSummary {
             job: self.id.clone(),
             link: self.link(),
             kind,

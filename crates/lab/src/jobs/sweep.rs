@@ -11,13 +11,13 @@ use rumormill_run::{RunOfSweep, Sweep, Workbench};
 pub(crate) const POINTS_MAX: usize = 200;
 
 /// The state of a sweep job.
-pub(crate) struct Sweeping {
+pub(crate) struct SweepJob {
     sweep: Sweep,
     /// Runs done, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).
     runs: Mutex<Vec<RunOfSweep>>,
 }
 
-impl Sweeping {
+impl SweepJob {
     pub(crate) fn new(sweep: Sweep) -> Self {
         Self { sweep, runs: Mutex::default() }
     }
@@ -32,9 +32,11 @@ impl Sweeping {
     ///
     /// # Errors
     /// Fails if the sweep cannot run.
-    pub(crate) fn go(&self, job: &Job, workbench: &Workbench) -> Result<(), String> {
-        let hear = |run: &RunOfSweep| self.lock().push(run.clone());
-        workbench.sweep(&self.sweep, super::threads(), hear, job.cancel()).map_err(|problems| problems.to_string())?;
+    pub(crate) fn run(&self, job: &Job, workbench: &Workbench) -> Result<(), String> {
+        let on_run = |run: &RunOfSweep| self.lock().push(run.clone());
+        workbench
+            .sweep(&self.sweep, super::threads(), on_run, job.cancel())
+            .map_err(|problems| problems.to_string())?;
         Ok(())
     }
 
@@ -42,13 +44,13 @@ impl Sweeping {
     pub(crate) fn json(&self, job: &Job) -> Value {
         let runs = self.lock().clone();
         let swept = self.sweep.summary(&runs, job.state() == super::State::Stopped);
-        let mut told = serde_json::to_value(swept).unwrap_or_default();
-        told["job"] = job.id().into();
-        told["values"] = json!(self.sweep.order.values);
-        told["state"] = json!(job.state());
-        told["error"] = json!(job.error());
-        told["csv"] = format!("/api/sweeps/{}/csv", job.id()).into();
-        told
+        let mut body = serde_json::to_value(swept).unwrap_or_default();
+        body["job"] = job.id().into();
+        body["values"] = json!(self.sweep.order.values);
+        body["state"] = json!(job.state());
+        body["error"] = json!(job.error());
+        body["csv"] = format!("/api/sweeps/{}/csv", job.id()).into();
+        body
     }
 
     /// Returns the completed runs as CSV.

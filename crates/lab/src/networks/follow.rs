@@ -82,30 +82,30 @@ impl NetworkSink {
 
     /// Publishes a statechart. It applies to the events whose community is the chart's name.
     pub fn publish(&self, chart: &Chart) {
-        self.heard().external.publish(chart);
+        self.state().external.publish(chart);
     }
 
-    fn heard(&self) -> RefMut<'_, SinkState> {
+    fn state(&self) -> RefMut<'_, SinkState> {
         self.0.borrow_mut()
     }
 
     /// Releases the events older than the reorder window, and advances the run's clock.
     fn tick(&self) {
-        let heard = &mut *self.heard();
-        let until = heard.external.now().since(Instant::ZERO).saturating_sub(REORDER_WINDOW);
-        heard.pass_on(Instant::ZERO + until);
-        heard.external.tick();
+        let state = &mut *self.state();
+        let until = state.external.now().since(Instant::ZERO).saturating_sub(REORDER_WINDOW);
+        state.release(Instant::ZERO + until);
+        state.external.tick();
     }
 
     fn end(&self, outcome: Outcome, error: Option<String>) {
-        let heard = &mut *self.heard();
-        heard.pass_on(Instant::MAX);
-        heard.external.end(outcome, error);
+        let state = &mut *self.state();
+        state.release(Instant::MAX);
+        state.external.end(outcome, error);
     }
 }
 
 impl SinkState {
-    fn pass_on(&mut self, until: Instant) {
+    fn release(&mut self, until: Instant) {
         while let Some(event) = self.reorder_buffer.next(until) {
             self.external.event(&event);
         }
@@ -114,21 +114,21 @@ impl SinkState {
 
 impl Sink for NetworkSink {
     fn event(&mut self, event: &Event) {
-        let heard = &mut *self.heard();
+        let state = &mut *self.state();
         // The sender's clock may be ahead of ours.
-        let time = event.time.min(heard.external.now());
-        heard.reorder_buffer.push(Event { time, ..event.clone() });
+        let time = event.time.min(state.external.now());
+        state.reorder_buffer.push(Event { time, ..event.clone() });
     }
 }
 
 async fn follow(network: Box<dyn Network>, external: ExternalRun, stopped: &Notify) {
     let sink = NetworkSink::new(external);
-    let mut hearing = network.hear(sink.clone());
+    let mut listening = network.hear(sink.clone());
     let mut tick = tokio::time::interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (outcome, error) = loop {
         tokio::select! {
-            ended = &mut hearing => break match ended {
+            ended = &mut listening => break match ended {
                 Ok(()) => (Outcome::Completed, None),
                 Err(why) => (Outcome::Failed, Some(why)),
             },
@@ -136,6 +136,6 @@ async fn follow(network: Box<dyn Network>, external: ExternalRun, stopped: &Noti
             _ = tick.tick() => sink.tick(),
         }
     };
-    drop(hearing);
+    drop(listening);
     sink.end(outcome, error);
 }

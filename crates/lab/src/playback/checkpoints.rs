@@ -37,7 +37,7 @@ impl Checkpoint {
 
 /// A checkpoint and its approximate size, excluding memory shared with the previous checkpoint.
 #[derive(Debug)]
-struct Kept {
+struct Entry {
     checkpoint: Arc<Checkpoint>,
     bytes: usize,
 }
@@ -46,7 +46,7 @@ struct Kept {
 /// second one is dropped and the spacing doubles.
 #[derive(Debug)]
 pub(super) struct Checkpoints {
-    kept: Vec<Kept>,
+    entries: Vec<Entry>,
     spacing: u64,
 }
 
@@ -58,21 +58,21 @@ impl Checkpoints {
         while events / spacing > COUNT_MAX as u64 {
             spacing *= 2;
         }
-        Self { kept: Vec::new(), spacing }
+        Self { entries: Vec::new(), spacing }
     }
 
     /// Whether a checkpoint is due after `events` events.
     pub fn is_due(&self, events: u64) -> bool {
-        events >= self.kept.last().map_or(0, |last| last.checkpoint.place.count()) + self.spacing
+        events >= self.entries.last().map_or(0, |last| last.checkpoint.place.count()) + self.spacing
     }
 
     /// Appends a checkpoint, which must be later than all others.
     pub fn add(&mut self, checkpoint: Checkpoint) {
-        let last = self.kept.last().map(|last| &last.checkpoint);
+        let last = self.entries.last().map(|last| &last.checkpoint);
         debug_assert!(last.is_none_or(|last| last.place.count() < checkpoint.place.count()));
         let bytes = checkpoint.view.bytes(last.map(|last| &last.view));
-        self.kept.push(Kept { checkpoint: Arc::new(checkpoint), bytes });
-        while self.kept.len() > COUNT_MAX || self.bytes() > BYTES_MAX {
+        self.entries.push(Entry { checkpoint: Arc::new(checkpoint), bytes });
+        while self.entries.len() > COUNT_MAX || self.bytes() > BYTES_MAX {
             self.thin();
         }
     }
@@ -81,49 +81,49 @@ impl Checkpoints {
     fn thin(&mut self) {
         self.spacing = self.spacing.saturating_mul(2);
         let mut before: Option<Arc<Checkpoint>> = None;
-        let stay = std::mem::take(&mut self.kept).into_iter().skip(1).step_by(2);
-        self.kept = stay
-            .map(|Kept { checkpoint, .. }| {
+        let stay = std::mem::take(&mut self.entries).into_iter().skip(1).step_by(2);
+        self.entries = stay
+            .map(|Entry { checkpoint, .. }| {
                 let bytes = checkpoint.view.bytes(before.as_ref().map(|before| &before.view));
                 before = Some(Arc::clone(&checkpoint));
-                Kept { checkpoint, bytes }
+                Entry { checkpoint, bytes }
             })
             .collect();
     }
 
     fn bytes(&self) -> usize {
-        self.kept.iter().map(|one| one.bytes).sum()
+        self.entries.iter().map(|one| one.bytes).sum()
     }
 
     /// Returns the last checkpoint that covers at most `events` events.
     pub fn before_count(&self, events: u64) -> Option<Arc<Checkpoint>> {
-        self.last_of(self.kept.partition_point(|one| one.checkpoint.place.count() <= events))
+        self.last_of(self.entries.partition_point(|one| one.checkpoint.place.count() <= events))
     }
 
     /// Returns the last checkpoint that covers no event after `time`.
     pub fn before_time(&self, time: Instant) -> Option<Arc<Checkpoint>> {
-        self.last_of(self.kept.partition_point(|one| one.checkpoint.time <= time))
+        self.last_of(self.entries.partition_point(|one| one.checkpoint.time <= time))
     }
 
     /// Returns the last checkpoint before this event, and the event count of the next checkpoint, if any. The event
     /// lies between the two.
     pub fn before_event(&self, id: EventId) -> (Option<Arc<Checkpoint>>, Option<u64>) {
-        let behind = self.kept.partition_point(|one| !one.checkpoint.view.has_seen(id));
-        (self.last_of(behind), self.kept.get(behind).map(|next| next.checkpoint.place.count()))
+        let index = self.entries.partition_point(|one| !one.checkpoint.view.has_seen(id));
+        (self.last_of(index), self.entries.get(index).map(|next| next.checkpoint.place.count()))
     }
 
     /// Drops the checkpoints at or after `time`, which late events have invalidated.
-    pub fn forget_behind(&mut self, time: Instant) {
-        self.kept.retain(|one| one.checkpoint.time < time);
+    pub fn truncate_at(&mut self, time: Instant) {
+        self.entries.retain(|one| one.checkpoint.time < time);
     }
 
     fn last_of(&self, count: usize) -> Option<Arc<Checkpoint>> {
-        let last = self.kept.get(count.checked_sub(1)?)?;
+        let last = self.entries.get(count.checked_sub(1)?)?;
         Some(Arc::clone(&last.checkpoint))
     }
 
     #[cfg(test)]
     pub fn counts(&self) -> Vec<u64> {
-        self.kept.iter().map(|one| one.checkpoint.place.count()).collect()
+        self.entries.iter().map(|one| one.checkpoint.place.count()).collect()
     }
 }

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use crate::view::{RunLine, SharedView, View};
 use checkpoints::Checkpoints;
 
-pub(crate) use player::{Player, Target, Ticked};
+pub(crate) use player::{Player, Target, TickResult};
 
 /// A recording that is open for playback.
 pub(crate) struct Playback {

@@ -18,7 +18,7 @@ use crate::view::{RunLine, View};
 const TICK_MAX: Duration = Duration::from_millis(40);
 
 /// Number of events read between deadline checks.
-const LOOK: u64 = 64;
+const EVENTS_PER_DEADLINE_CHECK: u64 = 64;
 
 /// The target of a seek.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,11 +35,11 @@ pub(crate) enum Target {
 
 /// The result of one playback tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ticked {
+pub(crate) enum TickResult {
     /// Playback continues, or is paused.
-    Here,
+    Continue,
     /// Playback has caught up with the recording of a run that is still executing.
-    Present,
+    CaughtUp,
 }
 
 /// One page's playback position in a recording.
@@ -51,7 +51,7 @@ pub(crate) struct Player {
     page: usize,
     events: Events,
     /// The length of the recording when `events` was created.
-    known: u64,
+    known_len: u64,
     /// The last event that was read.
     event: Event,
     focus: Vec<u32>,
@@ -59,9 +59,9 @@ pub(crate) struct Player {
     /// Whether the position is a time rather than an event, so that late events up to that time are still applied.
     holds_time: bool,
     /// Whether a `hello` message is due.
-    is_new: bool,
+    needs_hello: bool,
     /// The position last sent to the page.
-    told: Option<Playhead>,
+    last_sent: Option<Playhead>,
 }
 
 impl Player {
@@ -73,13 +73,13 @@ impl Player {
             view,
             page: 0,
             events: run.events(),
-            known: run.len(),
+            known_len: run.len(),
             event: blank(),
             focus: Vec::new(),
             speed: 0.0,
             holds_time: true,
-            is_new: true,
-            told: None,
+            needs_hello: true,
+            last_sent: None,
             past,
         };
         player.begin();
@@ -95,7 +95,7 @@ impl Player {
             Target::Time(time) => {
                 let end = self.end();
                 let checkpoint = self.past.lock().checkpoints.before_time(time);
-                self.approach(checkpoint, time < self.view.clock());
+                self.restore_if_needed(checkpoint, time < self.view.clock());
                 // While the recording loads, its end is not known yet: events may lie beyond `end`.
                 self.read_until_time(if time < end { time } else { Instant::MAX }, None);
                 self.view.set_clock(time.min(end));
@@ -105,7 +105,7 @@ impl Player {
             Target::Count(count) => {
                 self.holds_time = false;
                 let checkpoint = self.past.lock().checkpoints.before_count(count);
-                self.approach(checkpoint, count < self.events.passed());
+                self.restore_if_needed(checkpoint, count < self.events.passed());
                 while self.events.passed() < count && self.read_one() {}
             }
             Target::Step(by) => return self.seek(Target::Count(self.events.passed().saturating_add_signed(by))),
@@ -120,7 +120,7 @@ impl Player {
             return Ok(());
         }
         let (checkpoint, until) = self.past.lock().checkpoints.before_event(id);
-        self.approach(checkpoint, self.view.has_seen(id));
+        self.restore_if_needed(checkpoint, self.view.has_seen(id));
         let until = until.unwrap_or(u64::MAX);
         while self.events.passed() < until && self.read_one() {
             if self.event.id == id {
@@ -131,7 +131,7 @@ impl Player {
     }
 
     /// Restores the checkpoint if the seek goes backward, or if the checkpoint is ahead of the current position.
-    fn approach(&mut self, checkpoint: Option<Arc<Checkpoint>>, is_back: bool) {
+    fn restore_if_needed(&mut self, checkpoint: Option<Arc<Checkpoint>>, is_back: bool) {
         let count = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.place.count());
         if !is_back && count <= self.events.passed() {
             return;
@@ -141,7 +141,7 @@ impl Player {
             Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.place)),
             None => (self.past.beginning(), run.events()),
         };
-        self.known = run.len();
+        self.known_len = run.len();
         self.view.set_plan(&run.file().plan);
         self.event = self.view.log().last().cloned().unwrap_or_else(blank);
         self.begin();
@@ -152,7 +152,7 @@ impl Player {
         self.view.set_playback(self.line.clone());
         self.page = self.view.open();
         self.view.focus(self.page, &self.focus);
-        (self.told, self.is_new) = (None, true);
+        (self.last_sent, self.needs_hello) = (None, true);
     }
 
     /// Sets the speed, in run seconds per wall-clock second; 0 pauses.
@@ -165,26 +165,26 @@ impl Player {
     }
 
     /// Advances playback by `passed` of wall-clock time.
-    pub fn tick(&mut self, passed: Duration) -> Ticked {
+    pub fn tick(&mut self, passed: Duration) -> TickResult {
         if !self.is_playing() {
-            return Ticked::Here;
+            return TickResult::Continue;
         }
         let step = Duration::try_from_secs_f64(passed.as_secs_f64() * self.speed).unwrap_or(Duration::MAX);
         let end = self.end();
         let time = Instant::from_nanos(self.view.clock().as_nanos().saturating_add(nanos(step))).min(end);
         if !self.read_until_time(time, Some(Wall::now() + TICK_MAX)) {
-            return Ticked::Here;
+            return TickResult::Continue;
         }
         self.view.set_clock(time);
         self.holds_time = true;
         if time < end || self.peek().is_some() {
-            return Ticked::Here;
+            return TickResult::Continue;
         }
         if self.past.run().file().state == State::Running {
-            return Ticked::Present;
+            return TickResult::CaughtUp;
         }
         self.speed = 0.0;
-        Ticked::Here
+        TickResult::Continue
     }
 
     /// Sets the peer groups that the page has expanded.
@@ -195,7 +195,7 @@ impl Player {
 
     /// Returns the `hello` message as JSON if the page must reset. The following frames then carry the full state.
     pub fn hello(&mut self) -> Option<String> {
-        std::mem::take(&mut self.is_new).then(|| self.view.hello())
+        std::mem::take(&mut self.needs_hello).then(|| self.view.hello())
     }
 
     /// Returns the next frame of changes as JSON, or `None` if nothing has changed.
@@ -204,9 +204,9 @@ impl Player {
             self.read_until_time(self.view.clock(), Some(Wall::now() + TICK_MAX));
         }
         let place = self.place();
-        let moved = self.told.as_ref() != Some(&place);
+        let moved = self.last_sent.as_ref() != Some(&place);
         let frame = self.view.frame(self.page, Some(&place), moved);
-        self.told = Some(place);
+        self.last_sent = Some(place);
         frame
     }
 
@@ -231,7 +231,7 @@ impl Player {
     /// Reads all events up to `time`. Returns `false` if the deadline passes first.
     fn read_until_time(&mut self, time: Instant, deadline: Option<Wall>) -> bool {
         loop {
-            for _ in 0..LOOK {
+            for _ in 0..EVENTS_PER_DEADLINE_CHECK {
                 if self.peek().is_none_or(|next| next > time) {
                     return true;
                 }
@@ -246,11 +246,11 @@ impl Player {
     /// Returns the time of the next event. At the end of `events`, checks whether the recording has grown.
     fn peek(&mut self) -> Option<Instant> {
         let next = self.events.peek_time();
-        if next.is_some() || self.past.lock().run.len() <= self.known {
+        if next.is_some() || self.past.lock().run.len() <= self.known_len {
             return next;
         }
         let run = self.past.run();
-        self.known = run.len();
+        self.known_len = run.len();
         self.events = run.events_from(&self.events.place());
         self.events.peek_time()
     }

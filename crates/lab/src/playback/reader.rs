@@ -18,7 +18,7 @@ const BATCH_EVENTS: usize = 1_000;
 const BATCHES_AHEAD: usize = 4;
 
 /// The polling interval for a recording that is still being written.
-const FOLLOW: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Returns a placeholder event to decode into.
 pub(super) fn blank() -> Event {
@@ -48,18 +48,18 @@ impl Playback {
                 break;
             }
             self.view.lock().set_loading(None);
-            std::thread::park_timeout(FOLLOW);
+            std::thread::park_timeout(POLL_INTERVAL);
             let Ok(first) = run.refresh() else { break };
             self.set_run(run.clone());
             if let Some(late) = first.filter(|&first| first < self.view.lock().clock()) {
-                place = self.go_back(late);
+                place = self.roll_back(late);
             }
         }
         let mut view = self.view.lock();
         view.set_loading(None);
         if !damage.is_empty() {
-            let told = format!("a part of the recording cannot be read: {}", damage.join("; "));
-            view.set_run(|run| _ = run.error.get_or_insert(told));
+            let message = format!("a part of the recording cannot be read: {}", damage.join("; "));
+            view.set_run(|run| _ = run.error.get_or_insert(message));
         }
     }
 
@@ -73,7 +73,7 @@ impl Playback {
             let (events, closed) = (run.events_from(place), &self.is_closed);
             scope.spawn(move || decode(events, &decoded, &used, closed));
             for mut batch in batches {
-                self.take(&mut batch.events[..batch.count], &batch.place, total);
+                self.apply_batch(&mut batch.events[..batch.count], &batch.place, total);
                 damage.append(&mut batch.damage);
                 last.clone_from(&batch.place);
                 // The send fails once the decoder has finished.
@@ -83,10 +83,10 @@ impl Playback {
         last
     }
 
-    fn take(&self, events: &mut [Event], place: &EventPosition, total: f64) {
+    fn apply_batch(&self, events: &mut [Event], place: &EventPosition, total: f64) {
         let checkpoint = {
             let mut view = self.view.lock();
-            events.iter_mut().for_each(|event| view.take_over(event));
+            events.iter_mut().for_each(|event| view.apply_by_swap(event));
             view.set_loading(Some((place.count() as f64 / total).min(1.0)));
             self.lock().checkpoints.is_due(place.count()).then(|| Checkpoint::new(place.clone(), &mut view))
         };
@@ -97,9 +97,9 @@ impl Playback {
 
     /// Rolls the view back to the last checkpoint before `late`, the time of an event that arrived out of order.
     /// Returns the position at which reading resumes.
-    pub(super) fn go_back(&self, late: Instant) -> EventPosition {
+    pub(super) fn roll_back(&self, late: Instant) -> EventPosition {
         let mut shared = self.lock();
-        shared.checkpoints.forget_behind(late);
+        shared.checkpoints.truncate_at(late);
         let checkpoint = shared.checkpoints.before_count(u64::MAX);
         drop(shared);
         let (mut view, place) = match checkpoint {

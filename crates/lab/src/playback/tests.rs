@@ -32,7 +32,7 @@ fn finish(recorder: Recorder) -> PathBuf {
 }
 
 #[test]
-fn checkpoints_are_bounded_and_lie_about_equally_far_apart() {
+fn checkpoints_are_bounded_and_evenly_spaced() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = recorder(&runs, Mode::Sim);
     let events = 450_000_u64;
@@ -53,13 +53,13 @@ fn checkpoints_are_bounded_and_lie_about_equally_far_apart() {
         let before = shared.checkpoints.before_count(place);
         assert!(before.is_none_or(|before| before.place.count() <= place));
         let (before, next) = shared.checkpoints.before_event(EventId::new((place % 5 + 1) as u32, place / 5));
-        let behind = before.map_or(0, |before| before.place.count());
-        assert!(behind <= place && next.is_none_or(|next| next > place), "{behind} {place} {next:?}");
+        let start = before.map_or(0, |before| before.place.count());
+        assert!(start <= place && next.is_none_or(|next| next > place), "{start} {place} {next:?}");
     }
 }
 
 #[test]
-fn events_that_turn_up_late_take_their_place() {
+fn late_events_are_merged_in_time_order() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = recorder(&runs, Mode::Processes);
     for count in 0..10_000 {
@@ -86,7 +86,7 @@ fn events_that_turn_up_late_take_their_place() {
     let folder = finish(recorder);
     let late = run.refresh().unwrap().unwrap();
     past.set_run(run.clone());
-    let place = past.go_back(late);
+    let place = past.roll_back(late);
     assert_eq!(place.count(), 4_000, "the checkpoint before it");
     assert_eq!(past.read_from(&run, &place, &mut Vec::new()).count(), 10_003);
     let view = past.view.lock();
@@ -95,7 +95,7 @@ fn events_that_turn_up_late_take_their_place() {
     assert!(view.log().newest(0, usize::MAX).is_sorted_by_key(|event| event.time));
     assert_eq!(view.log().seen(), 10_003);
     drop(view);
-    assert!(watcher.frame().unwrap().contains("hello"), "the page begins anew");
+    assert!(watcher.frame().unwrap().contains("hello"), "the page is reset");
     assert!(watcher.frame().unwrap().contains(r#""sent":10000"#));
 
     let again = Playback::new(Run::at(&folder).unwrap());
@@ -104,7 +104,7 @@ fn events_that_turn_up_late_take_their_place() {
 }
 
 /// Returns all frames that a newly connected page receives.
-fn told(view: &mut View) -> Vec<String> {
+fn all_frames(view: &mut View) -> Vec<String> {
     let page = view.open();
     view.focus(page, &[0, 7, 999]);
     std::iter::from_fn(|| view.frame(page, None, false)).collect()
@@ -121,35 +121,35 @@ fn edges(frames: &[String]) -> Vec<Vec<u64>> {
 }
 
 /// Records pseudo-random starts, sends, drops, progress and crashes of `peers` peers.
-fn lively(recorder: &mut Recorder, peers: u32, events: u64) {
+fn record_random_events(recorder: &mut Recorder, peers: u32, events: u64) {
     let mut counts = vec![0; peers as usize + 1];
     for number in 0..events {
-        let chance = mix(number);
-        let peer = 1 + (chance % u64::from(peers)) as u32;
+        let random = mix(number);
+        let peer = 1 + (random % u64::from(peers)) as u32;
         let kinds = [Kind::Started, Kind::Sent, Kind::Sent, Kind::Dropped, Kind::Progress, Kind::Done, Kind::Crashed];
-        let mut event = event(peer, counts[peer as usize], number, kinds[(chance >> 32) as usize % kinds.len()]);
+        let mut event = event(peer, counts[peer as usize], number, kinds[(random >> 32) as usize % kinds.len()]);
         counts[peer as usize] += 1;
-        event.community = ["flood", "storm"][(chance >> 40) as usize % 2].into();
-        event.name = ["rumor", "news"][(chance >> 41) as usize % 2].into();
-        event.other = Some(PeerId((chance >> 16) % u64::from(peers) + 1));
-        (event.value, event.goal, event.bytes) = ((chance >> 42) % 4, 3, chance >> 54);
+        event.community = ["flood", "storm"][(random >> 40) as usize % 2].into();
+        event.name = ["rumor", "news"][(random >> 41) as usize % 2].into();
+        event.other = Some(PeerId((random >> 16) % u64::from(peers) + 1));
+        (event.value, event.goal, event.bytes) = ((random >> 42) % 4, 3, random >> 54);
         recorder.event(&event);
     }
 }
 
 #[test]
-fn any_moment_of_a_huge_run_is_what_was_read_up_to_it() {
+fn seeking_from_a_checkpoint_equals_replaying_from_the_start() {
     let runs = tempfile::tempdir().unwrap();
     let (peers, events) = (30_000, 60_000);
     let file = RunFile { experiment: "flood".into(), seed: 1, peers, mode: Mode::Sim, ..RunFile::default() };
     let mut recorder = Recorder::create(runs.path(), file).unwrap();
-    lively(&mut recorder, peers, events);
+    record_random_events(&mut recorder, peers, events);
     let run = Run::at(&finish(recorder)).unwrap();
     let past = Playback::new(run.clone());
     let mut early = past.view.watch();
-    let mut heard: Vec<String> = std::iter::from_fn(|| early.frame()).collect();
+    let mut received: Vec<String> = std::iter::from_fn(|| early.frame()).collect();
     past.read();
-    heard.extend(std::iter::from_fn(|| early.frame()));
+    received.extend(std::iter::from_fn(|| early.frame()));
     assert!(past.lock().checkpoints.counts().len() > 10);
 
     for moment in (0..rumormill_test_kit::scaled(2, 10)).map(|number| mix(number) % (events + 1)).chain([events]) {
@@ -163,14 +163,14 @@ fn any_moment_of_a_huge_run_is_what_was_read_up_to_it() {
         }
         let mut fresh = past.beginning();
         run.events().take(moment as usize).for_each(|event| fresh.event(&event.unwrap()));
-        assert_eq!(told(&mut view), told(&mut fresh), "behind {moment} events");
+        assert_eq!(all_frames(&mut view), all_frames(&mut fresh), "after {moment} events");
         let end = fresh.clock();
         assert_eq!(view.timeline().course(end, 500), fresh.timeline().course(end, 500));
         let ids = (1..=peers).flat_map(|peer| (0..4).map(move |count| EventId::new(peer, count)));
         assert!(ids.into_iter().all(|id| view.has_seen(id) == fresh.has_seen(id)));
         if moment == events {
-            assert_eq!(told(&mut past.view.lock()), told(&mut fresh), "read at once");
-            assert_eq!(edges(&heard), edges(&told(&mut fresh)), "a page that came while it was read");
+            assert_eq!(all_frames(&mut past.view.lock()), all_frames(&mut fresh), "the view at the end of loading");
+            assert_eq!(edges(&received), edges(&all_frames(&mut fresh)), "a page that connected during loading");
         }
     }
 }

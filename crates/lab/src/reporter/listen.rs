@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_millis(200);
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The timeout for each step of closing a connection: writing `OK`, shutting down and draining.
-const ANSWER_TIME: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The listener that programs report to. Dropping it closes the socket and all client connections.
 pub(crate) struct Reporter {
@@ -67,7 +67,7 @@ impl Drop for Reporter {
 }
 
 async fn accept(listener: TcpListener, shared: Arc<Shared>, closed: watch::Receiver<()>) {
-    let room = Arc::new(Semaphore::new(CLIENTS_MAX));
+    let permits = Arc::new(Semaphore::new(CLIENTS_MAX));
     let mut tick = tokio::time::interval(TICK);
     let mut clients: Client = 0;
     loop {
@@ -82,16 +82,17 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, closed: watch::Recei
             tokio::time::sleep(ACCEPT_BACKOFF).await;
             continue;
         };
-        let Ok(permit) = Arc::clone(&room).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
             tracing::warn!("refused a reporting program: {CLIENTS_MAX} are connected");
             continue;
         };
         clients += 1;
-        let visit = Connection { client: clients, shared: Arc::clone(&shared), live_session: None, has_ended: false };
+        let connection =
+            Connection { client: clients, shared: Arc::clone(&shared), live_session: None, has_ended: false };
         let mut closed = closed.clone();
         tokio::spawn(async move {
             tokio::select! {
-                _ = visit.serve(socket) => {}
+                _ = connection.serve(socket) => {}
                 _ = closed.changed() => {}
             }
             drop(permit);
@@ -130,18 +131,18 @@ impl Connection {
         let mut parser = Parser::default();
         let mut chunk = vec![0; CHUNK_BYTES];
         // A placeholder until the client joins a session. Its sender stays alive so that `end` keeps waiting.
-        let (_nothing, mut over) = watch::channel(None);
+        let (_placeholder, mut over) = watch::channel(None);
         loop {
             tokio::select! {
                 biased;
-                () = end(&mut over) => return self.answer(socket).await,
+                () = end(&mut over) => return self.close(socket).await,
                 read = socket.read(&mut chunk) => {
                     let read = read?;
                     if read == 0 {
                         return Ok(());
                     }
-                    for said in parser.push(&chunk[..read]) {
-                        self.hear(&said).await?;
+                    for parsed in parser.push(&chunk[..read]) {
+                        self.on_record(&parsed).await?;
                     }
                     if let Some(live_session) = &self.live_session {
                         over = live_session.over();
@@ -151,15 +152,15 @@ impl Connection {
         }
     }
 
-    async fn hear(&mut self, said: &Result<Record, BadRecord>) -> io::Result<()> {
-        self.has_ended |= matches!(said, Ok(Record::End { .. }));
+    async fn on_record(&mut self, parsed: &Result<Record, BadRecord>) -> io::Result<()> {
+        self.has_ended |= matches!(parsed, Ok(Record::End { .. }));
         loop {
             let is_new = self.live_session.is_none();
             let live_session = match &self.live_session {
                 Some(live_session) => Arc::clone(live_session),
                 None => self.shared.live_session().await?,
             };
-            if live_session.say(self.client, said).is_ok() {
+            if live_session.handle_record(self.client, parsed).is_ok() {
                 self.live_session = Some(live_session);
                 return Ok(());
             }
@@ -171,18 +172,18 @@ impl Connection {
     }
 
     /// Closes the connection at the end of the run, after sending `OK` if the client has sent END.
-    async fn answer(self, mut socket: TcpStream) -> io::Result<()> {
+    async fn close(self, mut socket: TcpStream) -> io::Result<()> {
         if self.has_ended {
-            tokio::time::timeout(ANSWER_TIME, socket.write_all(b"OK")).await??;
+            tokio::time::timeout(CLOSE_TIMEOUT, socket.write_all(b"OK")).await??;
         }
-        tokio::time::timeout(ANSWER_TIME, socket.shutdown()).await??;
+        tokio::time::timeout(CLOSE_TIMEOUT, socket.shutdown()).await??;
         // Drain the socket: closing it with unread data resets the connection, which can discard the `OK`.
         let mut rest = [0; 1024];
         let drained = async {
             while socket.read(&mut rest).await? > 0 {}
             io::Result::Ok(())
         };
-        tokio::time::timeout(ANSWER_TIME, drained).await?
+        tokio::time::timeout(CLOSE_TIMEOUT, drained).await?
     }
 }
 
@@ -194,7 +195,7 @@ async fn end(over: &mut watch::Receiver<Option<Outcome>>) {
 impl Drop for Connection {
     fn drop(&mut self) {
         if let Some(live_session) = &self.live_session {
-            live_session.left(self.client);
+            live_session.disconnect(self.client);
         }
     }
 }

@@ -52,14 +52,14 @@ impl LiveSession {
     }
 
     /// Handles a record from a client.
-    pub fn say(&self, client: Client, said: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
+    pub fn handle_record(&self, client: Client, parsed: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
         let mut inner = self.lock();
         if inner.is_over {
             return Err(SessionEnded);
         }
         let Inner { session, external, .. } = &mut *inner;
         let now = external.now();
-        match said {
+        match parsed {
             Ok(record) => session.record(client, now, record, external),
             Err(bad_record) => session.bad_record(now, bad_record, external),
         }
@@ -68,11 +68,11 @@ impl LiveSession {
     }
 
     /// Handles a client's disconnection.
-    pub fn left(&self, client: Client) {
+    pub fn disconnect(&self, client: Client) {
         let mut inner = self.lock();
         if !inner.is_over {
             let Inner { session, external, .. } = &mut *inner;
-            session.left(client, external.now(), external);
+            session.disconnect(client, external.now(), external);
             self.end_if_over(&mut inner);
         }
     }

@@ -31,7 +31,7 @@ pub struct Session {
     /// Number of peers that sent END.
     ended: u32,
     network_events: u64,
-    flaws: u64,
+    skipped: u64,
 }
 
 /// The numbers of the peers that a client has claimed.
@@ -41,7 +41,7 @@ type Ids = BTreeSet<u32>;
 struct Peer {
     events: u64,
     /// Whether a client reports for this peer, rather than only naming it as a receiver.
-    spoken_for: bool,
+    claimed: bool,
     /// Whether it sent END.
     ended: bool,
     /// Whether its client disconnected without END.
@@ -50,7 +50,7 @@ struct Peer {
 
 impl Peer {
     const fn is_open(&self) -> bool {
-        self.spoken_for && !self.ended && !self.crashed
+        self.claimed && !self.ended && !self.crashed
     }
 }
 
@@ -67,13 +67,13 @@ impl Session {
             Record::Joined { id, community } => {
                 let Some(peer) = self.claim_peer(client, *id, now, out) else { return };
                 if community != NO_COMMUNITY {
-                    self.tell(now, peer, Kind::Joined, out, |event| event.community = community.clone().into());
+                    self.emit(now, peer, Kind::Joined, out, |event| event.community = community.clone().into());
                 }
             }
             Record::Message { from, to, community } if community != NO_COMMUNITY => {
                 let Some(peer) = self.claim_peer(client, *from, now, out) else { return };
                 let Some(to) = self.number(*to, now, out) else { return };
-                self.tell(now, peer, Kind::Sent, out, |event| {
+                self.emit(now, peer, Kind::Sent, out, |event| {
                     event.other = Some(PeerId(to.into()));
                     event.community = community.clone().into();
                     event.name = "message".into();
@@ -82,7 +82,7 @@ impl Session {
             Record::Message { .. } => {}
             Record::Target { id, target, current, goal } => {
                 let Some(peer) = self.claim_peer(client, *id, now, out) else { return };
-                self.tell(now, peer, Kind::Progress, out, |event| {
+                self.emit(now, peer, Kind::Progress, out, |event| {
                     event.name = target.clone().into();
                     (event.value, event.goal) = (*current, *goal);
                 });
@@ -91,7 +91,7 @@ impl Session {
                 let Some(peer) = self.claim_peer(client, *id, now, out) else { return };
                 if !self.change(peer, |peer| std::mem::replace(&mut peer.ended, true)) {
                     self.ended += 1;
-                    self.tell(now, peer, Kind::Done, out, |_| {});
+                    self.emit(now, peer, Kind::Done, out, |_| {});
                 }
             }
         }
@@ -99,14 +99,14 @@ impl Session {
 
     /// Handles a malformed record from a client.
     pub fn bad_record(&mut self, now: Instant, bad_record: &BadRecord, out: &mut impl Sink) {
-        self.pass_over(now, bad_record.to_string(), out);
+        self.skip(now, bad_record.to_string(), out);
     }
 
     /// Handles a client's disconnection. Its peers that have not sent END count as crashed.
-    pub fn left(&mut self, client: Client, now: Instant, out: &mut impl Sink) {
+    pub fn disconnect(&mut self, client: Client, now: Instant, out: &mut impl Sink) {
         for number in self.clients.remove(&client).unwrap_or_default() {
             if !self.change(number, |peer| peer.ended || std::mem::replace(&mut peer.crashed, true)) {
-                self.tell(now, number, Kind::Crashed, out, |event| event.text = "its connection closed".into());
+                self.emit(now, number, Kind::Crashed, out, |event| event.text = "its connection closed".into());
             }
         }
     }
@@ -114,19 +114,19 @@ impl Session {
     /// Returns the run's outcome once every claimed peer has sent END or crashed.
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
-        let anybody = self.peers.iter().any(|peer| peer.spoken_for);
+        let any_claimed = self.peers.iter().any(|peer| peer.claimed);
         let outcome = if self.ended > 0 { Outcome::Completed } else { Outcome::Failed };
-        (self.open == 0 && anybody).then_some(outcome)
+        (self.open == 0 && any_claimed).then_some(outcome)
     }
 
     /// Assigns a peer to this client and returns the peer's number.
     fn claim_peer(&mut self, client: Client, id: i64, now: Instant, out: &mut impl Sink) -> Option<u32> {
         let number = self.number(id, now, out)?;
         self.clients.entry(client).or_default().insert(number);
-        let took = |peer: &mut Peer| (std::mem::replace(&mut peer.spoken_for, true), std::mem::take(&mut peer.crashed));
-        match self.change(number, took) {
-            (false, _) => self.tell(now, number, Kind::Started, out, |_| {}),
-            (true, true) => self.tell(now, number, Kind::Restarted, out, |_| {}),
+        let claim = |peer: &mut Peer| (std::mem::replace(&mut peer.claimed, true), std::mem::take(&mut peer.crashed));
+        match self.change(number, claim) {
+            (false, _) => self.emit(now, number, Kind::Started, out, |_| {}),
+            (true, true) => self.emit(now, number, Kind::Restarted, out, |_| {}),
             (true, false) => {}
         }
         Some(number)
@@ -145,20 +145,20 @@ impl Session {
             return Some(number);
         }
         if self.peers.len() == PEERS_MAX {
-            self.pass_over(now, format!("skipped peer {id}: a run has at most {PEERS_MAX} peers"), out);
+            self.skip(now, format!("skipped peer {id}: a run has at most {PEERS_MAX} peers"), out);
             return None;
         }
         self.peers.push(Peer::default());
         let number = self.peers();
         self.numbers.insert(id, number);
-        self.tell(now, number, Kind::Note, out, |event| (event.name, event.text) = (LABEL.into(), id.to_string()));
+        self.emit(now, number, Kind::Note, out, |event| (event.name, event.text) = (LABEL.into(), id.to_string()));
         Some(number)
     }
 
-    fn pass_over(&mut self, now: Instant, note: String, out: &mut impl Sink) {
-        self.flaws += 1;
-        if self.flaws <= NOTES_MAX {
-            let last = if self.flaws == NOTES_MAX { "; further ones are only counted" } else { "" };
+    fn skip(&mut self, now: Instant, note: String, out: &mut impl Sink) {
+        self.skipped += 1;
+        if self.skipped <= NOTES_MAX {
+            let last = if self.skipped == NOTES_MAX { "; further ones are only counted" } else { "" };
             self.network_events += 1;
             let mut event = Event::new(EventId::new(0, self.network_events), now, PeerId(0), Kind::Note);
             event.text = note + last;
@@ -166,7 +166,7 @@ impl Session {
         }
     }
 
-    fn tell(&mut self, now: Instant, number: u32, kind: Kind, out: &mut impl Sink, fill: impl FnOnce(&mut Event)) {
+    fn emit(&mut self, now: Instant, number: u32, kind: Kind, out: &mut impl Sink, fill: impl FnOnce(&mut Event)) {
         let peer = &mut self.peers[number as usize - 1];
         peer.events += 1;
         let mut event = Event::new(EventId::new(number, peer.events), now, PeerId(number.into()), kind);
@@ -180,79 +180,79 @@ mod tests {
     use super::*;
     use crate::reporter::parser::Parser;
 
-    type Heard = Vec<Event>;
+    type Trace = Vec<Event>;
 
-    fn say(session: &mut Session, heard: &mut Heard, client: Client, text: &str) {
+    fn send(session: &mut Session, trace: &mut Trace, client: Client, text: &str) {
         for record in Parser::default().push(text.as_bytes()) {
             match record {
-                Ok(record) => session.record(client, Instant::ZERO, &record, heard),
-                Err(bad_record) => session.bad_record(Instant::ZERO, &bad_record, heard),
+                Ok(record) => session.record(client, Instant::ZERO, &record, trace),
+                Err(bad_record) => session.bad_record(Instant::ZERO, &bad_record, trace),
             }
         }
     }
 
-    fn kinds(heard: &Heard) -> Vec<(u64, Kind)> {
-        heard.iter().map(|event| (event.peer.0, event.kind)).collect()
+    fn kinds(trace: &Trace) -> Vec<(u64, Kind)> {
+        trace.iter().map(|event| (event.peer.0, event.kind)).collect()
     }
 
     #[test]
     fn ids_become_numbers_and_records_become_events() {
-        let (mut session, mut heard) = (Session::default(), Heard::default());
-        say(
+        let (mut session, mut trace) = (Session::default(), Trace::default());
+        send(
             &mut session,
-            &mut heard,
+            &mut trace,
             1,
             "CON10003,Flood;CON10003,ABCMeta;CTM10003,messages,10,50;COM10003,10001,Flood;",
         );
-        let labels: Vec<_> = heard.iter().filter(|event| event.name == LABEL).map(|event| &*event.text).collect();
+        let labels: Vec<_> = trace.iter().filter(|event| event.name == LABEL).map(|event| &*event.text).collect();
         assert_eq!(labels, ["10003", "10001"]);
         let expected = [(1, Kind::Note), (1, Kind::Started), (1, Kind::Joined), (1, Kind::Progress), (2, Kind::Note)];
-        assert_eq!(kinds(&heard)[..5], expected);
-        let sent = &heard[5];
+        assert_eq!(kinds(&trace)[..5], expected);
+        let sent = &trace[5];
         assert_eq!((sent.other, &*sent.community), (Some(PeerId(2)), "Flood"));
-        assert!(heard.iter().map(|event| event.id).collect::<BTreeSet<_>>().len() == 6);
+        assert!(trace.iter().map(|event| event.id).collect::<BTreeSet<_>>().len() == 6);
     }
 
     #[test]
-    fn a_run_ends_when_every_peer_that_speaks_has_ended() {
-        let (mut session, mut heard) = (Session::default(), Heard::default());
-        say(&mut session, &mut heard, 1, "CON1,Flood;COM1,9,Flood;");
-        say(&mut session, &mut heard, 2, "CON2,Flood;END2;");
+    fn a_run_ends_when_every_claimed_peer_has_ended() {
+        let (mut session, mut trace) = (Session::default(), Trace::default());
+        send(&mut session, &mut trace, 1, "CON1,Flood;COM1,9,Flood;");
+        send(&mut session, &mut trace, 2, "CON2,Flood;END2;");
         assert_eq!(session.outcome(), None, "peer 1 has not ended");
-        say(&mut session, &mut heard, 1, "END1;");
+        send(&mut session, &mut trace, 1, "END1;");
         assert_eq!(session.outcome(), Some(Outcome::Completed), "peer 9 is only named");
     }
 
     #[test]
-    fn a_client_that_leaves_without_end_holds_up_nobody() {
-        let (mut session, mut heard) = (Session::default(), Heard::default());
-        say(&mut session, &mut heard, 1, "CON1,Flood;");
-        say(&mut session, &mut heard, 2, "CON2,Flood;END2;");
-        session.left(1, Instant::ZERO, &mut heard);
+    fn a_client_that_disconnects_without_end_does_not_block_the_run() {
+        let (mut session, mut trace) = (Session::default(), Trace::default());
+        send(&mut session, &mut trace, 1, "CON1,Flood;");
+        send(&mut session, &mut trace, 2, "CON2,Flood;END2;");
+        session.disconnect(1, Instant::ZERO, &mut trace);
         assert_eq!(session.outcome(), Some(Outcome::Completed));
-        assert_eq!(heard.last().unwrap().kind, Kind::Crashed);
-        say(&mut session, &mut heard, 3, "CTM1,messages,1,2;");
-        assert_eq!(session.outcome(), None, "it came back");
-        session.left(3, Instant::ZERO, &mut heard);
-        session.left(2, Instant::ZERO, &mut heard);
-        assert_eq!(session.outcome(), Some(Outcome::Completed), "END stays said");
+        assert_eq!(trace.last().unwrap().kind, Kind::Crashed);
+        send(&mut session, &mut trace, 3, "CTM1,messages,1,2;");
+        assert_eq!(session.outcome(), None, "peer 1 has reconnected");
+        session.disconnect(3, Instant::ZERO, &mut trace);
+        session.disconnect(2, Instant::ZERO, &mut trace);
+        assert_eq!(session.outcome(), Some(Outcome::Completed), "END is permanent");
     }
 
     #[test]
-    fn a_run_in_which_nobody_said_end_failed() {
-        let (mut session, mut heard) = (Session::default(), Heard::default());
-        assert_eq!(session.outcome(), None, "nobody has come yet");
-        say(&mut session, &mut heard, 1, "CON1,Flood;");
-        session.left(1, Instant::ZERO, &mut heard);
+    fn a_run_fails_if_no_peer_sends_end() {
+        let (mut session, mut trace) = (Session::default(), Trace::default());
+        assert_eq!(session.outcome(), None, "no client has connected yet");
+        send(&mut session, &mut trace, 1, "CON1,Flood;");
+        session.disconnect(1, Instant::ZERO, &mut trace);
         assert_eq!(session.outcome(), Some(Outcome::Failed));
     }
 
     #[test]
     fn peers_and_notes_are_bounded() {
-        let (mut session, mut heard) = (Session::default(), Heard::default());
-        (0..PEERS_MAX + 500).for_each(|id| say(&mut session, &mut heard, 1, &format!("CON{id},Flood;")));
-        assert_eq!((session.peers() as usize, session.flaws), (PEERS_MAX, 500));
-        let notes = heard.iter().filter(|event| event.kind == Kind::Note && event.peer.0 == 0).count();
+        let (mut session, mut trace) = (Session::default(), Trace::default());
+        (0..PEERS_MAX + 500).for_each(|id| send(&mut session, &mut trace, 1, &format!("CON{id},Flood;")));
+        assert_eq!((session.peers() as usize, session.skipped), (PEERS_MAX, 500));
+        let notes = trace.iter().filter(|event| event.kind == Kind::Note && event.peer.0 == 0).count();
         assert_eq!(notes as u64, NOTES_MAX);
     }
 }

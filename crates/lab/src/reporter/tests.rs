@@ -46,7 +46,7 @@ impl Lab {
 }
 
 /// Writes `text` in chunks of `chunk` bytes.
-async fn say(socket: &mut TcpStream, text: &str, chunk: usize) {
+async fn send(socket: &mut TcpStream, text: &str, chunk: usize) {
     for part in text.as_bytes().chunks(chunk) {
         socket.write_all(part).await.unwrap();
         socket.flush().await.unwrap();
@@ -65,15 +65,15 @@ fn ended(runs: &[RunLine]) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn programs_report_in_odd_chunks_and_end_together() {
+async fn split_records_are_reassembled_and_clients_end_together() {
     let lab = Lab::new().await;
     let (mut one, mut other) = (lab.client().await, lab.client().await);
-    say(&mut one, "CON10003,FloodCommunity;CON10003,ABCMeta;CTM10003,messages,1,2;", 1).await;
-    say(&mut other, "CON10001,FloodCommunity;COM10001,10003,FloodCommunity;nonsense;", 7).await;
-    say(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
-    lab.until("a message and a flaw", |runs| runs.len() == 1 && runs[0].messages.sent == 1).await;
+    send(&mut one, "CON10003,FloodCommunity;CON10003,ABCMeta;CTM10003,messages,1,2;", 1).await;
+    send(&mut other, "CON10001,FloodCommunity;COM10001,10003,FloodCommunity;nonsense;", 7).await;
+    send(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
+    lab.until("a message and a malformed record", |runs| runs.len() == 1 && runs[0].messages.sent == 1).await;
     assert!(!ended(&lab.manager.list()), "the first END does not end all");
-    say(&mut other, "END10001;", 3).await;
+    send(&mut other, "END10001;", 3).await;
     assert_eq!((answer(one).await.as_str(), answer(other).await.as_str()), ("OK", "OK"));
 
     let runs = lab.until("end", ended).await;
@@ -83,17 +83,17 @@ async fn programs_report_in_odd_chunks_and_end_together() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_program_that_dies_holds_up_nobody_and_the_next_run_begins_anew() {
+async fn a_crashed_client_does_not_block_the_run_or_the_next_one() {
     let lab = Lab::new().await;
     let (mut dies, mut stays) = (lab.client().await, lab.client().await);
-    say(&mut dies, "CON1,Flood;", 100).await;
-    say(&mut stays, "CON2,Flood;END2;", 100).await;
+    send(&mut dies, "CON1,Flood;", 100).await;
+    send(&mut stays, "CON2,Flood;END2;", 100).await;
     lab.until("two peers", |runs| runs.first().is_some_and(|run| run.peers == 2)).await;
     drop(dies);
     assert_eq!(answer(stays).await, "OK");
 
     let mut next = lab.client().await;
-    say(&mut next, "CON1,Flood;END1;", 100).await;
+    send(&mut next, "CON1,Flood;END1;", 100).await;
     assert_eq!(answer(next).await, "OK");
     let runs = lab.until("two runs", |runs| runs.len() == 2 && ended(runs)).await;
     assert_eq!(runs.iter().map(|run| run.peers).collect::<Vec<_>>(), [1, 2], "newest first");
@@ -105,7 +105,7 @@ async fn a_program_that_dies_holds_up_nobody_and_the_next_run_begins_anew() {
 async fn a_run_is_recorded_and_can_be_opened_again() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
-    say(&mut client, "CON10003,Flood;COM10003,10004,Flood;END10003;", 100).await;
+    send(&mut client, "CON10003,Flood;COM10003,10004,Flood;END10003;", 100).await;
     assert_eq!(answer(client).await, "OK");
     lab.until("end", ended).await;
     let folder = lab.manager.list()[0].folder.clone().unwrap();
@@ -126,14 +126,14 @@ async fn a_run_is_recorded_and_can_be_opened_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_person_can_stop_the_run() {
+async fn stopping_the_run_closes_connections_without_ok() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
-    say(&mut client, "CON1,Flood;", 100).await;
+    send(&mut client, "CON1,Flood;", 100).await;
     let runs = lab.until("a run", |runs| runs.first().is_some_and(|run| run.peers == 1)).await;
     let crate::run_manager::Found::Live(run) = lab.manager.find(&runs[0].id).unwrap() else { panic!("it is live") };
     run.stop();
-    assert_eq!(answer(client).await, "", "who did not say END hears no OK");
+    assert_eq!(answer(client).await, "", "a client that did not send END gets no OK");
     assert_eq!(lab.until("end", ended).await[0].outcome, Some(Outcome::Stopped));
 }
 
@@ -141,7 +141,7 @@ async fn a_person_can_stop_the_run() {
 async fn closing_the_reporter_ends_its_connections() {
     let lab = Lab::new().await;
     let mut client = lab.client().await;
-    say(&mut client, "CON1,Flood;", 100).await;
+    send(&mut client, "CON1,Flood;", 100).await;
     lab.until("a run", |runs| runs.first().is_some_and(|run| run.peers == 1)).await;
     drop(lab.reporter);
     let mut rest = Vec::new();

@@ -15,15 +15,15 @@ const KEPT_MAX: usize = 8;
 const REREAD_FACTOR: u32 = 5;
 
 /// A fixed delay added to that interval.
-const FRESH: Duration = Duration::from_secs(1);
+const REREAD_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(crate) struct Meters {
     /// Ordered from least to most recently used.
-    known: Mutex<VecDeque<Arc<Known>>>,
+    known: Mutex<VecDeque<Arc<Entry>>>,
 }
 
-struct Known {
+struct Entry {
     name: String,
     /// Locked during the read, so that concurrent requests read the recording only once.
     read: Mutex<Option<Read>>,
@@ -51,7 +51,7 @@ impl Read {
 
     /// Whether the meter can be used without checking the recording again.
     fn is_fresh(&self) -> bool {
-        self.is_ended || self.when.elapsed() < self.took * REREAD_FACTOR + FRESH
+        self.is_ended || self.when.elapsed() < self.took * REREAD_FACTOR + REREAD_DELAY
     }
 }
 
@@ -79,11 +79,11 @@ impl Meters {
         self.lock().retain(|known| known.name != name);
     }
 
-    fn known(&self, name: &str) -> Arc<Known> {
+    fn known(&self, name: &str) -> Arc<Entry> {
         let mut all = self.lock();
-        let place = all.iter().position(|known| known.name == name);
-        let known = place.and_then(|place| all.remove(place));
-        let known = known.unwrap_or_else(|| Arc::new(Known { name: name.into(), read: Mutex::new(None) }));
+        let index = all.iter().position(|known| known.name == name);
+        let known = index.and_then(|index| all.remove(index));
+        let known = known.unwrap_or_else(|| Arc::new(Entry { name: name.into(), read: Mutex::new(None) }));
         while all.len() >= KEPT_MAX {
             all.pop_front();
         }
@@ -91,7 +91,7 @@ impl Meters {
         known
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, VecDeque<Arc<Known>>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, VecDeque<Arc<Entry>>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

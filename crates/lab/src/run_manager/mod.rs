@@ -52,7 +52,7 @@ pub(crate) struct LiveRun {
     meter: Mutex<Meter>,
     stop: OnceLock<Box<dyn Fn() + Send + Sync>>,
     controller: OnceLock<RunController>,
-    stop_asked: AtomicBool,
+    stop_requested: AtomicBool,
     /// Whether the recording is still being finalized.
     is_writing: AtomicBool,
 }
@@ -88,7 +88,7 @@ impl RunManager {
         if live.runs.values().filter(|run| !run.has_ended()).count() >= RUNS_MAX {
             return Err(TooManyRuns);
         }
-        live.forget_old();
+        live.evict_ended();
         live.count += 1;
         let id = live.count;
         let run = Arc::new(LiveRun::new(RunLine { id: format!("r{id}"), live: true, state: State::Starting, ..line }));
@@ -164,7 +164,7 @@ impl RunManager {
 }
 
 impl Live {
-    fn forget_old(&mut self) {
+    fn evict_ended(&mut self) {
         let ended: Vec<u64> = self.runs.iter().filter(|(_, run)| run.has_ended()).map(|(&number, _)| number).collect();
         let too_many = ended.len().saturating_sub(ENDED_MAX);
         ended.into_iter().take(too_many).for_each(|number| drop(self.runs.remove(&number)));
@@ -174,7 +174,7 @@ impl Live {
 impl LiveRun {
     fn new(line: RunLine) -> Self {
         let view = SharedView::new(View::new(line));
-        let (stop_asked, is_writing) = (AtomicBool::new(false), AtomicBool::new(false));
+        let (stop_requested, is_writing) = (AtomicBool::new(false), AtomicBool::new(false));
         let meter = Mutex::default();
         Self {
             view,
@@ -182,7 +182,7 @@ impl LiveRun {
             meter,
             stop: OnceLock::new(),
             controller: OnceLock::new(),
-            stop_asked,
+            stop_requested,
             is_writing,
         }
     }
@@ -214,14 +214,14 @@ impl LiveRun {
     /// Registers the callback that stops the run, and calls it at once if a stop was already requested.
     pub fn on_stop(&self, stop: impl Fn() + Send + Sync + 'static) {
         let _ = self.stop.set(Box::new(stop));
-        if self.stop_asked.load(Ordering::SeqCst) {
+        if self.stop_requested.load(Ordering::SeqCst) {
             self.stop();
         }
     }
 
     /// Requests a stop; the run ends asynchronously.
     pub fn stop(&self) {
-        self.stop_asked.store(true, Ordering::SeqCst);
+        self.stop_requested.store(true, Ordering::SeqCst);
         if let Some(stop) = self.stop.get() {
             stop();
         }

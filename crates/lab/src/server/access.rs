@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_names_with_the_port_are_the_lab() {
+    fn only_loopback_hosts_with_the_right_port_are_accepted() {
         for host in ["127.0.0.1:7117", "localhost:7117", "LOCALHOST:7117", "[::1]:7117"] {
             assert!(access().is_own_host(&headers(&[(HOST, host)])), "{host}");
         }
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_other_sites_and_ports_are_strangers() {
+    fn other_sites_and_ports_are_cross_origin() {
         assert!(access().is_own_page(&HeaderMap::new()));
         assert!(access().is_own_page(&headers(&[(ORIGIN, "http://localhost:7117")])));
         for origin in ["http://localhost:8000", "https://evil.example", "null", "https://localhost:7117"] {
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_token_comes_in_three_ways() {
+    fn the_token_is_accepted_in_query_cookie_or_bearer_header() {
         assert!(access().token_in_query(Some("a=b&token=abc123")));
         assert!(!access().token_in_query(Some("token=abc12")) && !access().token_in_query(None));
         assert!(access().token_in_headers(&headers(&[(COOKIE, "x=1; rumormill-7117=abc123")])));

@@ -15,7 +15,7 @@ struct Page;
 const CACHE_IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
 /// The cache policy of all other files: revalidate on every use, with a 304 response if unchanged.
-const ASK_AGAIN: HeaderValue = HeaderValue::from_static("no-cache");
+const CACHE_REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
 
 /// Serves an embedded file.
 pub(crate) async fn file(uri: Uri, headers: HeaderMap) -> Response {
@@ -26,7 +26,7 @@ pub(crate) async fn file(uri: Uri, headers: HeaderMap) -> Response {
     };
     let etag: String = file.metadata.sha256_hash()[..16].iter().map(|byte| format!("{byte:02x}")).collect();
     let etag = format!("\"{etag}\"");
-    let caching = if path.starts_with("assets/") { CACHE_IMMUTABLE } else { ASK_AGAIN };
+    let caching = if path.starts_with("assets/") { CACHE_IMMUTABLE } else { CACHE_REVALIDATE };
     let known = headers.get(IF_NONE_MATCH).and_then(|known| known.to_str().ok());
     if known.is_some_and(|known| known.split(',').any(|known| known.trim().trim_start_matches("W/") == etag)) {
         return (StatusCode::NOT_MODIFIED, [(CACHE_CONTROL, caching)], [(ETAG, etag)]).into_response();

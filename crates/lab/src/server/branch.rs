@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use super::start;
-use super::state::{Known, event_id};
+use super::state::{InspectedRun, event_id};
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Change, Order};
 
@@ -82,20 +82,20 @@ pub(super) async fn branch(
 }
 
 fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
-    let mut known = Known::of(lab, id)?;
+    let mut inspected = InspectedRun::of(lab, id)?;
     let at = new.at()?;
     if let At::Time(time) = at
-        && time > known.end
+        && time > inspected.end
     {
-        let message = format!("the run has only reached {:.3} s", known.end.as_secs_f64());
+        let message = format!("the run has only reached {:.3} s", inspected.end.as_secs_f64());
         return Err(Problem::field("at_s", message).next("choose an earlier time").into());
     }
-    let at = known.rewind(lab, id, |run, latest| run.fault_time(at, latest))?.since(Instant::ZERO);
-    if known.file.name.is_empty() {
-        id.clone_into(&mut known.file.name);
+    let at = inspected.rewind(lab, id, |run, latest| run.fault_time(at, latest))?.since(Instant::ZERO);
+    if inspected.file.name.is_empty() {
+        id.clone_into(&mut inspected.file.name);
     }
     let (speed, record) = (new.speed.clone(), new.record.unwrap_or(true));
-    let resolved = lab.workbench.branch(&known.file, at, &new.change()?)?;
+    let resolved = lab.workbench.branch(&inspected.file, at, &new.change()?)?;
     let order = Order {
         speed: speed.as_deref().unwrap_or("1").parse()?,
         record: record.then(|| lab.manager.runs_dir().to_path_buf()),

@@ -28,17 +28,17 @@ pub(super) struct ChartParams {
 pub(super) async fn chart(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<ChartParams>, QueryRejection>,
+    params: Result<Query<ChartParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let wanted = wanted?.0;
-    let (name, until) = (given(&wanted.name).map(ToOwned::to_owned), moment("t", &wanted.t)?);
+    let params = params?.0;
+    let (name, until) = (given(&params.name).map(ToOwned::to_owned), moment("t", &params.t)?);
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
         lab.history.answer(&run, &format!("chart {name:?} {until:?}"), || {
             let mut charts = until.map_or_else(|| lab.history.charts(&run), |until| run.charts(Some(until)));
             publish(lab, &run, &mut charts);
             run.file().charts.iter().for_each(|chart| charts.complete(chart));
-            Ok(told(&charts, name.as_deref()))
+            Ok(charts_json(&charts, name.as_deref()))
         })
     })
     .await?
@@ -57,12 +57,12 @@ fn publish(lab: &Lab, run: &Run, charts: &mut Charts) {
     }
 }
 
-fn told(charts: &Charts, name: Option<&str>) -> Value {
-    let wanted = charts.charts.iter().filter(|chart| name.is_none_or(|name| chart.name == name));
+fn charts_json(charts: &Charts, name: Option<&str>) -> Value {
+    let selected = charts.charts.iter().filter(|chart| name.is_none_or(|name| chart.name == name));
     let peers: serde_json::Map<String, Value> =
         charts.peers.iter().take(PEERS_MAX).map(|(peer, states)| (peer.to_string(), json!(states))).collect();
     json!({
-        "charts": wanted.map(chart_json).collect::<Vec<_>>(),
+        "charts": selected.map(chart_json).collect::<Vec<_>>(),
         "peers": peers,
         "peers_of": charts.peers.len(),
     })

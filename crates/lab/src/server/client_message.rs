@@ -15,7 +15,7 @@ const SPEED: std::ops::RangeInclusive<f64> = 0.01..=1000.0;
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum ClientMessage {
     /// Seeks or steps to a position.
-    Go(Target),
+    Seek(Target),
     /// Plays at this speed.
     Play(f64),
     Pause,
@@ -44,13 +44,13 @@ impl ClientMessage {
     pub fn parse(text: &str) -> Result<Self, String> {
         let sent: RawMessage = serde_json::from_str(text).map_err(|error| format!("{error}; {TYPES}"))?;
         Ok(match (sent.r#type.clone().as_str(), sent) {
-            ("seek", RawMessage { t: Some(t), event: None, .. }) => Self::Go(Target::Time(time(t)?)),
+            ("seek", RawMessage { t: Some(t), event: None, .. }) => Self::Seek(Target::Time(time(t)?)),
             ("seek", RawMessage { t: None, event: Some(event), .. }) => {
                 let id = event.parse().map_err(|_| format!("event: \"{event}\" is not an event id"))?;
-                Self::Go(Target::Event(EventId(id)))
+                Self::Seek(Target::Event(EventId(id)))
             }
             ("seek", _) => return Err("seek: expected either t or event".into()),
-            ("step", RawMessage { by: Some(by), .. }) => Self::Go(Target::Step(by)),
+            ("step", RawMessage { by: Some(by), .. }) => Self::Seek(Target::Step(by)),
             ("play", RawMessage { speed: Some(speed), .. }) if SPEED.contains(&speed) => Self::Play(speed),
             ("play", RawMessage { speed: Some(speed), .. }) => {
                 return Err(format!("speed: {speed} is not between {} and {}", SPEED.start(), SPEED.end()));
@@ -67,18 +67,18 @@ impl ClientMessage {
 
     /// Whether the message moves to an absolute position.
     pub fn is_jump(&self) -> bool {
-        matches!(self, Self::Go(Target::Time(_) | Target::Event(_) | Target::Count(_)) | Self::Live)
+        matches!(self, Self::Seek(Target::Time(_) | Target::Event(_) | Target::Count(_)) | Self::Live)
     }
 
     /// Whether the message moves relative to the current position.
     pub fn is_step(&self) -> bool {
-        matches!(self, Self::Go(Target::Step(_)))
+        matches!(self, Self::Seek(Target::Step(_)))
     }
 
     /// Applies the message to a player.
-    pub fn go(self, player: &mut Player) -> Result<(), String> {
+    pub fn apply(self, player: &mut Player) -> Result<(), String> {
         match self {
-            Self::Go(target) => player.seek(target)?,
+            Self::Seek(target) => player.seek(target)?,
             Self::Play(speed) => player.play(speed),
             Self::Pause => player.play(0.0),
             Self::Live | Self::Focus(_) => {}
@@ -100,21 +100,21 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn wishes_are_read_and_nonsense_says_what_is_wrong() {
+    fn valid_messages_parse_and_errors_name_the_field() {
         let parse = |text: &str| ClientMessage::parse(text);
         let second = Instant::ZERO + Duration::from_millis(1500);
-        assert_eq!(parse(r#"{"type":"seek","t":1.5}"#), Ok(ClientMessage::Go(Target::Time(second))));
+        assert_eq!(parse(r#"{"type":"seek","t":1.5}"#), Ok(ClientMessage::Seek(Target::Time(second))));
         let id = u64::MAX;
         assert_eq!(
             parse(&format!(r#"{{"type":"seek","event":"{id}"}}"#)),
-            Ok(ClientMessage::Go(Target::Event(EventId(id))))
+            Ok(ClientMessage::Seek(Target::Event(EventId(id))))
         );
-        assert_eq!(parse(r#"{"type":"step","by":-3}"#), Ok(ClientMessage::Go(Target::Step(-3))));
+        assert_eq!(parse(r#"{"type":"step","by":-3}"#), Ok(ClientMessage::Seek(Target::Step(-3))));
         assert_eq!(parse(r#"{"type":"play","speed":0.5}"#), Ok(ClientMessage::Play(0.5)));
         assert_eq!(parse(r#"{"type":"live"}"#), Ok(ClientMessage::Live));
         assert_eq!(parse(r#"{"type":"focus","groups":[1,2]}"#), Ok(ClientMessage::Focus(vec![1, 2])));
         let huge = parse(r#"{"type":"seek","t":1e300}"#).unwrap();
-        assert_eq!(huge, ClientMessage::Go(Target::Time(Instant::from_nanos(u64::MAX))));
+        assert_eq!(huge, ClientMessage::Seek(Target::Time(Instant::from_nanos(u64::MAX))));
         for (wrong, field) in [
             (r#"{"type":"seek"}"#, "t or event"),
             (r#"{"type":"seek","t":-1}"#, "t:"),
@@ -127,14 +127,14 @@ mod tests {
             (r#"{"type":"focus","groups":[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17]}"#, "groups:"),
             ("", "expected seek"),
         ] {
-            let said = parse(wrong).unwrap_err();
-            assert!(said.contains(field), "{wrong}: {said}");
+            let error = parse(wrong).unwrap_err();
+            assert!(error.contains(field), "{wrong}: {error}");
         }
     }
 
     proptest! {
         #[test]
-        fn any_text_is_a_wish_or_a_sentence(text: String, t: f64, by: i64) {
+        fn parsing_arbitrary_text_never_panics(text: String, t: f64, by: i64) {
             let _ = ClientMessage::parse(&text);
             let _ = ClientMessage::parse(&format!(r#"{{"type":"seek","t":{t}}}"#));
             let _ = ClientMessage::parse(&format!(r#"{{"type":"step","by":{by}}}"#));

@@ -25,10 +25,10 @@ pub(super) struct CompareParams {
 /// `GET /api/compare?runs=a,b`: the runs' totals, differing settings and first divergence.
 pub(super) async fn runs(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Query<CompareParams>, QueryRejection>,
+    params: Result<Query<CompareParams>, QueryRejection>,
 ) -> Result<Json<Compared>, ApiError> {
-    let wanted = wanted?.0.runs.unwrap_or_default();
-    let ids: Vec<String> = wanted.split(',').filter(|id| !id.is_empty()).map(str::to_owned).collect();
+    let params = params?.0.runs.unwrap_or_default();
+    let ids: Vec<String> = params.split(',').filter(|id| !id.is_empty()).map(str::to_owned).collect();
     if !(2..=RUNS_MAX).contains(&ids.len()) {
         let message = format!("runs: expected 2 to {RUNS_MAX} runs, not {}", ids.len());
         return Err(ApiError::bad(message).next("separate them with commas: runs=r1,r2"));

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::error::ApiError;
 use super::{Lab, gallery};
-use crate::jobs::explore::{Exploring, Places, SEEDS_MAX};
+use crate::jobs::explore::{ExploreJob, OutputDirs, SEEDS_MAX};
 use crate::jobs::{Job, TooManyJobs, Work};
 use rumormill_experiment::{Problem, Problems, Values};
 use rumormill_run::Order;
@@ -31,7 +31,7 @@ impl NewExploration {
     fn order(&self) -> Result<Order, Problem> {
         seeds(self.seeds, SEEDS_MAX)?;
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
-        let experiment = gallery::plain(self.experiment.clone())?;
+        let experiment = gallery::require_name(self.experiment.clone())?;
         Ok(Order { values: self.values.clone(), time_limit, ..Order::new(experiment) })
     }
 }
@@ -57,14 +57,14 @@ fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, A
         ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
             .next("start it with --experiments DIR")
     })?;
-    let places = Places { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
-    let work = Work::Explore(Exploring::new(order.values.clone(), new.seeds));
+    let dirs = OutputDirs { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
+    let work = Work::Explore(ExploreJob::new(order.values.clone(), new.seeds));
     let workbench = lab.workbench.clone();
-    let go = move |job: &Job| match &job.work {
-        Work::Explore(exploring) => exploring.go(job, &workbench, &order, &places),
+    let run = move |job: &Job| match &job.work {
+        Work::Explore(exploring) => exploring.run(job, &workbench, &order, &dirs),
         Work::Sweep(_) => Ok(()),
     };
-    Ok(lab.jobs.start(experiment.experiment.name, work, go)?)
+    Ok(lab.jobs.start(experiment.experiment.name, work, run)?)
 }
 
 /// `GET /api/explore/{job}`: the exploration's progress and findings.

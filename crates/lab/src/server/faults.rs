@@ -44,14 +44,14 @@ fn over(why: &str) -> ApiError {
 
 impl From<InjectError> for ApiError {
     fn from(error: InjectError) -> Self {
-        let said = error.to_string();
+        let text = error.to_string();
         match error {
             InjectError::Wrong { field, why } => Problem::field(field, why).into(),
-            InjectError::Over => over(&said),
-            InjectError::Fixed => Self::conflict(said).next("branch the run, or start a new one"),
-            InjectError::Full => Self::conflict(said).next("save it as an experiment and run that"),
-            InjectError::Late => Self::new(StatusCode::SERVICE_UNAVAILABLE, said).next("try again"),
-            _ => Self::conflict(said).next("try again in a moment"),
+            InjectError::Over => over(&text),
+            InjectError::Fixed => Self::conflict(text).next("branch the run, or start a new one"),
+            InjectError::Full => Self::conflict(text).next("save it as an experiment and run that"),
+            InjectError::Late => Self::new(StatusCode::SERVICE_UNAVAILABLE, text).next("try again"),
+            _ => Self::conflict(text).next("try again in a moment"),
         }
     }
 }

@@ -31,13 +31,13 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
             let properties =
                 experiment.program().map_or_else(|| registry.properties(&experiment.protocol), |_| Vec::new());
             let checked = checks::resolve(&experiment.check, &properties).unwrap_or_default();
-            let mut told = serde_json::to_value(&experiment).unwrap_or_default();
-            told["seed"] = experiment.seed().into();
-            told["topic"] = experiment.topic().into();
-            told["checks"] = json!(checked);
-            told["properties"] = json!(properties);
-            told["broken"] = Value::Null;
-            told
+            let mut body = serde_json::to_value(&experiment).unwrap_or_default();
+            body["seed"] = experiment.seed().into();
+            body["topic"] = experiment.topic().into();
+            body["checks"] = json!(checked);
+            body["properties"] = json!(properties);
+            body["broken"] = Value::Null;
+            body
         }
         Err(problem) => broken(&entry.name, problem),
     }
@@ -85,7 +85,7 @@ pub(super) async fn check(
 ) -> Result<Json<Checked>, ApiError> {
     let Json(Form { experiment, values, r#as: mode }) = form?;
     let checked = lab.work(move |lab| {
-        let order = Order { values, mode, ..Order::new(plain(experiment)?) };
+        let order = Order { values, mode, ..Order::new(require_name(experiment)?) };
         Resolved::new(order, &lab.workbench.gallery, &lab.workbench.registry)
     });
     Ok(Json(match checked.await? {
@@ -115,7 +115,7 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
 }
 
 /// Rejects file paths: a page may name only experiments in the gallery.
-pub(super) fn plain(experiment: String) -> Result<String, Problem> {
+pub(super) fn require_name(experiment: String) -> Result<String, Problem> {
     if experiment.ends_with(".star") || experiment.contains(['/', '\\']) {
         return Err(Problem::field("experiment", "expected the name of an experiment, not a file"));
     }

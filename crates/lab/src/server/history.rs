@@ -17,21 +17,21 @@ use super::error::ApiError;
 const OPEN_MAX: usize = 8;
 
 /// The size limits of the response cache: in total, and per response.
-const ANSWERS_BYTES_MAX: usize = 32 << 20;
-const ANSWER_BYTES_MAX: usize = 4 << 20;
+const CACHE_BYTES_MAX: usize = 32 << 20;
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
 /// The caches for queries on recordings.
 #[derive(Default)]
 pub(super) struct History {
     /// Ordered from least to most recently used.
     open: Mutex<VecDeque<Arc<Run>>>,
-    answers: Mutex<Answers>,
+    responses: Mutex<ResponseCache>,
     /// The incrementally read charts of active runs, by name, from least to most recently used.
     followed: Mutex<VecDeque<(String, Arc<Mutex<ChartsSoFar>>)>>,
 }
 
 #[derive(Default)]
-struct Answers {
+struct ResponseCache {
     /// Keyed by run name and query, from least to most recently used.
     all: VecDeque<(String, Bytes)>,
     bytes: usize,
@@ -67,7 +67,7 @@ impl History {
     /// Returns the charts at the end of the recording. Pages poll active runs, so those are read incrementally.
     pub(super) fn charts(&self, run: &Run) -> Charts {
         let (name, mut followed) = (&run.file().name, lock(&self.followed));
-        let known = followed.iter().position(|(known, _)| known == name).and_then(|place| followed.remove(place));
+        let known = followed.iter().position(|(known, _)| known == name).and_then(|index| followed.remove(index));
         if run.file().state != State::Running {
             drop(followed);
             return run.charts(None);
@@ -85,17 +85,17 @@ impl History {
     pub(super) fn answer<T: Serialize>(
         &self,
         run: &Run,
-        question: &str,
+        key: &str,
         answer: impl FnOnce() -> Result<T, ApiError>,
     ) -> Result<Response, ApiError> {
-        let question = format!("{} {question}", run.file().name);
-        if let Some(known) = lock(&self.answers).known(&question) {
+        let key = format!("{} {key}", run.file().name);
+        if let Some(known) = lock(&self.responses).known(&key) {
             return Ok(json(known));
         }
         let answer = serde_json::to_vec(&answer()?).map_err(|error| ApiError::internal(error.to_string()))?;
         let answer = Bytes::from(answer);
         if run.file().state == State::Ended {
-            lock(&self.answers).keep(question, answer.clone());
+            lock(&self.responses).insert(key, answer.clone());
         }
         Ok(json(answer))
     }
@@ -104,33 +104,33 @@ impl History {
     pub(super) fn forget(&self, name: &str) {
         lock(&self.open).retain(|run| run.file().name != name);
         lock(&self.followed).retain(|(known, _)| known != name);
-        lock(&self.answers).forget(&format!("{name} "));
+        lock(&self.responses).forget(&format!("{name} "));
     }
 }
 
-impl Answers {
-    fn known(&mut self, question: &str) -> Option<Bytes> {
-        let place = self.all.iter().position(|(known, _)| known == question)?;
-        let known = self.all.remove(place)?;
+impl ResponseCache {
+    fn known(&mut self, key: &str) -> Option<Bytes> {
+        let index = self.all.iter().position(|(known, _)| known == key)?;
+        let known = self.all.remove(index)?;
         let answer = known.1.clone();
         self.all.push_back(known);
         Some(answer)
     }
 
-    fn keep(&mut self, question: String, answer: Bytes) {
-        if answer.len() > ANSWER_BYTES_MAX {
+    fn insert(&mut self, key: String, answer: Bytes) {
+        if answer.len() > RESPONSE_BYTES_MAX {
             return;
         }
         self.bytes += answer.len();
-        self.all.push_back((question, answer));
-        while self.bytes > ANSWERS_BYTES_MAX {
+        self.all.push_back((key, answer));
+        while self.bytes > CACHE_BYTES_MAX {
             let Some((_, oldest)) = self.all.pop_front() else { break };
             self.bytes -= oldest.len();
         }
     }
 
     fn forget(&mut self, run: &str) {
-        self.all.retain(|(question, _)| !question.starts_with(run));
+        self.all.retain(|(key, _)| !key.starts_with(run));
         self.bytes = self.all.iter().map(|(_, answer)| answer.len()).sum();
     }
 }

@@ -27,26 +27,26 @@ pub(super) struct LinkParams {
 pub(super) async fn link(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<LinkParams>, QueryRejection>,
+    params: Result<Query<LinkParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let Query(wanted) = wanted?;
+    let Query(params) = params?;
     let peer = |field: &str, text| {
         let peer = number(field, text, 1..=MAX_PEERS)?;
         peer.ok_or_else(|| ApiError::bad(format!("{field}: specify a peer, for example {field}=3")))
     };
-    let (from, to) = (peer("from", &wanted.from)?, peer("to", &wanted.to)?);
-    let until = moment("t", &wanted.t)?.unwrap_or(Instant::MAX);
+    let (from, to) = (peer("from", &params.from)?, peer("to", &params.to)?);
+    let until = moment("t", &params.t)?.unwrap_or(Instant::MAX);
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
         lab.history.answer(&run, &format!("link {from} {to} {}", until.as_nanos()), || {
             let [there, back] = run.link_times(from, to, until);
-            Ok(json!({ "there": told(&there), "back": told(&back) }))
+            Ok(json!({ "there": link_json(&there), "back": link_json(&back) }))
         })
     })
     .await?
 }
 
-fn told(times: &LinkTimes) -> Value {
+fn link_json(times: &LinkTimes) -> Value {
     let took = times.took.as_ref().map(|took| {
         let [least_s, median_s, most_s] = [took.least, took.median, took.most].map(|span| span.as_secs_f64());
         json!({ "measured": took.measured, "least_s": least_s, "median_s": median_s, "most_s": most_s })

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::Lab;
 use super::client_message::ClientMessage;
-use crate::playback::{Player, Target, Ticked};
+use crate::playback::{Player, Target, TickResult};
 use crate::run_manager::Found;
 use crate::view::{View, Watcher};
 
@@ -30,29 +30,29 @@ const FRAME_GAP: Duration = Duration::from_millis(50);
 const BYTES_PER_SECOND: f64 = 1_000_000.0;
 
 /// A page that blocks a send for this long is disconnected.
-const SEND_TIME: Duration = Duration::from_secs(10);
+const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One connected page and its position in the run.
 pub(super) struct Page {
     lab: Arc<Lab>,
     found: Arc<Found>,
-    scene: Scene,
+    source: Source,
     /// The peer groups that the page has expanded.
     focus: Vec<u32>,
     /// Whether the live view's `hello` message is due.
-    is_new: bool,
+    needs_hello: bool,
     /// The time of the last frame or client message, from which playback advances.
     ticked: Instant,
 }
 
 /// The source of a page's frames.
-enum Scene {
+enum Source {
     /// The run's latest state.
-    Present(Watcher),
+    Live(Watcher),
     /// A position in the recording.
     Playback(Box<Player>),
     /// A placeholder while the player is moved to a blocking thread.
-    Away,
+    Detached,
 }
 
 impl Page {
@@ -62,32 +62,32 @@ impl Page {
         Self {
             lab,
             found: Arc::new(found),
-            scene: Scene::Present(watcher),
+            source: Source::Live(watcher),
             focus: Vec::new(),
-            is_new: true,
+            needs_hello: true,
             ticked: Instant::now(),
         }
     }
 
     /// Streams frames to the page and handles its messages, until it disconnects or the lab shuts down.
-    pub async fn tell(mut self, mut socket: WebSocket, mut is_closing: watch::Receiver<bool>) {
+    pub async fn serve(mut self, mut socket: WebSocket, mut is_closing: watch::Receiver<bool>) {
         let mut next = Instant::now();
         loop {
             tokio::select! {
-                () = close(&mut is_closing) => return self.say_goodbye(socket).await,
-                word = socket.recv() => {
-                    let Some(client_messages) = client_messages(word, &mut socket).await else { return };
-                    for word in self.handle_messages(client_messages).await {
-                        if !send(&mut socket, word).await {
+                () = close(&mut is_closing) => return self.close_gracefully(socket).await,
+                message = socket.recv() => {
+                    let Some(client_messages) = client_messages(message, &mut socket).await else { return };
+                    for message in self.handle_messages(client_messages).await {
+                        if !send(&mut socket, message).await {
                             return;
                         }
                     }
                 },
                 () = sleep_until(next) => {
-                    let Some(words) = self.advance().await else { return };
-                    let bytes: usize = words.iter().map(String::len).sum();
-                    for word in words {
-                        if !send(&mut socket, word).await {
+                    let Some(messages) = self.advance().await else { return };
+                    let bytes: usize = messages.iter().map(String::len).sum();
+                    for message in messages {
+                        if !send(&mut socket, message).await {
                             return;
                         }
                     }
@@ -101,61 +101,62 @@ impl Page {
     async fn advance(&mut self) -> Option<Vec<String>> {
         let passed = self.ticked.elapsed();
         self.ticked = Instant::now();
-        if matches!(&self.scene, Scene::Playback(player) if player.is_playing())
-            && self.with_player(move |player| player.tick(passed)).await? == Ticked::Present
+        if matches!(&self.source, Source::Playback(player) if player.is_playing())
+            && self.with_player(move |player| player.tick(passed)).await? == TickResult::CaughtUp
         {
             self.go_live();
         }
-        Some(self.news())
+        Some(self.pending_messages())
     }
 
     /// Returns the pending messages for the page: `hello` if it is due, then a frame of changes.
-    fn news(&mut self) -> Vec<String> {
-        let (hello, frame) = match &mut self.scene {
-            Scene::Present(watcher) => {
-                let hello = std::mem::take(&mut self.is_new).then(|| watcher.hello());
+    fn pending_messages(&mut self) -> Vec<String> {
+        let (hello, frame) = match &mut self.source {
+            Source::Live(watcher) => {
+                let hello = std::mem::take(&mut self.needs_hello).then(|| watcher.hello());
                 (hello, watcher.frame())
             }
-            Scene::Playback(player) => (player.hello(), player.frame()),
-            Scene::Away => (None, None),
+            Source::Playback(player) => (player.hello(), player.frame()),
+            Source::Detached => (None, None),
         };
         hello.into_iter().chain(frame).collect()
     }
 
     /// Handles the page's messages and returns an error text for each that fails.
     async fn handle_messages(&mut self, client_messages: Vec<Result<ClientMessage, String>>) -> Vec<String> {
-        let mut words = Vec::new();
-        for client_message in last_of_each(client_messages) {
-            let granted = match client_message {
-                Ok(client_message) => self.grant(client_message).await,
+        let mut messages = Vec::new();
+        for client_message in drop_superseded(client_messages) {
+            let result = match client_message {
+                Ok(client_message) => self.handle_message(client_message).await,
                 Err(problem) => Err(problem),
             };
-            words.extend(granted.err().map(|problem| self.problem(&problem)));
+            messages.extend(result.err().map(|problem| self.problem(&problem)));
         }
         self.ticked = Instant::now();
-        words
+        messages
     }
 
-    async fn grant(&mut self, client_message: ClientMessage) -> Result<(), String> {
-        match (&mut self.scene, client_message) {
+    async fn handle_message(&mut self, client_message: ClientMessage) -> Result<(), String> {
+        match (&mut self.source, client_message) {
             (_, ClientMessage::Focus(groups)) => {
                 self.focus.clone_from(&groups);
-                match &mut self.scene {
-                    Scene::Present(watcher) => watcher.focus(&groups),
-                    Scene::Playback(player) => player.focus(&groups),
-                    Scene::Away => {}
+                match &mut self.source {
+                    Source::Live(watcher) => watcher.focus(&groups),
+                    Source::Playback(player) => player.focus(&groups),
+                    Source::Detached => {}
                 }
                 Ok(())
             }
-            (Scene::Present(_), ClientMessage::Live) => Ok(()),
-            (Scene::Playback(_) | Scene::Away, ClientMessage::Live) => {
+            (Source::Live(_), ClientMessage::Live) => Ok(()),
+            (Source::Playback(_) | Source::Detached, ClientMessage::Live) => {
                 self.go_live();
                 Ok(())
             }
-            (Scene::Present(_), client_message) => self.enter_playback(client_message).await,
-            (Scene::Playback(_) | Scene::Away, client_message) => {
-                self.with_player(move |player| client_message.go(player)).await.unwrap_or(Err("internal error".into()))
-            }
+            (Source::Live(_), client_message) => self.enter_playback(client_message).await,
+            (Source::Playback(_) | Source::Detached, client_message) => self
+                .with_player(move |player| client_message.apply(player))
+                .await
+                .unwrap_or(Err("internal error".into())),
         }
     }
 
@@ -173,17 +174,17 @@ impl Page {
             if !client_message.is_jump() {
                 player.seek(Target::Time(here))?;
             }
-            client_message.go(&mut player)?;
+            client_message.apply(&mut player)?;
             Ok::<_, String>(Box::new(player))
         });
-        self.scene = Scene::Playback(entered.await.map_err(|_| "internal error")??);
+        self.source = Source::Playback(entered.await.map_err(|_| "internal error")??);
         Ok(())
     }
 
     fn go_live(&mut self) {
         let watcher = self.found.view().watch();
         watcher.focus(&self.focus);
-        (self.scene, self.is_new) = (Scene::Present(watcher), true);
+        (self.source, self.needs_hello) = (Source::Live(watcher), true);
     }
 
     /// Calls `work` with the player on a blocking thread. Returns `None` if there is no player or `work` panics.
@@ -191,55 +192,55 @@ impl Page {
         &mut self,
         work: impl FnOnce(&mut Player) -> T + Send + 'static,
     ) -> Option<T> {
-        let mut player = match std::mem::replace(&mut self.scene, Scene::Away) {
-            Scene::Playback(player) => player,
+        let mut player = match std::mem::replace(&mut self.source, Source::Detached) {
+            Source::Playback(player) => player,
             other => {
-                self.scene = other;
+                self.source = other;
                 return None;
             }
         };
         let done = tokio::task::spawn_blocking(move || (work(&mut player), player)).await;
         let (done, player) = done.ok()?;
-        self.scene = Scene::Playback(player);
+        self.source = Source::Playback(player);
         Some(done)
     }
 
     /// Returns a frame that reports a failed request and the page's current time.
     fn problem(&self, problem: &str) -> String {
-        let t = match &self.scene {
-            Scene::Present(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
-            Scene::Playback(player) => player.place().t,
-            Scene::Away => 0.0,
+        let t = match &self.source {
+            Source::Live(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
+            Source::Playback(player) => player.place().t,
+            Source::Detached => 0.0,
         };
         json!({ "type": "frame", "t": t, "problem": problem }).to_string()
     }
 
     /// Sends a live page one last frame, then closes the socket.
-    async fn say_goodbye(mut self, mut socket: WebSocket) {
-        if matches!(self.scene, Scene::Present(_)) {
-            for word in self.news() {
-                if !send(&mut socket, word).await {
+    async fn close_gracefully(mut self, mut socket: WebSocket) {
+        if matches!(self.source, Source::Live(_)) {
+            for message in self.pending_messages() {
+                if !send(&mut socket, message).await {
                     return;
                 }
             }
         }
-        let goodbye = CloseFrame { code: close_code::AWAY, reason: "the lab is shutting down".into() };
-        let _ = timeout(Duration::from_secs(1), socket.send(Message::Close(Some(goodbye)))).await;
+        let close_frame = CloseFrame { code: close_code::AWAY, reason: "the lab is shutting down".into() };
+        let _ = timeout(Duration::from_secs(1), socket.send(Message::Close(Some(close_frame)))).await;
     }
 }
 
 /// Drops the seeks and steps that a later absolute seek supersedes. Messages queue up while a slow seek runs.
-fn last_of_each(client_messages: Vec<Result<ClientMessage, String>>) -> Vec<Result<ClientMessage, String>> {
+fn drop_superseded(client_messages: Vec<Result<ClientMessage, String>>) -> Vec<Result<ClientMessage, String>> {
     let last_jump =
         client_messages.iter().rposition(|client_message| client_message.as_ref().is_ok_and(ClientMessage::is_jump));
-    let is_void = |place: usize, client_message: &Result<ClientMessage, String>| {
-        last_jump.is_some_and(|last| place < last)
+    let is_superseded = |index: usize, client_message: &Result<ClientMessage, String>| {
+        last_jump.is_some_and(|last| index < last)
             && client_message.as_ref().is_ok_and(|client_message| client_message.is_jump() || client_message.is_step())
     };
     client_messages
         .into_iter()
         .enumerate()
-        .filter(|(place, client_message)| !is_void(*place, client_message))
+        .filter(|(index, client_message)| !is_superseded(*index, client_message))
         .map(|(_, client_message)| client_message)
         .collect()
 }
@@ -250,9 +251,9 @@ async fn client_messages(
     socket: &mut WebSocket,
 ) -> Option<Vec<Result<ClientMessage, String>>> {
     let mut client_messages = Vec::new();
-    let mut word = first;
+    let mut message = first;
     loop {
-        match word {
+        match message {
             None | Some(Err(_) | Ok(Message::Close(_))) => return None,
             Some(Ok(Message::Text(text))) => client_messages.push(ClientMessage::parse(&text)),
             Some(Ok(Message::Binary(_))) => {
@@ -263,8 +264,8 @@ async fn client_messages(
         if client_messages.len() == CLIENT_MESSAGES_MAX {
             return Some(client_messages);
         }
-        word = match timeout(Duration::ZERO, socket.recv()).await {
-            Ok(word) => word,
+        message = match timeout(Duration::ZERO, socket.recv()).await {
+            Ok(message) => message,
             Err(_) => return Some(client_messages),
         };
     }
@@ -276,5 +277,5 @@ async fn close(is_closing: &mut watch::Receiver<bool>) {
 }
 
 async fn send(socket: &mut WebSocket, text: String) -> bool {
-    matches!(timeout(SEND_TIME, socket.send(Message::Text(text.into()))).await, Ok(Ok(())))
+    matches!(timeout(SEND_TIMEOUT, socket.send(Message::Text(text.into()))).await, Ok(Ok(())))
 }

@@ -31,16 +31,16 @@ pub(super) struct LogParams {
 pub(super) async fn lines(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<LogParams>, QueryRejection>,
+    params: Result<Query<LogParams>, QueryRejection>,
 ) -> Result<Json<Answer>, ApiError> {
-    let Query(wanted) = wanted?;
+    let Query(params) = params?;
     let filter = Filter {
-        kind: given(&wanted.kind).map(kind).transpose()?,
-        text: given(&wanted.text).map(ToOwned::to_owned),
-        peer: given(&wanted.peer).map(|peer| number("peer", peer)).transpose()?,
+        kind: given(&params.kind).map(kind).transpose()?,
+        text: given(&params.text).map(ToOwned::to_owned),
+        peer: given(&params.peer).map(|peer| number("peer", peer)).transpose()?,
     };
-    let before = given(&wanted.before).map(|id| number("before", id)).transpose()?;
-    let limit = wanted.limit.unwrap_or(LINES).clamp(1, ANSWER_MAX);
+    let before = given(&params.before).map(|id| number("before", id)).transpose()?;
+    let limit = params.limit.unwrap_or(LINES).clamp(1, ANSWER_MAX);
     lab.work(move |lab| answer(lab, &id, filter, before, limit)).await?.map(Json)
 }
 

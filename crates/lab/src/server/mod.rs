@@ -57,7 +57,7 @@ pub use services::{
 pub use start::{LabStartError, RunsFull};
 
 /// How long a graceful shutdown waits for runs and jobs to end.
-const GOODBYE_TIME: Duration = Duration::from_secs(15);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The maximum number of concurrent checks, searches in recordings and similar tasks.
 const WORKERS: usize = 4;
@@ -146,7 +146,7 @@ impl Lab {
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, error::ApiError> {
         let lab = Arc::clone(self);
-        let _desk = self.workers.acquire().await;
+        let _permit = self.workers.acquire().await;
         let done = tokio::task::spawn_blocking(move || work(&lab)).await;
         done.map_err(|panic| error::ApiError::internal(format!("internal error: {panic}")))
     }
@@ -270,7 +270,7 @@ impl Serving {
         self.lab.manager.stop_all();
         self.lab.jobs.stop_all();
         self.reporter = None;
-        let deadline = tokio::time::Instant::now() + GOODBYE_TIME;
+        let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
         let is_idle = |lab: &Lab| lab.manager.is_idle() && lab.jobs.is_idle();
         while !is_idle(&self.lab) && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;

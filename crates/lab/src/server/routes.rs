@@ -22,7 +22,7 @@ use super::{
 
 const BODY_BYTES_MAX: usize = 256 * 1024;
 
-const ANSWER_TIME: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) fn routes(lab: Arc<Lab>) -> Router {
     let access = Arc::clone(&lab.access);
@@ -66,7 +66,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/sweeps/{job}/csv", get(sweep::csv))
         .route("/sweeps/{job}/stop", post(explore::stop))
         .merge(status::routes())
-        .fallback(nothing)
+        .fallback(not_found)
         .method_not_allowed_fallback(method_not_allowed)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn(with_timeout))
@@ -85,7 +85,7 @@ async fn health() -> Json<Value> {
     Json(json!({ "ok": true, "name": "rumormill", "version": env!("CARGO_PKG_VERSION") }))
 }
 
-async fn nothing(request: Request) -> ApiError {
+async fn not_found(request: Request) -> ApiError {
     ApiError::not_found(format!("there is no /api{}", request.uri().path()))
 }
 
@@ -95,9 +95,9 @@ async fn method_not_allowed(request: Request) -> ApiError {
 }
 
 async fn with_timeout(request: Request, next: Next) -> Response {
-    let answer = tokio::time::timeout(ANSWER_TIME, next.run(request)).await;
+    let answer = tokio::time::timeout(REQUEST_TIMEOUT, next.run(request)).await;
     answer.unwrap_or_else(|_| {
-        let message = format!("the request timed out after {} s", ANSWER_TIME.as_secs());
+        let message = format!("the request timed out after {} s", REQUEST_TIMEOUT.as_secs());
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).next("request less data, or try again").into_response()
     })
 }

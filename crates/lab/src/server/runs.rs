@@ -62,7 +62,7 @@ impl NewRun {
             record: self.record.unwrap_or(true).then(|| runs_dir.to_path_buf()),
             time_limit: time_limit.transpose()?,
             peers_per_process: self.peers_per_process.unwrap_or(0),
-            ..Order::new(gallery::plain(self.experiment)?)
+            ..Order::new(gallery::require_name(self.experiment)?)
         })
     }
 }
@@ -175,7 +175,7 @@ pub(super) async fn live(
     let is_closing = lab.is_closing.subscribe();
     let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
     Ok(upgrade.on_upgrade(async move |socket| {
-        page.tell(socket, is_closing).await;
+        page.serve(socket, is_closing).await;
         drop(permit);
     }))
 }

@@ -41,9 +41,9 @@ pub(super) struct SearchParams {
 pub(super) async fn search(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<SearchParams>, QueryRejection>,
+    params: Result<Query<SearchParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let query = query(&wanted?.0)?;
+    let query = query(&params?.0)?;
     let is_pattern = query.pattern.second.is_some();
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
@@ -68,24 +68,24 @@ pub(super) async fn search(
     .await?
 }
 
-fn query(wanted: &SearchParams) -> Result<SearchQuery, ApiError> {
+fn query(params: &SearchParams) -> Result<SearchQuery, ApiError> {
     let peer = |field, text| number(field, text, 0..=MAX_PEERS);
     let event = |field, text: &Option<String>| given(text).map(|text| event_id(field, text)).transpose();
-    let mut pattern = match given(&wanted.pattern) {
+    let mut pattern = match given(&params.pattern) {
         Some(text) => Pattern::parse(text).map_err(wrong)?,
         None => Pattern::of(Part {
-            kind: given(&wanted.kind).map(|kind| kind_of("kind", kind)).transpose()?,
-            name: text("name", &wanted.name)?,
-            texts: text("text", &wanted.text)?.into_iter().collect(),
+            kind: given(&params.kind).map(|kind| kind_of("kind", kind)).transpose()?,
+            name: text("name", &params.name)?,
+            texts: text("text", &params.text)?.into_iter().collect(),
             ..Part::default()
         }),
     };
-    let (at, other) = (peer("peer", &wanted.peer)?, peer("other", &wanted.other)?);
+    let (at, other) = (peer("peer", &params.peer)?, peer("other", &params.other)?);
     (pattern.first.peer, pattern.first.other) = (pattern.first.peer.or(at), other);
     let mut query = SearchQuery::new(pattern);
-    (query.from, query.to) = (moment("from", &wanted.from)?, moment("to", &wanted.to)?);
-    (query.cause, query.after) = (event("cause", &wanted.cause)?, event("after", &wanted.after)?);
-    query.limit = number("limit", &wanted.limit, 1..=RESULTS_MAX)?.unwrap_or(query.limit);
+    (query.from, query.to) = (moment("from", &params.from)?, moment("to", &params.to)?);
+    (query.cause, query.after) = (event("cause", &params.cause)?, event("after", &params.after)?);
+    query.limit = number("limit", &params.limit, 1..=RESULTS_MAX)?.unwrap_or(query.limit);
     Ok(query)
 }
 

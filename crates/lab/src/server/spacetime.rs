@@ -38,35 +38,35 @@ pub(super) async fn spacetime(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
     RawQuery(raw): RawQuery,
-    wanted: Result<Query<SpacetimeParams>, QueryRejection>,
+    params: Result<Query<SpacetimeParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let query = query(&wanted?.0)?;
+    let query = query(&params?.0)?;
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
-        let question = format!("spacetime {}", raw.unwrap_or_default());
-        lab.history.answer(&run, &question, || Ok(told(&run.spacetime(&query))))
+        let key = format!("spacetime {}", raw.unwrap_or_default());
+        lab.history.answer(&run, &key, || Ok(to_json(&run.spacetime(&query))))
     })
     .await?
 }
 
-fn query(wanted: &SpacetimeParams) -> Result<SpacetimeQuery, ApiError> {
-    let usual = SpacetimeQuery::default();
-    let kinds = given(&wanted.kinds).into_iter().flat_map(|kinds| kinds.split(',')).map(|kind| kind_of("kinds", kind));
-    let fold = match given(&wanted.fold) {
-        None => usual.fold,
+fn query(params: &SpacetimeParams) -> Result<SpacetimeQuery, ApiError> {
+    let defaults = SpacetimeQuery::default();
+    let kinds = given(&params.kinds).into_iter().flat_map(|kinds| kinds.split(',')).map(|kind| kind_of("kinds", kind));
+    let fold = match given(&params.fold) {
+        None => defaults.fold,
         Some("1" | "true") => true,
         Some("0" | "false") => false,
         Some(other) => return Err(ApiError::bad(format!("fold: expected 1 or 0, not \"{other}\""))),
     };
     Ok(SpacetimeQuery {
-        from: moment("from", &wanted.from)?,
-        to: moment("to", &wanted.to)?,
-        columns: number("width", &wanted.width, 1..=COLUMNS_MAX)?.unwrap_or(usual.columns),
-        peers: peers(given(&wanted.peers).unwrap_or(""))?,
-        rows: number("rows", &wanted.rows, 1..=ROWS_MAX)?.unwrap_or(usual.rows),
+        from: moment("from", &params.from)?,
+        to: moment("to", &params.to)?,
+        columns: number("width", &params.width, 1..=COLUMNS_MAX)?.unwrap_or(defaults.columns),
+        peers: peers(given(&params.peers).unwrap_or(""))?,
+        rows: number("rows", &params.rows, 1..=ROWS_MAX)?.unwrap_or(defaults.rows),
         fold,
         kinds: kinds.collect::<Result<_, _>>()?,
-        limit: number("limit", &wanted.limit, 1..=EVENTS_SHOWN_MAX)?.unwrap_or(usual.limit),
+        limit: number("limit", &params.limit, 1..=EVENTS_SHOWN_MAX)?.unwrap_or(defaults.limit),
     })
 }
 
@@ -94,8 +94,8 @@ pub(super) fn kind_of(field: &str, name: &str) -> Result<Kind, ApiError> {
     })
 }
 
-fn told(spacetime: &Spacetime) -> Value {
-    let mut told = json!({
+fn to_json(spacetime: &Spacetime) -> Value {
+    let mut to_json = json!({
         "from": spacetime.from.as_secs_f64(),
         "to": spacetime.to.as_secs_f64(),
         "total": spacetime.total,
@@ -113,10 +113,10 @@ fn told(spacetime: &Spacetime) -> Value {
         Picture::Density(density) => dense(density, &spacetime.peers),
         _ => json!({}),
     };
-    if let (Value::Object(told), Value::Object(picture)) = (&mut told, picture) {
-        told.extend(picture);
+    if let (Value::Object(to_json), Value::Object(picture)) = (&mut to_json, picture) {
+        to_json.extend(picture);
     }
-    told
+    to_json
 }
 
 fn dense(density: &Density, peers: &[u32]) -> Value {
@@ -195,9 +195,9 @@ pub(super) struct Ids {
 pub(super) async fn events(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Ids>, QueryRejection>,
+    params: Result<Query<Ids>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let ids = wanted?.0.ids;
+    let ids = params?.0.ids;
     let ids = ids.split(',').filter(|id| !id.trim().is_empty()).take(FIND_MAX + 1).map(|id| event_id("ids", id));
     let ids: Vec<EventId> = ids.collect::<Result<_, _>>()?;
     if ids.len() > FIND_MAX {
@@ -205,8 +205,8 @@ pub(super) async fn events(
     }
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
-        let question = format!("events {}", ids.iter().map(|id| id.0.to_string()).collect::<Vec<_>>().join(","));
-        lab.history.answer(&run, &question, || {
+        let key = format!("events {}", ids.iter().map(|id| id.0.to_string()).collect::<Vec<_>>().join(","));
+        lab.history.answer(&run, &key, || {
             Ok(json!({ "events": run.find(&ids).iter().map(LogLine::from).collect::<Vec<_>>() }))
         })
     })

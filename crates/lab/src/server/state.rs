@@ -30,14 +30,14 @@ const ACTIVATION_EVENTS_MAX: u64 = 64;
 const TEXT_SHOWN_MAX: usize = 64 << 10;
 
 /// A run to inspect, and the latest time to which it may be re-executed.
-pub(super) struct Known {
+pub(super) struct InspectedRun {
     pub file: RunFile,
     pub latest: Instant,
     /// The run's end time, or its current time while it is active.
     pub end: Instant,
 }
 
-impl Known {
+impl InspectedRun {
     pub(super) fn of(lab: &Lab, id: &str) -> Result<Self, ApiError> {
         let found = lab.manager.find(id)?;
         let file = match &found {
@@ -62,17 +62,17 @@ impl Known {
         Ok(Self { file, latest, end })
     }
 
-    /// Calls `look` with the run's re-execution and its time limit.
+    /// Calls `inspect` with the run's re-execution and its time limit.
     pub(super) fn rewind<T>(
         &self,
         lab: &Lab,
         id: &str,
-        look: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
+        inspect: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
         let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
         // A panic comes from a protocol handler running on a clone, so the shared state is intact.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok(look(&mut **rewind, self.latest)?)
+        Ok(inspect(&mut **rewind, self.latest)?)
     }
 }
 
@@ -89,18 +89,18 @@ pub(super) struct StateParams {
 pub(super) async fn state(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<StateParams>, QueryRejection>,
+    params: Result<Query<StateParams>, QueryRejection>,
 ) -> Result<Json<Seen>, ApiError> {
-    let Query(wanted) = wanted?;
-    let peer = number("peer", &wanted.peer, 1..=MAX_PEERS)?;
+    let Query(params) = params?;
+    let peer = number("peer", &params.peer, 1..=MAX_PEERS)?;
     let peer = peer.ok_or_else(|| ApiError::bad("peer: specify a peer, for example peer=3"))?;
-    let at = match given(&wanted.event) {
+    let at = match given(&params.event) {
         Some(event) => At::Event(event_id(event)?),
-        None => At::Time(moment("t", &wanted.t)?.unwrap_or(Instant::MAX)),
+        None => At::Time(moment("t", &params.t)?.unwrap_or(Instant::MAX)),
     };
     let seen = lab.work(move |lab| {
-        let known = Known::of(lab, &id)?;
-        let state = |at| known.rewind(lab, &id, |run, latest| run.state(peer, at, latest));
+        let inspected = InspectedRun::of(lab, &id)?;
+        let state = |at| inspected.rewind(lab, &id, |run, latest| run.state(peer, at, latest));
         let seen = state(at);
         let At::Event(event) = at else { return seen };
         match in_other_recording(lab, &id, event).map(|event| event.time) {
@@ -155,24 +155,24 @@ pub(super) struct MessageParams {
 pub(super) async fn message(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<MessageParams>, QueryRejection>,
+    params: Result<Query<MessageParams>, QueryRejection>,
 ) -> Result<Json<Value>, ApiError> {
-    let event = event_id(wanted?.0.event.trim())?;
-    let told = lab.work(move |lab| {
-        let known = Known::of(lab, &id)?;
-        if known.file.mode != rumormill_trace::Mode::Sim {
-            return recorded(lab, &id, &known.file, event);
+    let event = event_id(params?.0.event.trim())?;
+    let response = lab.work(move |lab| {
+        let inspected = InspectedRun::of(lab, &id)?;
+        if inspected.file.mode != rumormill_trace::Mode::Sim {
+            return recorded(lab, &id, &inspected.file, event);
         }
         let old = in_other_recording(lab, &id, event).filter(|old| old.other.is_some());
-        let repeated = known.rewind(lab, &id, |run, latest| match &old {
+        let repeated = inspected.rewind(lab, &id, |run, latest| match &old {
             Some(old) => Ok(repeat_message(run, old, latest)),
             None => run.message(event, latest).map(Some),
         })?;
-        let Some((new, body)) = repeated else { return recorded(lab, &id, &known.file, event) };
+        let Some((new, body)) = repeated else { return recorded(lab, &id, &inspected.file, event) };
         let event = old.unwrap_or(new);
-        Ok(told(&event, &body.text, &body.bytes, body.bytes.len() as u64, "re-executed"))
+        Ok(message_json(&event, &body.text, &body.bytes, body.bytes.len() as u64, "re-executed"))
     });
-    Ok(Json(told.await??))
+    Ok(Json(response.await??))
 }
 
 /// Returns a message from the recording, which holds a prefix of its bytes.
@@ -190,10 +190,10 @@ fn recorded(lab: &Lab, id: &str, file: &RunFile, event: EventId) -> Result<Value
     let is_whole = sent.body.len() as u64 == sent.bytes;
     let protocol = is_whole.then(|| lab.workbench.protocol_of_run(file).ok()).flatten();
     let text = protocol.and_then(|protocol| protocol.decode(&sent.body)).unwrap_or_else(|| sent.text.clone());
-    Ok(told(&event, &text, &sent.body, event.bytes, "recorded"))
+    Ok(message_json(&event, &text, &sent.body, event.bytes, "recorded"))
 }
 
-fn told(event: &Event, text: &str, bytes: &[u8], length: u64, source: &str) -> Value {
+fn message_json(event: &Event, text: &str, bytes: &[u8], length: u64, source: &str) -> Value {
     let shown = &bytes[..bytes.len().min(BYTES_SHOWN_MAX)];
     let hex: String = shown.iter().map(|byte| format!("{byte:02x}")).collect();
     let text = match text.char_indices().nth(TEXT_SHOWN_MAX) {
@@ -211,22 +211,22 @@ pub(super) fn event_id(text: &str) -> Result<EventId, ApiError> {
 
 impl From<RewindError> for ApiError {
     fn from(error: RewindError) -> Self {
-        let said = error.to_string();
+        let text = error.to_string();
         match error {
             RewindError::NoMessage { .. } => {
-                Self::bad(said).next("choose an event that sends, delivers or drops a message")
+                Self::bad(text).next("choose an event that sends, delivers or drops a message")
             }
-            _ => Self::not_found(said),
+            _ => Self::not_found(text),
         }
     }
 }
 
 impl From<RewindStartError> for ApiError {
     fn from(error: RewindStartError) -> Self {
-        let said = Self::conflict(error.to_string());
+        let conflict = Self::conflict(error.to_string());
         match error {
-            RewindStartError::NotSimulated { .. } => said.next("run the experiment as sim"),
-            _ => said,
+            RewindStartError::NotSimulated { .. } => conflict.next("run the experiment as sim"),
+            _ => conflict,
         }
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::error::ApiError;
 use super::explore::{find, seeds, time_limit};
 use super::{Lab, gallery};
-use crate::jobs::sweep::{POINTS_MAX, Sweeping};
+use crate::jobs::sweep::{POINTS_MAX, SweepJob};
 use crate::jobs::{Job, Work};
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Mode, Order, RUNS_MAX, Sweep};
@@ -39,7 +39,7 @@ impl NewSweep {
             return Err(Problem::field("points", message));
         }
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
-        let experiment = gallery::plain(self.experiment)?;
+        let experiment = gallery::require_name(self.experiment)?;
         let order = Order { values: self.values, mode: self.r#as, time_limit, ..Order::new(experiment) };
         Ok(Sweep { order, parameter: self.parameter, points: self.points, seeds: self.seeds.0..=self.seeds.1 })
     }
@@ -58,12 +58,12 @@ pub(super) async fn start(
 fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
     lab.workbench.check_sweep(&sweep)?;
     let workbench = lab.workbench.clone();
-    let go = move |job: &Job| match &job.work {
-        Work::Sweep(sweeping) => sweeping.go(job, &workbench),
+    let run = move |job: &Job| match &job.work {
+        Work::Sweep(sweeping) => sweeping.run(job, &workbench),
         Work::Explore(_) => Ok(()),
     };
     let experiment = sweep.order.experiment.clone();
-    Ok(lab.jobs.start(experiment, Work::Sweep(Sweeping::new(sweep)), go)?)
+    Ok(lab.jobs.start(experiment, Work::Sweep(SweepJob::new(sweep)), run)?)
 }
 
 /// `GET /api/sweeps/{job}`: every point, with its measurements so far.
@@ -89,7 +89,7 @@ pub(super) async fn csv(
     .await?
 }
 
-fn sweeping(job: &Job) -> Result<&Sweeping, ApiError> {
+fn sweeping(job: &Job) -> Result<&SweepJob, ApiError> {
     match &job.work {
         Work::Sweep(sweeping) => Ok(sweeping),
         Work::Explore(_) => Err(ApiError::not_found(format!("{} is not a sweep", job.id()))),

@@ -44,16 +44,16 @@ pub(super) struct TimelineResponse {
 pub(super) async fn timeline(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<TimelineParams>, QueryRejection>,
+    params: Result<Query<TimelineParams>, QueryRejection>,
 ) -> Result<Json<TimelineResponse>, ApiError> {
-    let width = wanted?.0.width.unwrap_or(WIDTH);
+    let width = params?.0.width.unwrap_or(WIDTH);
     if !(1..=COLUMNS_MAX).contains(&width) {
         return Err(ApiError::bad(format!("width: {width} is not between 1 and {COLUMNS_MAX}")));
     }
-    lab.work(move |lab| Ok(Json(told(&lab.manager.find(&id)?, width)))).await?
+    lab.work(move |lab| Ok(Json(response(&lab.manager.find(&id)?, width)))).await?
 }
 
-fn told(found: &Found, width: usize) -> TimelineResponse {
+fn response(found: &Found, width: usize) -> TimelineResponse {
     let recorded = match found {
         Found::Live(_) => 0,
         Found::Recorded(past) => past.run().len(),

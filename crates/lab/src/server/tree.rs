@@ -39,9 +39,9 @@ pub(super) struct Tree {
 pub(super) async fn tree(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<TreeParams>, QueryRejection>,
+    params: Result<Query<TreeParams>, QueryRejection>,
 ) -> Result<Json<Tree>, ApiError> {
-    let Query(wanted) = wanted?;
+    let Query(params) = params?;
     lab.work(move |lab| {
         let folder = lab.manager.find(&id)?.view().lock().run().folder.clone();
         let folder = folder.ok_or_else(|| {
@@ -49,13 +49,13 @@ pub(super) async fn tree(
                 .next("run it again with recording on")
         })?;
         let run = Run::at(folder.as_ref())?;
-        grow(&run, &wanted).map(Json).map_err(|error| ApiError::conflict(error.to_string()))
+        grow(&run, &params).map(Json).map_err(|error| ApiError::conflict(error.to_string()))
     })
     .await?
 }
 
 /// Reads the run until every peer but one has a parent.
-fn grow(run: &Run, wanted: &TreeParams) -> Result<Tree, ReadError> {
+fn grow(run: &Run, params: &TreeParams) -> Result<Tree, ReadError> {
     let peers = run.file().peers;
     let mut reached = vec![false; peers as usize + 1];
     let mut tree = Tree::default();
@@ -65,7 +65,7 @@ fn grow(run: &Run, wanted: &TreeParams) -> Result<Tree, ReadError> {
         let (Kind::Delivered, Some(from)) = (event.kind, event.other) else { continue };
         let (Ok(peer), Ok(from)) = (u32::try_from(event.peer.0), u32::try_from(from.0)) else { continue };
         let is_known = reached.get(peer as usize).copied().unwrap_or(true);
-        if is_known || peer == from || !fits(&wanted.name, &event.name) || !fits(&wanted.community, &event.community) {
+        if is_known || peer == from || !fits(&params.name, &event.name) || !fits(&params.community, &event.community) {
             continue;
         }
         // The first sender is the root, so later deliveries to it do not give it a parent.

@@ -45,8 +45,8 @@ impl View {
         let target = self.names.targets.number(&event.name);
         let progress = Progress { target, current: event.value, goal: event.goal };
         self.spread.iter_mut().for_each(|spread| spread.progress(event, peerid));
-        let news = self.peers.set_progress(peerid, progress);
-        if news && let Some(&reach) = self.peers.reach().get(usize::from(target)) {
+        let changed = self.peers.set_progress(peerid, progress);
+        if changed && let Some(&reach) = self.peers.reach().get(usize::from(target)) {
             self.timeline.target(event, target, reach.met == reach.peers);
             if self.counts_totals() {
                 let name = &self.names.targets.list()[usize::from(target)];
@@ -56,7 +56,7 @@ impl View {
                 }
             }
         }
-        news
+        changed
     }
 
     /// Handles a fault. A pause or resume without a peer applies to the peers of the plan's next such fault.
@@ -131,7 +131,7 @@ impl View {
             let traffic = Traffic { sent: 1, bytes: event.bytes, lost: 0, last: event.time };
             self.deliveries.add(link, traffic);
             if self.is_watched() {
-                self.news.deliveries.add(link, traffic);
+                self.pending.deliveries.add(link, traffic);
             }
         }
     }
@@ -170,8 +170,8 @@ impl View {
         let (from, to) = if at_receiver { (other, peerid) } else { (peerid, other) };
         let link = LinkId::new(self.end(from), self.end(to), kind, community);
         self.links.add(link, traffic);
-        if self.is_watched() && self.tells_links {
-            self.news.links.add(link, traffic);
+        if self.is_watched() && self.streams_links {
+            self.pending.links.add(link, traffic);
         }
     }
 }

@@ -41,9 +41,9 @@ impl<T> Chunk<T> {
 impl<T: Copy + Default, const N: usize> Chunks<T, N> {
     /// Creates `len` default values, which take almost no memory until they are written.
     pub fn new(len: usize) -> Self {
-        let mut row = Self { len: 0, chunks: Vec::new(), blank: Arc::new(vec![T::default(); N]) };
-        row.grow(len);
-        row
+        let mut vector = Self { len: 0, chunks: Vec::new(), blank: Arc::new(vec![T::default(); N]) };
+        vector.grow(len);
+        vector
     }
 
     /// Extends the vector with default values to at least `len`.
@@ -57,26 +57,26 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         self.len
     }
 
-    pub fn get(&self, place: usize) -> Option<T> {
-        if place >= self.len {
+    pub fn get(&self, index: usize) -> Option<T> {
+        if index >= self.len {
             return None;
         }
-        self.chunks.get(place / N)?.values().get(place % N).copied()
+        self.chunks.get(index / N)?.values().get(index % N).copied()
     }
 
     /// Returns a mutable reference to a value, first copying its chunk if that is shared.
-    pub fn get_mut(&mut self, place: usize) -> Option<&mut T> {
-        if place >= self.len {
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
+        if index >= self.len {
             return None;
         }
-        let chunk = self.chunks.get_mut(place / N)?;
+        let chunk = self.chunks.get_mut(index / N)?;
         if let Chunk::Shared(shared) = chunk {
             // The last reference to a chunk can take it without copying.
             let own = Arc::get_mut(shared).map(std::mem::take).unwrap_or_else(|| shared.to_vec());
             *chunk = Chunk::Own(own);
         }
         match chunk {
-            Chunk::Own(values) => values.get_mut(place % N),
+            Chunk::Own(values) => values.get_mut(index % N),
             Chunk::Shared(_) => None,
         }
     }
@@ -86,7 +86,7 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
         let touched = self.chunks.iter().enumerate().filter(|(_, chunk)| !chunk.is(&self.blank));
         touched.flat_map(|(number, chunk)| {
             let values = chunk.values().iter().enumerate();
-            values.map(move |(place, &value)| (number * N + place, value))
+            values.map(move |(index, &value)| (number * N + index, value))
         })
     }
 
@@ -101,12 +101,12 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
 
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
-        let theirs = |place: usize| match other.and_then(|other| other.chunks.get(place)) {
+        let theirs = |index: usize| match other.and_then(|other| other.chunks.get(index)) {
             Some(Chunk::Shared(values)) => Some(values),
             _ => None,
         };
-        let is_own = |&(place, chunk): &(usize, &Chunk<T>)| {
-            !chunk.is(&self.blank) && theirs(place).is_none_or(|values| !chunk.is(values))
+        let is_own = |&(index, chunk): &(usize, &Chunk<T>)| {
+            !chunk.is(&self.blank) && theirs(index).is_none_or(|values| !chunk.is(values))
         };
         let own = self.chunks.iter().enumerate().filter(is_own);
         own.count() * N * size_of::<T>() + self.chunks.len() * size_of::<Chunk<T>>()
@@ -120,54 +120,54 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_copy_is_what_the_row_was(
+        fn clones_behave_like_independent_vectors(
             steps in prop::collection::vec((0_usize..40, any::<u32>(), 0_u8..5), 0..200),
         ) {
-            let (mut row, mut plain) = (Chunks::<u32, 4>::new(10), vec![0; 10]);
+            let (mut vector, mut plain) = (Chunks::<u32, 4>::new(10), vec![0; 10]);
             let mut copies: Vec<(Chunks<u32, 4>, Vec<u32>)> = Vec::new();
-            for (place, value, step) in steps {
+            for (index, value, step) in steps {
                 match step {
                     0 => {
-                        row.grow(place);
-                        plain.resize(plain.len().max(place), 0);
+                        vector.grow(index);
+                        plain.resize(plain.len().max(index), 0);
                     }
                     1 => {
-                        row.share();
-                        copies.push((row.clone(), plain.clone()));
+                        vector.share();
+                        copies.push((vector.clone(), plain.clone()));
                     }
                     2 if !copies.is_empty() => {
                         // Continue from an earlier clone.
-                        let chosen = place % copies.len();
-                        (row, plain) = copies[chosen].clone();
+                        let chosen = index % copies.len();
+                        (vector, plain) = copies[chosen].clone();
                     }
-                    3 if !copies.is_empty() => drop(copies.remove(place % copies.len())),
+                    3 if !copies.is_empty() => drop(copies.remove(index % copies.len())),
                     _ => {
-                        let known = plain.get_mut(place).map(|known| *known = value);
-                        prop_assert_eq!(row.get_mut(place).map(|known| *known = value), known);
+                        let known = plain.get_mut(index).map(|known| *known = value);
+                        prop_assert_eq!(vector.get_mut(index).map(|known| *known = value), known);
                     }
                 }
             }
-            copies.push((row, plain));
-            for (row, plain) in copies {
-                prop_assert_eq!(row.len(), plain.len());
-                prop_assert!((0..50).all(|place| row.get(place) == plain.get(place).copied()));
+            copies.push((vector, plain));
+            for (vector, plain) in copies {
+                prop_assert_eq!(vector.len(), plain.len());
+                prop_assert!((0..50).all(|index| vector.get(index) == plain.get(index).copied()));
                 let mut touched = vec![0; plain.len() + 4];
-                row.touched().for_each(|(place, value)| touched[place] = value);
+                vector.touched().for_each(|(index, value)| touched[index] = value);
                 prop_assert_eq!(&touched[..plain.len()], &plain);
             }
         }
     }
 
     #[test]
-    fn a_copy_takes_the_memory_of_what_changed() {
-        let mut row = Chunks::<u64>::new(100 * CHUNK);
-        let least = row.bytes(None);
+    fn a_clone_allocates_only_for_changed_chunks() {
+        let mut vector = Chunks::<u64>::new(100 * CHUNK);
+        let least = vector.bytes(None);
         assert!(least < 10_000, "{least} bytes for nothing");
-        (0..10).for_each(|chunk| *row.get_mut(chunk * CHUNK).unwrap() = 7);
-        row.share();
-        let copy = row.clone();
-        *row.get_mut(3).unwrap() = 8;
+        (0..10).for_each(|chunk| *vector.get_mut(chunk * CHUNK).unwrap() = 7);
+        vector.share();
+        let copy = vector.clone();
+        *vector.get_mut(3).unwrap() = 8;
         assert_eq!(copy.bytes(None), least + 10 * CHUNK * 8);
-        assert_eq!((row.bytes(Some(&copy)), copy.get(3)), (least + CHUNK * 8, Some(0)));
+        assert_eq!((vector.bytes(Some(&copy)), copy.get(3)), (least + CHUNK * 8, Some(0)));
     }
 }

@@ -95,7 +95,7 @@ impl Cursor {
             version: 0,
             focus: Vec::new(),
         };
-        if view.tells_links {
+        if view.streams_links {
             cursor.add_links(view.links.len(), &view.links.busiest(EDGES_WAIT_MAX));
         }
         cursor

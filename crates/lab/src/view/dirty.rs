@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_keeps_its_place_until_it_is_taken() {
+    fn a_queued_index_keeps_its_position_until_removed() {
         let mut dirty = Dirty::default();
         [5, 900, 5, 2, 900].into_iter().for_each(|number| dirty.insert(number));
         assert!(dirty.iter().eq([5, 900, 2]));

@@ -9,17 +9,17 @@ use super::chunks::Chunks;
 /// The number of events received from each peer, by peer index; the network's own count comes first.
 #[derive(Clone, Debug)]
 pub(super) struct EventCounts {
-    /// [`MANY`] marks a count that is stored in the overflow map.
+    /// [`OVERFLOW`] marks a count that is stored in the overflow map.
     counts: Chunks<u32>,
-    many: BTreeMap<u32, u64>,
+    overflow: BTreeMap<u32, u64>,
 }
 
 /// The sentinel for a count that does not fit in 32 bits.
-const MANY: u32 = u32::MAX;
+const OVERFLOW: u32 = u32::MAX;
 
 impl EventCounts {
     pub fn new(peers: u32) -> Self {
-        Self { counts: Chunks::new(peers as usize + 1), many: BTreeMap::new() }
+        Self { counts: Chunks::new(peers as usize + 1), overflow: BTreeMap::new() }
     }
 
     pub fn grow(&mut self, peers: u32) {
@@ -27,14 +27,14 @@ impl EventCounts {
     }
 
     /// Records that this event of the peer was received.
-    pub fn hear(&mut self, peerid: u32, id: EventId) {
+    pub fn record(&mut self, peerid: u32, id: EventId) {
         let Some(count) = self.counts.get_mut(peerid as usize) else { return };
         let new = count_of(id) + 1;
         match u32::try_from(new) {
-            Ok(new) if new < MANY => *count = (*count).max(new),
+            Ok(new) if new < OVERFLOW => *count = (*count).max(new),
             _ => {
-                *count = MANY;
-                let known = self.many.entry(peerid).or_default();
+                *count = OVERFLOW;
+                let known = self.overflow.entry(peerid).or_default();
                 *known = (*known).max(new);
             }
         }
@@ -43,7 +43,7 @@ impl EventCounts {
     /// Whether this event, or a later one of its peer, was received.
     pub fn has(&self, id: EventId) -> bool {
         match self.counts.get(id.peerid() as usize) {
-            Some(MANY) => self.many.get(&id.peerid()).is_some_and(|&count| count > count_of(id)),
+            Some(OVERFLOW) => self.overflow.get(&id.peerid()).is_some_and(|&count| count > count_of(id)),
             count => count.is_some_and(|count| u64::from(count) > count_of(id)),
         }
     }
@@ -55,7 +55,7 @@ impl EventCounts {
 
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
-        self.counts.bytes(other.map(|other| &other.counts)) + self.many.len() * 24
+        self.counts.bytes(other.map(|other| &other.counts)) + self.overflow.len() * 24
     }
 }
 
@@ -70,18 +70,18 @@ mod tests {
 
     #[test]
     fn counts_of_any_size_are_kept() {
-        let mut heard = EventCounts::new(3);
-        assert!(!heard.has(EventId::new(2, 0)) && !heard.has(EventId::new(9, 0)));
-        for count in [3, 7, u64::from(MANY) - 2, u64::from(MANY) - 1, u64::from(MANY), 1 << 39] {
-            heard.hear(2, EventId::new(2, count));
-            heard.hear(2, EventId::new(2, 3));
-            assert!(heard.has(EventId::new(2, count)), "{count}");
-            assert!(!heard.has(EventId::new(2, count + 1)) && !heard.has(EventId::new(1, 0)), "{count}");
+        let mut counts = EventCounts::new(3);
+        assert!(!counts.has(EventId::new(2, 0)) && !counts.has(EventId::new(9, 0)));
+        for count in [3, 7, u64::from(OVERFLOW) - 2, u64::from(OVERFLOW) - 1, u64::from(OVERFLOW), 1 << 39] {
+            counts.record(2, EventId::new(2, count));
+            counts.record(2, EventId::new(2, 3));
+            assert!(counts.has(EventId::new(2, count)), "{count}");
+            assert!(!counts.has(EventId::new(2, count + 1)) && !counts.has(EventId::new(1, 0)), "{count}");
         }
-        heard.hear(4, EventId::new(4, 0));
-        assert!(!heard.has(EventId::new(4, 0)), "no such peer");
-        heard.grow(4);
-        heard.hear(4, EventId::new(4, 0));
-        assert!(heard.has(EventId::new(4, 0)) && heard.has(EventId::new(2, 1 << 39)));
+        counts.record(4, EventId::new(4, 0));
+        assert!(!counts.has(EventId::new(4, 0)), "no such peer");
+        counts.grow(4);
+        counts.record(4, EventId::new(4, 0));
+        assert!(counts.has(EventId::new(4, 0)) && counts.has(EventId::new(2, 1 << 39)));
     }
 }

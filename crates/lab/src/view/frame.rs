@@ -32,7 +32,7 @@ use super::log::LogLine;
 use super::peers::Peer;
 use super::playhead::Playhead;
 use super::run::RunLine;
-use super::{View, Vocabulary};
+use super::{NameTables, View};
 
 /// Maximum size of a frame.
 pub const FRAME_BYTES_MAX: usize = 100_000;
@@ -47,7 +47,7 @@ const LOG_BYTES_MAX: usize = 30_000;
 const LABEL_BYTES_MAX: usize = 40_000;
 
 /// The frame size at which positions, owned ranges and published values stop being written.
-const PLACE_BYTES_MAX: usize = 50_000;
+const POSITION_BYTES_MAX: usize = 50_000;
 
 /// The frame size at which gauges and operations stop being written.
 const GAUGE_BYTES_MAX: usize = 60_000;
@@ -84,8 +84,8 @@ struct Dictionary<'a> {
     relations: &'a [String],
 }
 
-impl<'a> From<&'a Vocabulary> for Dictionary<'a> {
-    fn from(names: &'a Vocabulary) -> Self {
+impl<'a> From<&'a NameTables> for Dictionary<'a> {
+    fn from(names: &'a NameTables) -> Self {
         Self {
             communities: names.communities.list(),
             kinds: names.kinds.list(),
@@ -99,17 +99,17 @@ impl<'a> From<&'a Vocabulary> for Dictionary<'a> {
 pub(super) fn hello(view: &View) -> String {
     let names = Dictionary::from(&view.names);
     let (run, peers, aggregated) = (&view.run, view.peers.count(), view.groups.is_some());
-    json(&Hello { r#type: "hello", run, peers, aggregated, past: view.is_past, names })
+    json(&Hello { r#type: "hello", run, peers, aggregated, past: view.is_playback, names })
 }
 
 /// Encodes as many of the cursor's pending changes as fit into one frame.
-pub(super) fn frame(view: &View, cursor: &mut Cursor, place: Option<&Playhead>) -> String {
+pub(super) fn frame(view: &View, cursor: &mut Cursor, playhead: Option<&Playhead>) -> String {
     let mut frame = Frame { json: String::with_capacity(4096) };
     frame.json.push_str(r#"{"type":"frame""#);
     frame.field("t", &view.clock.as_secs_f64());
     frame.field("run", &view.run.now(view.peers.done(), view.loading));
-    if let Some(place) = place {
-        frame.field("cursor", place);
+    if let Some(playhead) = playhead {
+        frame.field("cursor", playhead);
     }
     if let Some(spread) = view.spread.as_ref().filter(|spread| spread.peers() != cursor.spread) {
         cursor.spread = spread.peers();
@@ -150,8 +150,8 @@ fn names(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
 
 fn kinds(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     cursor.kinds.resize(view.kinds.len(), 0);
-    let news = view.kinds.iter().zip(&mut cursor.kinds).enumerate().filter(|(_, (now, known))| now.sent != **known);
-    let rows: Vec<(usize, u64, u64)> = news
+    let changed = view.kinds.iter().zip(&mut cursor.kinds).enumerate().filter(|(_, (now, known))| now.sent != **known);
+    let rows: Vec<(usize, u64, u64)> = changed
         .map(|(kind, (now, known))| {
             *known = now.sent;
             (kind, now.sent, now.bytes)
@@ -185,14 +185,14 @@ fn log(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
 
 fn labels(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let mut bytes = frame.json.len();
-    let news = view.peers.labels()[cursor.labels..].iter().take_while(|(_, label)| {
+    let changed = view.peers.labels()[cursor.labels..].iter().take_while(|(_, label)| {
         bytes += json(label).len() + 20;
         bytes < LABEL_BYTES_MAX
     });
-    let told: BTreeMap<u32, &str> = news.map(|(peerid, label)| (*peerid, label.as_str())).collect();
-    if !told.is_empty() {
-        cursor.labels += told.len();
-        frame.field("labels", &told);
+    let written: BTreeMap<u32, &str> = changed.map(|(peerid, label)| (*peerid, label.as_str())).collect();
+    if !written.is_empty() {
+        cursor.labels += written.len();
+        frame.field("labels", &written);
     }
 }
 
@@ -202,26 +202,27 @@ fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     if view.groups.is_some() {
         cursor.moves = places.moves();
     } else if cursor.moves < places.moves() {
-        let news = places.since(cursor.moves);
-        let rows = news.iter().map(|&(_, peerid, x, y)| (peerid, x, y));
-        let told = frame.rows("positions", PLACE_BYTES_MAX, rows);
-        cursor.moves = news[..told].last().map_or(cursor.moves, |&(number, ..)| number);
+        let changed = places.since(cursor.moves);
+        let rows = changed.iter().map(|&(_, peerid, x, y)| (peerid, x, y));
+        let written = frame.rows("positions", POSITION_BYTES_MAX, rows);
+        cursor.moves = changed[..written].last().map_or(cursor.moves, |&(number, ..)| number);
     }
 }
 
 /// Writes the changed owned ranges that fit.
 fn ranges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     if cursor.ranges < view.ranges.changes() {
-        let news = view.ranges.since(cursor.ranges);
-        let told = frame.rows("ranges", PLACE_BYTES_MAX, news.iter().map(|(_, peerid, ranges)| (peerid, &**ranges)));
-        cursor.ranges = news[..told].last().map_or(cursor.ranges, |&(number, ..)| number);
+        let changed = view.ranges.since(cursor.ranges);
+        let written =
+            frame.rows("ranges", POSITION_BYTES_MAX, changed.iter().map(|(_, peerid, ranges)| (peerid, &**ranges)));
+        cursor.ranges = changed[..written].last().map_or(cursor.ranges, |&(number, ..)| number);
     }
 }
 
 fn published(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     if cursor.published < view.published.changes() {
         let changed = view.published.since(cursor.published);
-        let written = frame.rows("published", PLACE_BYTES_MAX, changed.iter().map(|(_, row)| row));
+        let written = frame.rows("published", POSITION_BYTES_MAX, changed.iter().map(|(_, row)| row));
         cursor.published = changed[..written].last().map_or(cursor.published, |&(number, _)| number);
     }
 }
@@ -256,10 +257,10 @@ fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
 fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, left_out) = &mut cursor.gauges;
     if *changes < view.gauges.changes() {
-        let news = view.gauges.since(*changes);
-        let rows = news.iter().map(|change| (change.peerid, change.name, change.value));
-        let told = frame.rows("gauges", GAUGE_BYTES_MAX, rows);
-        *changes = news[..told].last().map_or(*changes, |change| change.number);
+        let changed = view.gauges.since(*changes);
+        let rows = changed.iter().map(|change| (change.peerid, change.name, change.value));
+        let written = frame.rows("gauges", GAUGE_BYTES_MAX, rows);
+        *changes = changed[..written].last().map_or(*changes, |change| change.number);
     }
     if *left_out < view.gauges.left_out() {
         *left_out = view.gauges.left_out();
@@ -271,10 +272,10 @@ fn gauges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
 fn related(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let (changes, totals) = &mut cursor.relations;
     if *changes < view.relations.changes() {
-        let news = view.relations.since(*changes);
-        let rows = news.iter().map(|known| (known.peerid, known.name, &*known.others));
-        let told = frame.rows("related", RELATED_BYTES_MAX, rows);
-        *changes = news[..told].last().map_or(*changes, |known| known.number);
+        let changed = view.relations.since(*changes);
+        let rows = changed.iter().map(|known| (known.peerid, known.name, &*known.others));
+        let written = frame.rows("related", RELATED_BYTES_MAX, rows);
+        *changes = changed[..written].last().map_or(*changes, |known| known.number);
     }
     if totals != view.relations.totals() {
         *totals = view.relations.totals().to_vec();
@@ -287,14 +288,14 @@ fn edges(cursor: &mut Cursor, frame: &mut Frame) {
     let alone = cursor.waiting.units.is_empty() && cursor.waiting.members.is_empty();
     let limit = if alone { FRAME_BYTES_MAX } else { EDGE_BYTES_MAX };
     let busiest = links.busiest(EDGES_MAX);
-    let told =
+    let written =
         frame.rows("edges", limit - TAIL_BYTES, busiest.iter().map(|&(link, traffic)| EdgeRow::new(link, traffic)));
-    busiest[..told].iter().for_each(|&(link, _)| links.remove(link));
+    busiest[..written].iter().for_each(|&(link, _)| links.remove(link));
     let waiting = links.len();
     links.keep_busiest(EDGES_WAIT_MAX);
     cursor.left_out += waiting - links.len();
     let hidden = links.len() + cursor.left_out;
-    if told > 0 || hidden > 0 {
+    if written > 0 || hidden > 0 {
         frame.field("edges_hidden", &hidden);
     }
 }
@@ -311,16 +312,16 @@ fn members(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
 fn peer_rows(view: &View, name: &str, dirty: &mut Dirty, frame: &mut Frame) {
     let peer = |peerid| view.peers.get(peerid).unwrap_or_default();
     let rows = dirty.iter().map(|peerid| PeerRow::new(peerid, peer(peerid), view.peers.pid(peerid)));
-    let told = frame.rows(name, FRAME_BYTES_MAX - TAIL_BYTES, rows);
-    dirty.remove_first(told);
+    let written = frame.rows(name, FRAME_BYTES_MAX - TAIL_BYTES, rows);
+    dirty.remove_first(written);
 }
 
 fn groups(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
     let dirty = &mut cursor.waiting.units;
     let group = |number| view.groups.as_ref().and_then(|groups| groups.get(number)).copied().unwrap_or_default();
     let rows = dirty.iter().map(|number| GroupRow::new(number, group(number)));
-    let told = frame.rows("groups", FRAME_BYTES_MAX - TAIL_BYTES, rows);
-    dirty.remove_first(told);
+    let written = frame.rows("groups", FRAME_BYTES_MAX - TAIL_BYTES, rows);
+    dirty.remove_first(written);
 }
 
 /// Sender, receiver, kind, community, messages, bytes, losses, and the run time of the latest send or loss in

@@ -73,11 +73,11 @@ impl Gauges {
     /// Returns the changes after sequence number `changes`, oldest first.
     #[must_use]
     pub fn since(&self, changes: u64) -> Vec<Change> {
-        let news = self.values.iter().filter(|(_, (_, number))| *number > changes);
-        let mut news: Vec<_> =
-            news.map(|(&(peerid, name), &(value, number))| Change { number, peerid, name, value }).collect();
-        news.sort_unstable_by_key(|change| change.number);
-        news
+        let changed = self.values.iter().filter(|(_, (_, number))| *number > changes);
+        let mut changed: Vec<_> =
+            changed.map(|(&(peerid, name), &(value, number))| Change { number, peerid, name, value }).collect();
+        changed.sort_unstable_by_key(|change| change.number);
+        changed
     }
 }
 
@@ -86,30 +86,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_value_counts_until_its_peer_boots() {
+    fn the_latest_value_is_kept_until_its_peer_restarts() {
         let mut gauges = Gauges::default();
         assert!(gauges.set(2, 0, 5) && gauges.set(1, 0, 7) && gauges.set(2, 1, 0));
-        assert!(!gauges.set(2, 0, 5), "no news");
+        assert!(!gauges.set(2, 0, 5), "unchanged");
         assert!(gauges.set(2, 0, 6));
-        let told = |since| gauges.since(since).iter().map(|c| (c.peerid, c.name, c.value)).collect::<Vec<_>>();
-        assert_eq!(told(0), [(1, 0, Some(7)), (2, 1, Some(0)), (2, 0, Some(6))]);
-        assert_eq!(told(3), [(2, 0, Some(6))]);
+        let rows = |since| gauges.since(since).iter().map(|c| (c.peerid, c.name, c.value)).collect::<Vec<_>>();
+        assert_eq!(rows(0), [(1, 0, Some(7)), (2, 1, Some(0)), (2, 0, Some(6))]);
+        assert_eq!(rows(3), [(2, 0, Some(6))]);
         let known = gauges.changes();
         gauges.forget(2);
         gauges.forget(3);
-        let told: Vec<_> = gauges.since(known).iter().map(|c| (c.peerid, c.name, c.value)).collect();
-        assert_eq!(told, [(2, 0, None), (2, 1, None)]);
-        assert!(gauges.set(2, 0, 6), "the same value of another life is news");
+        let rows: Vec<_> = gauges.since(known).iter().map(|c| (c.peerid, c.name, c.value)).collect();
+        assert_eq!(rows, [(2, 0, None), (2, 1, None)]);
+        assert!(gauges.set(2, 0, 6), "the same value in a new incarnation is a change");
         gauges.forget(9);
         assert_eq!(gauges.since(gauges.changes()), []);
     }
 
     #[test]
-    fn there_are_only_so_many() {
+    fn gauges_beyond_the_limit_are_only_counted() {
         let mut gauges = Gauges::default();
-        let news = (1..=GAUGES_MAX as u32 + 3).filter(|&peerid| gauges.set(peerid, 0, 1)).count();
-        assert_eq!(news, GAUGES_MAX);
+        let changed = (1..=GAUGES_MAX as u32 + 3).filter(|&peerid| gauges.set(peerid, 0, 1)).count();
+        assert_eq!(changed, GAUGES_MAX);
         assert_eq!((gauges.since(0).len(), gauges.left_out()), (GAUGES_MAX, 3));
-        assert!(gauges.set(1, 0, 2), "those that are followed go on");
+        assert!(gauges.set(1, 0, 2), "tracked gauges are still updated");
     }
 }

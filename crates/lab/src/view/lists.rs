@@ -46,26 +46,26 @@ impl Lists {
         self.of.grow(peers);
     }
 
-    pub fn get(&self, place: usize) -> List {
-        let mut list: List = self.tree.backwards(self.of.get(place).unwrap_or(0)).collect();
+    pub fn get(&self, index: usize) -> List {
+        let mut list: List = self.tree.backwards(self.of.get(index).unwrap_or(0)).collect();
         list.reverse();
         list
     }
 
-    pub fn first(&self, place: usize) -> Option<u8> {
-        self.tree.backwards(self.of.get(place)?).last()
+    pub fn first(&self, index: usize) -> Option<u8> {
+        self.tree.backwards(self.of.get(index)?).last()
     }
 
-    pub fn contains(&self, place: usize, number: u8) -> bool {
-        self.of.get(place).is_some_and(|list| self.tree.backwards(list).any(|known| known == number))
+    pub fn contains(&self, index: usize, number: u8) -> bool {
+        self.of.get(index).is_some_and(|list| self.tree.backwards(list).any(|known| known == number))
     }
 
     /// Appends a number to a peer's list. Returns `false` if there is no such peer or the list already has the number.
-    pub fn add(&mut self, place: usize, number: u8) -> bool {
-        if place >= self.of.len() || self.contains(place, number) {
+    pub fn add(&mut self, index: usize, number: u8) -> bool {
+        if index >= self.of.len() || self.contains(index, number) {
             return false;
         }
-        let Some(list) = self.of.get_mut(place) else { return false };
+        let Some(list) = self.of.get_mut(index) else { return false };
         *list = match self.tree.longer.get(&(*list, number)) {
             Some(&longer) => longer,
             None => {
@@ -102,23 +102,23 @@ mod tests {
         #[test]
         fn each_peer_keeps_its_own_order(added in prop::collection::vec((0_usize..12, any::<u8>()), 0..300)) {
             let (mut lists, mut plain) = (Lists::new(10), vec![List::new(); 10]);
-            for (place, number) in added {
-                let is_news = plain.get(place).is_some_and(|known| !known.contains(&number));
-                prop_assert_eq!(lists.add(place, number), is_news);
-                plain.iter_mut().skip(place).take(usize::from(is_news)).for_each(|known| known.push(number));
+            for (index, number) in added {
+                let is_new = plain.get(index).is_some_and(|known| !known.contains(&number));
+                prop_assert_eq!(lists.add(index, number), is_new);
+                plain.iter_mut().skip(index).take(usize::from(is_new)).for_each(|known| known.push(number));
             }
-            for (place, plain) in plain.iter().enumerate() {
-                prop_assert_eq!(&lists.get(place), plain);
-                prop_assert_eq!(lists.first(place), plain.first().copied());
-                prop_assert!((0..=255).all(|number| lists.contains(place, number) == plain.contains(&number)));
+            for (index, plain) in plain.iter().enumerate() {
+                prop_assert_eq!(&lists.get(index), plain);
+                prop_assert_eq!(lists.first(index), plain.first().copied());
+                prop_assert!((0..=255).all(|number| lists.contains(index, number) == plain.contains(&number)));
             }
         }
     }
 
     #[test]
-    fn a_million_equal_lists_take_one() {
+    fn equal_lists_share_their_storage() {
         let mut lists = Lists::new(1_000_000);
-        (0..1_000_000).for_each(|place| assert!(lists.add(place, 3) && lists.add(place, 1)));
+        (0..1_000_000).for_each(|index| assert!(lists.add(index, 3) && lists.add(index, 1)));
         assert_eq!((lists.tree.nodes.len(), lists.get(999_999)), (2, List::from_slice(&[3, 1])));
     }
 }

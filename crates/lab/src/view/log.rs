@@ -123,7 +123,7 @@ impl Log {
     }
 
     /// Appends an event without copying it, by swapping it with the evicted one if the log is full.
-    pub(super) fn push_over(&mut self, event: &mut Event) {
+    pub(super) fn push_by_swap(&mut self, event: &mut Event) {
         if self.lines.len() < LINES_MAX {
             return self.push(event);
         }
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_events_leave() {
+    fn the_oldest_events_are_evicted() {
         let log = log(LINES_MAX as u64 + 5);
         assert!(log.is_cut());
         assert_eq!(log.newest(0, usize::MAX).next().unwrap().id, EventId(5));
@@ -281,21 +281,21 @@ mod tests {
     }
 
     #[test]
-    fn a_line_in_place_of_the_oldest_is_the_same_line() {
+    fn pushing_by_swap_equals_pushing_by_copy() {
         let (mut log, mut other) = (log(LINES_MAX as u64), log(LINES_MAX as u64));
         for count in 0..20 {
             let mut event = Event::new(EventId(90_000 + count), Instant::ZERO, PeerId(7), Kind::Note);
             event.text = format!("New {count}");
             log.push(&event);
             event.body = vec![7; 100];
-            other.push_over(&mut event);
+            other.push_by_swap(&mut event);
         }
         assert!(log.newest(0, usize::MAX).eq(other.newest(0, usize::MAX)));
         assert_eq!(log.seen(), other.seen());
     }
 
     #[test]
-    fn a_question_finds_the_newest_lines_that_fit() {
+    fn a_query_returns_the_newest_matching_lines() {
         let log = log(100);
         let sent = Filter { kind: Some(Kind::Sent), ..Filter::default() };
         let answer = log.ask(&sent, None, 3);
@@ -307,12 +307,12 @@ mod tests {
     }
 
     #[test]
-    fn nothing_stands_before_a_line_that_has_left() {
+    fn a_query_before_an_evicted_event_is_empty() {
         assert!(log(LINES_MAX as u64 + 5).ask(&Filter::default(), Some(2), 10).events.is_empty());
     }
 
     #[test]
-    fn a_long_text_is_cut() {
+    fn a_long_text_is_truncated() {
         let mut event = Event::new(EventId(1), Instant::ZERO, PeerId(1), Kind::Note);
         event.text = "é".repeat(10_000);
         assert_eq!(LogLine::from(&event).text.chars().count(), TEXT_CHARS_MAX + 1);

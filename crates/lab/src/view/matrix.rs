@@ -25,7 +25,7 @@ pub(super) struct Matrix {
     /// Number of links in the tables.
     links: usize,
     /// Traffic that a cell cannot hold: lost messages, and counts that overflow 32 bits.
-    beside: Links,
+    overflow: Links,
     /// Links whose kind and community have no table.
     others: Links,
 }
@@ -64,7 +64,7 @@ impl Matrix {
             groups: groups.count(),
             tables: Vec::new(),
             links: 0,
-            beside: Links::new(LINKS_MAX),
+            overflow: Links::new(LINKS_MAX),
             others: Links::new(LINKS_MAX),
         }
     }
@@ -72,7 +72,7 @@ impl Matrix {
     /// Adds traffic to a link, whose endpoints must be the first peers of their groups.
     pub fn add(&mut self, link: LinkId, traffic: Traffic) {
         let is_full = self.len() >= LINKS_MAX;
-        let Some((cells, place)) = self.cells_mut(link) else {
+        let Some((cells, index)) = self.cells_mut(link) else {
             if is_full && self.others.get(link).is_none() {
                 self.others.hidden += traffic;
             } else {
@@ -80,7 +80,7 @@ impl Matrix {
             }
             return;
         };
-        let Some(cell) = cells.get_mut(place) else { return };
+        let Some(cell) = cells.get_mut(index) else { return };
         let is_new = cell.last == 0;
         if is_new && is_full {
             self.others.hidden += traffic;
@@ -88,7 +88,7 @@ impl Matrix {
         }
         cell.last = cell.last.max(traffic.last.as_nanos().saturating_add(1));
         if traffic.lost > 0 || cell.add(traffic).is_none() {
-            self.beside.add(link, traffic);
+            self.overflow.add(link, traffic);
         }
         self.links += usize::from(is_new);
     }
@@ -98,7 +98,7 @@ impl Matrix {
         let Some(table) = self.tables.iter().find(|table| table.is(kind, community)) else {
             return self.others.get(link);
         };
-        let cell = table.cells.get(self.place(from, to)).filter(|cell| cell.last > 0)?;
+        let cell = table.cells.get(self.index(from, to)).filter(|cell| cell.last > 0)?;
         Some(self.traffic(link, cell))
     }
 
@@ -111,8 +111,8 @@ impl Matrix {
     pub fn iter(&self) -> impl Iterator<Item = (LinkId, Traffic)> {
         let cells = self.tables.iter().flat_map(|table| {
             let used = table.cells.touched().filter(|(_, cell)| cell.last > 0);
-            used.map(|(place, cell)| {
-                let (from, to) = self.ends(place);
+            used.map(|(index, cell)| {
+                let (from, to) = self.ends(index);
                 let link = LinkId::new(from, to, table.kind, table.community);
                 (link, self.traffic(link, cell))
             })
@@ -127,15 +127,15 @@ impl Matrix {
 
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
-        let theirs = |place: usize| other.and_then(|other| other.tables.get(place)).map(|table| &table.cells);
-        let tables = self.tables.iter().enumerate().map(|(place, table)| table.cells.bytes(theirs(place)));
-        tables.sum::<usize>() + self.beside.bytes() + self.others.bytes()
+        let theirs = |index: usize| other.and_then(|other| other.tables.get(index)).map(|table| &table.cells);
+        let tables = self.tables.iter().enumerate().map(|(index, table)| table.cells.bytes(theirs(index)));
+        tables.sum::<usize>() + self.overflow.bytes() + self.others.bytes()
     }
 
     /// Returns a link's table and its index in it, creating the table if the limit allows.
     fn cells_mut(&mut self, link: LinkId) -> Option<(&mut Chunks<Cell, CHUNK>, usize)> {
         let (from, to, kind, community) = link.parts();
-        let place = self.place(from, to);
+        let index = self.index(from, to);
         let known = self.tables.iter().position(|table| table.is(kind, community));
         if known.is_none() && self.tables.len() < TABLES_MAX {
             let cells = Chunks::new((self.groups * self.groups) as usize);
@@ -145,26 +145,26 @@ impl Matrix {
             Some(known) => self.tables.get_mut(known)?,
             None => self.tables.last_mut()?,
         };
-        table.is(kind, community).then_some((&mut table.cells, place))
+        table.is(kind, community).then_some((&mut table.cells, index))
     }
 
     /// Returns the cell index of a pair of peers.
-    fn place(&self, from: u32, to: u32) -> usize {
+    fn index(&self, from: u32, to: u32) -> usize {
         let group = |peerid: u32| peerid.saturating_sub(1) / self.size;
         (group(from) * self.groups + group(to)) as usize
     }
 
     /// Returns the first peers of the two groups at a cell index.
-    fn ends(&self, place: usize) -> (u32, u32) {
+    fn ends(&self, index: usize) -> (u32, u32) {
         let first = |group: u32| group * self.size + 1;
-        (first(place as u32 / self.groups), first(place as u32 % self.groups))
+        (first(index as u32 / self.groups), first(index as u32 % self.groups))
     }
 
     fn traffic(&self, link: LinkId, cell: Cell) -> Traffic {
         let last = Instant::from_nanos(cell.last.saturating_sub(1));
         let mut traffic = Traffic { sent: cell.sent.into(), bytes: cell.bytes.into(), lost: 0, last };
-        if !self.beside.is_empty() {
-            traffic += self.beside.get(link).unwrap_or_default();
+        if !self.overflow.is_empty() {
+            traffic += self.overflow.get(link).unwrap_or_default();
         }
         traffic
     }
@@ -194,7 +194,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_table_is_the_map(
+        fn the_matrix_agrees_with_a_map_of_links(
             messages in prop::collection::vec((1_u32..=30_000, 1_u32..=30_000, 0_u8..3, 0_u8..3, traffic()), 0..400),
         ) {
             let groups = Groups::new(30_000);

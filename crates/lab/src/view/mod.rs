@@ -79,16 +79,16 @@ pub struct View {
     /// Whether peers may join without being declared in advance.
     is_open: bool,
     /// Whether this is a playback, whose totals are those at its current position.
-    is_past: bool,
+    is_playback: bool,
     pauses: Pauses,
     peers: Peers,
     groups: Option<Groups>,
-    names: Vocabulary,
+    names: NameTables,
     links: Totals,
     /// Deliveries per link, summed over all kinds and counted in `sent`. Empty if peers are grouped.
     deliveries: Links,
     /// Whether link traffic is streamed to pages as it occurs.
-    tells_links: bool,
+    streams_links: bool,
     /// Messages and bytes sent, by kind.
     kinds: Vec<Traffic>,
     /// Empty if peers are grouped.
@@ -104,7 +104,7 @@ pub struct View {
     timeline: Timeline,
     /// The message totals from the trace so far, which are also the run's totals until it ends.
     totals: Messages,
-    heard: EventCounts,
+    event_counts: EventCounts,
     /// Incremented when the view is replaced by a rollback, so that pages must reset.
     edition: u64,
     /// Counts changes, from 1.
@@ -112,13 +112,13 @@ pub struct View {
     /// The groups that any page has expanded.
     focused: Vec<u32>,
     /// The changes not yet distributed to the cursors; collected only while pages are watching.
-    news: Changes,
+    pending: Changes,
     cursors: Vec<Option<Cursor>>,
 }
 
 /// The names seen in a run.
 #[derive(Clone, Debug, Default)]
-struct Vocabulary {
+struct NameTables {
     communities: Names,
     kinds: Names,
     targets: Names,
@@ -136,13 +136,13 @@ impl View {
             loading: None,
             clock: Instant::ZERO,
             is_open: run.mode == Mode::Reporter.name(),
-            is_past: false,
+            is_playback: false,
             pauses: Pauses::default(),
             run,
             peers: Peers::new(peers),
-            names: Vocabulary::default(),
+            names: NameTables::default(),
             links: Totals::new(groups.as_ref()),
-            tells_links: true,
+            streams_links: true,
             relations: Relations::new(peers, groups.is_some()),
             ranges: Ranges::default(),
             deliveries: Links::new(LINKS_MAX),
@@ -155,11 +155,11 @@ impl View {
             log: Log::default(),
             timeline: Timeline::default(),
             totals: Messages::default(),
-            heard: EventCounts::new(peers),
+            event_counts: EventCounts::new(peers),
             edition: 0,
             version: 1,
             focused: Vec::new(),
-            news: Changes::new(),
+            pending: Changes::new(),
             cursors: Vec::new(),
         }
     }
@@ -204,15 +204,15 @@ impl View {
     /// frame would otherwise resend most pairs.
     pub(crate) fn begin_loading(&mut self) {
         self.set_loading(Some(0.0));
-        self.tells_links = self.groups.is_none();
+        self.streams_links = self.groups.is_none();
     }
 
     /// Sets the fraction of the recording read so far, from 0 to 1; `None` when loading is complete.
     pub fn set_loading(&mut self, loading: Option<f64>) {
         self.loading = loading;
-        if loading.is_none() && !self.tells_links {
-            self.tells_links = true;
-            self.tell_links();
+        if loading.is_none() && !self.streams_links {
+            self.streams_links = true;
+            self.queue_links();
         }
         self.version += 1;
     }
@@ -230,7 +230,7 @@ impl View {
 
     /// Whether the run's totals come from the trace. Those of an ended run come from its runtime.
     fn counts_totals(&self) -> bool {
-        self.is_past || self.run.state != State::Ended
+        self.is_playback || self.run.state != State::Ended
     }
 
     /// Sets the run's plan, from which multi-peer faults are attributed to individual peers.
@@ -247,7 +247,7 @@ impl View {
     pub(crate) fn share(&mut self) {
         self.peers.share();
         self.links.share();
-        self.heard.share();
+        self.event_counts.share();
         self.relations.share();
         self.spread.iter_mut().for_each(Spread::share);
     }
@@ -260,13 +260,13 @@ impl View {
             loading: None,
             clock: self.clock,
             is_open: self.is_open,
-            is_past: self.is_past,
+            is_playback: self.is_playback,
             pauses: self.pauses.clone(),
             peers: self.peers.clone(),
             groups: self.groups.clone(),
             names: self.names.clone(),
             links: self.links.clone(),
-            tells_links: true,
+            streams_links: true,
             kinds: self.kinds.clone(),
             gauges: self.gauges.clone(),
             relations: self.relations.clone(),
@@ -278,11 +278,11 @@ impl View {
             log: self.log.tail(),
             timeline: self.timeline.clone(),
             totals: self.totals,
-            heard: self.heard.clone(),
+            event_counts: self.event_counts.clone(),
             edition: self.edition,
             version: self.version,
             focused: Vec::new(),
-            news: Changes::new(),
+            pending: Changes::new(),
             cursors: Vec::new(),
         }
     }
@@ -292,7 +292,7 @@ impl View {
     pub(crate) fn bytes(&self, other: Option<&Self>) -> usize {
         self.peers.bytes(other.map(|other| &other.peers))
             + self.links.bytes(other.map(|other| &other.links))
-            + self.heard.bytes(other.map(|other| &other.heard))
+            + self.event_counts.bytes(other.map(|other| &other.event_counts))
             + self.relations.bytes(other.map(|other| &other.relations))
             + self.spread.as_ref().map_or(0, |spread| spread.bytes(other.and_then(|other| other.spread.as_ref())))
             + self.deliveries.bytes()
@@ -306,14 +306,14 @@ impl View {
         let targets = names.filter(|(_, reach)| reach.peers > 0).map(|(name, &reach)| (name.clone(), reach.into()));
         let (messages, virtual_seconds) = (self.totals, self.clock.as_secs_f64());
         self.run = RunLine { messages, virtual_seconds, targets: targets.collect(), peers: self.peers.count(), ..run };
-        self.is_past = true;
+        self.is_playback = true;
         self.version += 1;
     }
 
     /// Whether this event, or a later one of its peer, has been applied.
     #[must_use]
     pub(crate) fn has_seen(&self, id: EventId) -> bool {
-        self.heard.has(id)
+        self.event_counts.has(id)
     }
 
     fn take(&mut self, event: &Event) {
@@ -330,10 +330,10 @@ impl View {
 
     fn apply(&mut self, event: &Event) {
         let peerid = number(event.peer.0);
-        self.heard.hear(peerid, event.id);
+        self.event_counts.record(peerid, event.id);
         if self.is_open && (self.peers.count() + 1..=PEERS_SHOWN_MAX).contains(&peerid) {
             self.peers.grow(peerid);
-            self.heard.grow(peerid);
+            self.event_counts.grow(peerid);
             self.relations.grow(peerid);
             self.run.peers = peerid;
             self.changed(peerid);
@@ -408,9 +408,9 @@ impl View {
         self.version += 1;
         if self.is_watched() {
             let unit = self.unit(peerid);
-            self.news.units.insert(unit);
+            self.pending.units.insert(unit);
             if self.groups.is_some() && self.focused.contains(&unit) {
-                self.news.members.insert(peerid);
+                self.pending.members.insert(peerid);
             }
         }
     }
@@ -440,9 +440,9 @@ impl View {
 
 impl View {
     /// Applies an event without copying it. `event` may be replaced by an evicted one, whose allocations can be reused.
-    pub(crate) fn take_over(&mut self, event: &mut Event) {
+    pub(crate) fn apply_by_swap(&mut self, event: &mut Event) {
         self.take(event);
-        self.log.push_over(event);
+        self.log.push_by_swap(event);
     }
 }
 

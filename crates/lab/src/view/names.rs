@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_name_is_cut_between_characters() {
+    fn a_long_name_is_truncated_at_a_character_boundary() {
         let mut names = Names::default();
         names.number(&"ü".repeat(1000));
         assert_eq!(names.list()[0].chars().count(), NAME_CHARS_MAX);

@@ -27,8 +27,8 @@ impl Pauses {
             Fault::Resume { peers } => (false, peers),
             _ => return,
         };
-        let place = self.all.partition_point(|(known, ..)| *known <= timed.at);
-        self.all.insert(place, (timed.at, paused, peers.clone()));
+        let index = self.all.partition_point(|(known, ..)| *known <= timed.at);
+        self.all.insert(index, (timed.at, paused, peers.clone()));
     }
 
     /// Advances to the next pause (or resume) and returns its peers.
@@ -49,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_done_by_hand_takes_its_place_in_time() {
+    fn manual_faults_are_inserted_in_time_order() {
         let mut pauses = Pauses::default();
         pauses.set(&Plan { faults: vec![pause(9, 9), pause(1, 1)], ..Plan::default() });
         assert_eq!(pauses.take(true), Some(Peers::Numbers(vec![1])));

@@ -145,7 +145,7 @@ impl Peers {
         Some(Peer {
             status: self.status(peerid)?,
             done: self.is_done(peerid),
-            communities: self.communities.get(place(peerid)?),
+            communities: self.communities.get(index(peerid)?),
             targets: self.targets(peerid),
         })
     }
@@ -153,24 +153,24 @@ impl Peers {
     /// Returns a peer's status.
     #[must_use]
     pub fn status(&self, peerid: u32) -> Option<Status> {
-        let state = self.states.get(place(peerid)?)?;
+        let state = self.states.get(index(peerid)?)?;
         Some(Status::ALL.get(usize::from(state & !FLAGS)).copied().unwrap_or_default())
     }
 
     /// Whether the peer has declared itself done and met all its targets.
     #[must_use]
     pub fn is_done(&self, peerid: u32) -> bool {
-        place(peerid).and_then(|place| self.states.get(place)).is_some_and(|state| state & DONE != 0)
+        index(peerid).and_then(|index| self.states.get(index)).is_some_and(|state| state & DONE != 0)
     }
 
     /// Returns the peer's targets, in the order in which they were first reported.
     #[must_use]
     pub fn targets(&self, peerid: u32) -> SmallVec<[Progress; 1]> {
-        let Some(place) = place(peerid) else { return SmallVec::new() };
-        let numbers = self.targets.get(place);
+        let Some(index) = index(peerid) else { return SmallVec::new() };
+        let numbers = self.targets.get(index);
         let progress = |(order, &target): (usize, &u8)| {
             let (current, goal) = match order {
-                0 => (self.current.get(place)?, self.goal.get(place)?),
+                0 => (self.current.get(index)?, self.goal.get(index)?),
                 _ => *self.further.get(&(peerid, target))?,
             };
             Some(Progress { target, current, goal })
@@ -223,7 +223,7 @@ impl Peers {
     #[must_use]
     pub fn bytes(&self, other: Option<&Self>) -> usize {
         let members = self.members.iter().enumerate();
-        let members = members.map(|(place, bits)| bits.bytes(other.and_then(|other| other.members.get(place))));
+        let members = members.map(|(index, bits)| bits.bytes(other.and_then(|other| other.members.get(index))));
         self.states.bytes(other.map(|other| &other.states))
             + self.communities.bytes(other.map(|other| &other.communities))
             + members.sum::<usize>()
@@ -258,11 +258,11 @@ impl Peers {
 
     /// Sets a peer's label, unless it already has one. Returns whether it was set.
     pub fn set_label(&mut self, peerid: u32, label: &str) -> bool {
-        let is_news = self.is_known(peerid) && !self.labels.iter().any(|(known, _)| *known == peerid);
-        if is_news {
+        let is_new = self.is_known(peerid) && !self.labels.iter().any(|(known, _)| *known == peerid);
+        if is_new {
             self.labels.push((peerid, label.chars().take(LABEL_CHARS_MAX).collect()));
         }
-        is_news
+        is_new
     }
 
     /// Sets a peer's process ID. Returns whether it changed.
@@ -283,11 +283,11 @@ impl Peers {
     /// Pauses a running peer, or resumes a paused one. Returns whether its status changed.
     pub fn set_paused(&mut self, peerid: u32, paused: bool) -> bool {
         let (from, to) = if paused { (Status::Up, Status::Paused) } else { (Status::Paused, Status::Up) };
-        let news = self.status(peerid) == Some(from);
-        if news && let Some(state) = self.state_mut(peerid) {
+        let changed = self.status(peerid) == Some(from);
+        if changed && let Some(state) = self.state_mut(peerid) {
             *state = to as u8 | *state & FLAGS;
         }
-        news
+        changed
     }
 
     /// Records that the peer declared itself done. Returns whether that made it done.
@@ -300,7 +300,7 @@ impl Peers {
 
     /// Updates whether the peer is done. Returns whether that changed.
     fn recount(&mut self, peerid: u32) -> bool {
-        let Some(state) = place(peerid).and_then(|place| self.states.get(place)) else { return false };
+        let Some(state) = index(peerid).and_then(|index| self.states.get(index)) else { return false };
         let is_done = state & DECLARED != 0 && self.targets(peerid).iter().all(Progress::met);
         let has_changed = is_done != (state & DONE != 0);
         if has_changed && let Some(state) = self.state_mut(peerid) {
@@ -312,7 +312,7 @@ impl Peers {
 
     /// Adds the peer to a community. Returns whether it is a new member.
     pub fn join(&mut self, peerid: u32, community: u8) -> bool {
-        let joined = place(peerid).is_some_and(|place| self.communities.add(place, community));
+        let joined = index(peerid).is_some_and(|index| self.communities.add(index, community));
         if joined {
             self.note_member(peerid, community);
         }
@@ -363,17 +363,17 @@ impl Peers {
     }
 
     fn put_progress(&mut self, peerid: u32, progress: Progress) {
-        let Some(place) = place(peerid) else { return };
+        let Some(index) = index(peerid) else { return };
         let Progress { target, current, goal } = progress;
-        self.targets.add(place, target);
-        if self.targets.first(place) != Some(target) {
+        self.targets.add(index, target);
+        if self.targets.first(index) != Some(target) {
             self.further.insert((peerid, target), (current, goal));
             return;
         }
         for (column, value) in [(&mut self.current, current), (&mut self.goal, goal)] {
             // Skip unchanged values, such as most goals, so that their chunks stay shared.
-            if column.get(place) != Some(value)
-                && let Some(known) = column.get_mut(place)
+            if column.get(index) != Some(value)
+                && let Some(known) = column.get_mut(index)
             {
                 *known = value;
             }
@@ -385,12 +385,12 @@ impl Peers {
     }
 
     fn state_mut(&mut self, peerid: u32) -> Option<&mut u8> {
-        self.states.get_mut(place(peerid)?)
+        self.states.get_mut(index(peerid)?)
     }
 }
 
 /// Returns a peer's index in the columns.
-fn place(peerid: u32) -> Option<usize> {
+fn index(peerid: u32) -> Option<usize> {
     (peerid as usize).checked_sub(1)
 }
 
@@ -399,7 +399,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reach_counts_each_peer_once_and_can_fall() {
+    fn reach_counts_each_peer_once_and_can_decrease() {
         let mut peers = Peers::new(2);
         let at = |current| Progress { target: 3, current, goal: 10 };
         assert!(peers.set_progress(1, at(4)));
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_takes_back_that_a_peer_was_done() {
+    fn a_crash_clears_the_done_flag() {
         let mut peers = Peers::new(1);
         peers.set_status(1, Status::Up);
         assert!(peers.set_done(1) && !peers.set_done(1));

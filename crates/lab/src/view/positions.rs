@@ -31,10 +31,10 @@ impl Positions {
     /// Returns the changes after sequence number `moves`, oldest first, as (sequence number, peer, x, y).
     #[must_use]
     pub fn since(&self, moves: u64) -> Vec<(u64, u32, f32, f32)> {
-        let news = self.at.iter().filter(|(_, (_, _, number))| *number > moves);
-        let mut news: Vec<_> = news.map(|(&peerid, &(x, y, number))| (number, peerid, x, y)).collect();
-        news.sort_unstable_by_key(|&(number, ..)| number);
-        news
+        let changed = self.at.iter().filter(|(_, (_, _, number))| *number > moves);
+        let mut changed: Vec<_> = changed.map(|(&peerid, &(x, y, number))| (number, peerid, x, y)).collect();
+        changed.sort_unstable_by_key(|&(number, ..)| number);
+        changed
     }
 }
 
@@ -43,11 +43,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn peers_move_and_nonsense_does_not_move_them() {
+    fn invalid_and_unchanged_positions_are_ignored() {
         let mut places = Positions::default();
         assert!(places.set(3, "0.25 0.5") && places.set(1, "0 1"));
-        for nonsense in ["0.25 0.5", "2 0", "NaN 0", "0.5", "0.5 0.5 0.5", ""] {
-            assert!(!places.set(3, nonsense), "{nonsense}");
+        for ignored in ["0.25 0.5", "2 0", "NaN 0", "0.5", "0.5 0.5 0.5", ""] {
+            assert!(!places.set(3, ignored), "{ignored}");
         }
         assert_eq!(places.since(0), [(1, 3, 0.25, 0.5), (2, 1, 0.0, 1.0)]);
         assert!(places.set(3, "0.75 0.5"));

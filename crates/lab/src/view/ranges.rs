@@ -44,10 +44,11 @@ impl Ranges {
     /// Returns the changes after sequence number `changes`, oldest first, as (sequence number, peer, all its ranges).
     #[must_use]
     pub fn since(&self, changes: u64) -> Vec<(u64, u32, Parts)> {
-        let news = self.of.iter().filter(|(_, (_, number))| *number > changes);
-        let mut news: Vec<_> = news.map(|(&peerid, (parts, number))| (*number, peerid, Arc::clone(parts))).collect();
-        news.sort_unstable_by_key(|&(number, ..)| number);
-        news
+        let changed = self.of.iter().filter(|(_, (_, number))| *number > changes);
+        let mut changed: Vec<_> =
+            changed.map(|(&peerid, (parts, number))| (*number, peerid, Arc::clone(parts))).collect();
+        changed.sort_unstable_by_key(|&(number, ..)| number);
+        changed
     }
 }
 
@@ -56,15 +57,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_those_said_last() {
+    fn a_report_replaces_the_previous_ranges() {
         let mut ranges = Ranges::default();
         ranges.set(3, "0.25 0.5 0.9 0.1");
         ranges.set(1, "2 0 x 0.5 1");
         ranges.set(3, "0.25 0.5 0.9 0.1");
-        let told =
+        let rows =
             |since| ranges.since(since).iter().map(|(_, peer, parts)| (*peer, parts.to_vec())).collect::<Vec<_>>();
-        assert_eq!(told(0), [(3, vec![(0.25, 0.5), (0.9, 0.1)]), (1, vec![(0.0, 0.5)])]);
-        assert_eq!(told(1).len(), 1);
+        assert_eq!(rows(0), [(3, vec![(0.25, 0.5), (0.9, 0.1)]), (1, vec![(0.0, 0.5)])]);
+        assert_eq!(rows(1).len(), 1);
         ranges.forget(3);
         ranges.forget(2);
         ranges.forget(3);

@@ -57,14 +57,14 @@ pub struct Related {
 #[derive(Clone, Debug, Default)]
 struct Block {
     /// Keyed by peer and relation.
-    known: BTreeMap<(u32, u8), Known>,
+    known: BTreeMap<(u32, u8), Neighbors>,
     /// The sequence number of the block's last change.
     last: u64,
 }
 
 /// A neighbor list and the sequence number of its last change.
 #[derive(Clone, Debug)]
-struct Known {
+struct Neighbors {
     others: Arc<[u32]>,
     number: u64,
 }
@@ -121,16 +121,16 @@ impl Relations {
     pub fn since(&self, changes: u64) -> Vec<Related> {
         let blocks = self.blocks.iter().flatten().filter(|block| block.last > changes);
         let known = blocks.flat_map(|block| &block.known).filter(|(_, known)| known.number > changes);
-        let mut news: Vec<_> = known
-            .map(|(&(peerid, name), Known { others, number })| Related {
+        let mut changed: Vec<_> = known
+            .map(|(&(peerid, name), Neighbors { others, number })| Related {
                 number: *number,
                 peerid,
                 name,
                 others: Arc::clone(others),
             })
             .collect();
-        news.sort_unstable_by_key(|related| related.number);
-        news
+        changed.sort_unstable_by_key(|related| related.number);
+        changed
     }
 
     /// Makes later clones share the current data.
@@ -141,28 +141,28 @@ impl Relations {
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub(super) fn bytes(&self, other: Option<&Self>) -> usize {
         let counts = self.counts.iter().enumerate();
-        let counts = counts.map(|(place, counts)| counts.bytes(other.and_then(|other| other.counts.get(place))));
-        let theirs = |place: usize| other.and_then(|other| other.blocks.as_ref()?.get(place));
+        let counts = counts.map(|(index, counts)| counts.bytes(other.and_then(|other| other.counts.get(index))));
+        let theirs = |index: usize| other.and_then(|other| other.blocks.as_ref()?.get(index));
         let blocks = self.blocks.iter().flatten().enumerate();
-        let own = blocks.filter(|&(place, block)| theirs(place).is_none_or(|theirs| !Arc::ptr_eq(theirs, block)));
+        let own = blocks.filter(|&(index, block)| theirs(index).is_none_or(|theirs| !Arc::ptr_eq(theirs, block)));
         // An overestimate: a changed block still shares its unchanged lists.
         let own = own.flat_map(|(_, block)| block.known.values()).map(|known| 64 + known.others.len() * 4);
         counts.sum::<usize>() + own.sum::<usize>()
     }
 
     fn count(&mut self, peerid: u32, name: u8, count: u32) {
-        let place = usize::from(name);
-        if self.counts.len() <= place {
+        let index = usize::from(name);
+        if self.counts.len() <= index {
             let peers = self.peers as usize + 1;
-            self.counts.resize_with(place + 1, || Chunks::new(peers));
-            self.totals.resize(place + 1, Total::default());
+            self.counts.resize_with(index + 1, || Chunks::new(peers));
+            self.totals.resize(index + 1, Total::default());
         }
-        let before = self.counts[place].get(peerid as usize).unwrap_or(0);
+        let before = self.counts[index].get(peerid as usize).unwrap_or(0);
         if before != count
-            && let Some(known) = self.counts[place].get_mut(peerid as usize)
+            && let Some(known) = self.counts[index].get_mut(peerid as usize)
         {
             *known = count;
-            let total = &mut self.totals[place];
+            let total = &mut self.totals[index];
             total.peers = total.peers + u32::from(count > 0) - u32::from(before > 0);
             total.links = total.links + u64::from(count) - u64::from(before);
         }
@@ -170,11 +170,11 @@ impl Relations {
 
     fn put(&mut self, peerid: u32, name: u8, mut others: Vec<u32>) {
         let Some(blocks) = &mut self.blocks else { return };
-        let place = (peerid / BLOCK) as usize;
-        if blocks.len() <= place {
-            blocks.resize_with(place + 1, Arc::default);
+        let index = (peerid / BLOCK) as usize;
+        if blocks.len() <= index {
+            blocks.resize_with(index + 1, Arc::default);
         }
-        let before = blocks[place].known.get(&(peerid, name)).map_or(&[][..], |known| &known.others);
+        let before = blocks[index].known.get(&(peerid, name)).map_or(&[][..], |known| &known.others);
         let rest = self.links - before.len();
         if rest + others.len() > RELATED_LINKS_MAX {
             others.clear();
@@ -184,8 +184,8 @@ impl Relations {
         }
         self.links = rest + others.len();
         self.changes += 1;
-        let block = Arc::make_mut(&mut blocks[place]);
-        block.known.insert((peerid, name), Known { others: others.into(), number: self.changes });
+        let block = Arc::make_mut(&mut blocks[index]);
+        block.known.insert((peerid, name), Neighbors { others: others.into(), number: self.changes });
         block.last = self.changes;
     }
 }
@@ -194,27 +194,27 @@ impl Relations {
 mod tests {
     use super::*;
 
-    fn told(relations: &Relations, since: u64) -> Vec<(u32, u8, Vec<u32>)> {
+    fn rows(relations: &Relations, since: u64) -> Vec<(u32, u8, Vec<u32>)> {
         relations.since(since).iter().map(|known| (known.peerid, known.name, known.others.to_vec())).collect()
     }
 
     #[test]
-    fn whom_a_peer_knows_is_what_it_said_last() {
+    fn a_report_replaces_the_previous_neighbors() {
         let mut relations = Relations::new(100, false);
         relations.set(2, 0, 2, "3 1");
         relations.set(70, 1, 1, "2");
         relations.set(2, 0, 2, "3 1");
-        assert_eq!(relations.changes(), 2, "the same again is no news");
+        assert_eq!(relations.changes(), 2, "a repeated report is not a change");
         let copy = relations.clone();
         relations.set(2, 0, 300, "4 x 5");
-        assert_eq!(told(&relations, 0), [(70, 1, vec![2]), (2, 0, vec![4, 5])]);
-        assert_eq!(told(&relations, 2), [(2, 0, vec![4, 5])]);
-        assert_eq!(told(&copy, 0), [(2, 0, vec![3, 1]), (70, 1, vec![2])]);
+        assert_eq!(rows(&relations, 0), [(70, 1, vec![2]), (2, 0, vec![4, 5])]);
+        assert_eq!(rows(&relations, 2), [(2, 0, vec![4, 5])]);
+        assert_eq!(rows(&copy, 0), [(2, 0, vec![3, 1]), (70, 1, vec![2])]);
         assert_eq!(relations.totals(), [Total { peers: 1, links: 300 }, Total { peers: 1, links: 1 }]);
         assert!(relations.bytes(Some(&copy)) < relations.bytes(None));
         relations.forget(2);
         relations.forget(9);
-        assert_eq!(told(&relations, 3), [(2, 0, vec![])]);
+        assert_eq!(rows(&relations, 3), [(2, 0, vec![])]);
         assert_eq!(relations.totals()[0], Total::default());
         relations.set(101, 0, 1, "1");
         relations.set(1, RELATIONS_MAX, 1, "1");
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn links_beyond_the_bound_are_counted_only() {
+    fn links_beyond_the_limit_are_only_counted() {
         let mut relations = Relations::new(20_000, false);
         let text = "7 ".repeat(100);
         (1..=2_010).for_each(|peerid| relations.set(peerid, 0, 100, &text));
@@ -230,11 +230,11 @@ mod tests {
         assert_eq!((relations.since(0).len(), relations.totals()[0].links), (2_000, 201_000));
         relations.set(5, 0, 0, "");
         relations.set(2_010, 0, 100, &text);
-        assert_eq!((relations.since(2_000).len(), relations.links), (2, RELATED_LINKS_MAX), "what is free is used");
+        assert_eq!((relations.since(2_000).len(), relations.links), (2, RELATED_LINKS_MAX), "freed capacity is reused");
     }
 
     #[test]
-    fn of_a_crowd_only_numbers_are_known() {
+    fn links_of_grouped_peers_are_only_counted() {
         let mut relations = Relations::new(1_000_000, true);
         (1..=1_000_000).for_each(|peerid| relations.set(peerid, 0, 8, "1 2 3 4 5 6 7 8"));
         relations.forget(1);

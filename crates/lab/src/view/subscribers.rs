@@ -70,7 +70,7 @@ impl View {
     }
 
     /// Queues the busiest links for every page, after links were withheld during loading.
-    pub(super) fn tell_links(&mut self) {
+    pub(super) fn queue_links(&mut self) {
         if self.cursors.is_empty() {
             return;
         }
@@ -91,13 +91,13 @@ impl View {
 
     /// Returns a page's next frame, including the playback position if one is given. Returns `None` if the page is up
     /// to date and has not moved.
-    pub(crate) fn frame(&mut self, cursor: usize, place: Option<&Playhead>, has_moved: bool) -> Option<String> {
+    pub(crate) fn frame(&mut self, cursor: usize, playhead: Option<&Playhead>, has_moved: bool) -> Option<String> {
         self.broadcast_changes();
         let mut page = self.cursors[cursor].take()?;
-        let has_news = has_moved || !page.is_current(self);
-        let news = has_news.then(|| frame::frame(self, &mut page, place));
+        let has_changes = has_moved || !page.is_current(self);
+        let json = has_changes.then(|| frame::frame(self, &mut page, playhead));
         self.cursors[cursor] = Some(page);
-        news
+        json
     }
 
     /// Adds the pending changes to every page's cursor.
@@ -105,21 +105,21 @@ impl View {
         let mut pages = self.cursors.iter_mut().flatten();
         let first = pages.next();
         for page in pages {
-            self.news.units.iter().for_each(|unit| page.waiting.units.insert(unit));
-            self.news.links.iter().for_each(|(link, traffic)| page.waiting.links.add(link, traffic));
-            self.news.deliveries.iter().for_each(|(link, traffic)| page.waiting.deliveries.add(link, traffic));
+            self.pending.units.iter().for_each(|unit| page.waiting.units.insert(unit));
+            self.pending.links.iter().for_each(|(link, traffic)| page.waiting.links.add(link, traffic));
+            self.pending.deliveries.iter().for_each(|(link, traffic)| page.waiting.deliveries.add(link, traffic));
         }
         if let Some(page) = first {
-            self.news.units.iter().for_each(|unit| page.waiting.units.insert(unit));
-            self.news.links.drain_into(&mut page.waiting.links);
-            self.news.deliveries.drain_into(&mut page.waiting.deliveries);
+            self.pending.units.iter().for_each(|unit| page.waiting.units.insert(unit));
+            self.pending.links.drain_into(&mut page.waiting.links);
+            self.pending.deliveries.drain_into(&mut page.waiting.deliveries);
         }
-        self.news.units.clear();
+        self.pending.units.clear();
         let Some(groups) = &self.groups else { return };
         for page in self.cursors.iter_mut().flatten().filter(|page| !page.focus.is_empty()) {
-            let theirs = self.news.members.iter().filter(|&peerid| page.focus.contains(&groups.of(peerid)));
+            let theirs = self.pending.members.iter().filter(|&peerid| page.focus.contains(&groups.of(peerid)));
             theirs.for_each(|peerid| page.waiting.members.insert(peerid));
         }
-        self.news.members.clear();
+        self.pending.members.clear();
     }
 }

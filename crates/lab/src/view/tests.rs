@@ -135,7 +135,7 @@ impl Page {
 }
 
 /// Returns the expected state of a page that is up to date.
-fn truth(view: &View) -> Page {
+fn expected_page(view: &View) -> Page {
     let mut page = Page::default();
     for peerid in 1..=view.peers.count() {
         let peer = view.peers.get(peerid).unwrap();
@@ -164,14 +164,14 @@ fn truth(view: &View) -> Page {
     page
 }
 
-fn assert_knows_everything(page: &Page, view: &View) {
-    let truth = truth(view);
-    assert_eq!(page.peers, truth.peers);
-    assert_eq!(page.edges, truth.edges);
-    assert_eq!(page.kinds, truth.kinds);
-    assert_eq!(page.gauges, truth.gauges);
+fn assert_converged(page: &Page, view: &View) {
+    let expected_page = expected_page(view);
+    assert_eq!(page.peers, expected_page.peers);
+    assert_eq!(page.edges, expected_page.edges);
+    assert_eq!(page.kinds, expected_page.kinds);
+    assert_eq!(page.gauges, expected_page.gauges);
     assert_eq!(page.gauges_left_out, view.gauges.left_out());
-    assert_eq!(page.related, truth.related);
+    assert_eq!(page.related, expected_page.related);
     let list = |name: &str| page.dict[name].as_array().cloned().unwrap_or_default();
     assert_eq!(list("communities"), view.names.communities.list());
     assert_eq!(list("kinds"), view.names.kinds.list());
@@ -183,11 +183,11 @@ fn assert_knows_everything(page: &Page, view: &View) {
 }
 
 /// Generates one event of a run with ten peers.
-fn happening() -> impl Strategy<Value = (u32, u32, u8, u64)> {
+fn any_event() -> impl Strategy<Value = (u32, u32, u8, u64)> {
     (1..=10_u32, 1..=10_u32, 0..13_u8, 0..20_u64)
 }
 
-fn happen(view: &mut View, time_ns: u64, (peer, other, what, number): (u32, u32, u8, u64)) {
+fn apply_event(view: &mut View, time_ns: u64, (peer, other, what, number): (u32, u32, u8, u64)) {
     let name = ["push", "digest", "pull"][number as usize % 3];
     match what {
         0..=3 => view.event(&message(time_ns, peer, other, name)),
@@ -214,26 +214,26 @@ fn happen(view: &mut View, time_ns: u64, (peer, other, what, number): (u32, u32,
 
 proptest! {
     #[test]
-    fn every_page_ends_up_with_the_views_state(
-        happenings in proptest::collection::vec(happening(), 0..300),
+    fn every_page_converges_to_the_view(
+        events in proptest::collection::vec(any_event(), 0..300),
         opens in 0..300_usize,
         frames_every in 1..50_usize,
     ) {
         let shared = SharedView::new(View::new(run(10)));
         let mut early = (shared.watch(), Page::default());
         let mut late = None;
-        for (count, &what) in happenings.iter().enumerate() {
+        for (count, &what) in events.iter().enumerate() {
             if count == opens {
                 late = Some((shared.watch(), Page::default()));
             }
-            happen(&mut shared.lock(), count as u64, what);
+            apply_event(&mut shared.lock(), count as u64, what);
             if count % frames_every == 0 && let Some(frame) = early.0.frame() {
                 early.1.apply(&frame);
             }
         }
         for (mut watcher, mut page) in [Some(early), late].into_iter().flatten() {
             page.drain(&mut watcher);
-            assert_knows_everything(&page, &shared.lock());
+            assert_converged(&page, &shared.lock());
         }
         prop_assert!(shared.lock().cursors.is_empty(), "closed pages leave nothing behind");
     }
@@ -258,12 +258,12 @@ fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
     }
     assert_eq!(page.peers.len(), 10_000);
     page.drain(&mut watcher);
-    assert_knows_everything(&page, &shared.lock());
+    assert_converged(&page, &shared.lock());
     assert_eq!(page.lines, shared.lock().log().seen());
 }
 
 #[test]
-fn a_page_that_comes_late_knows_how_old_links_are() {
+fn a_late_page_receives_the_age_of_each_link() {
     let shared = SharedView::new(View::new(run(4)));
     let (mut early, mut page) = (shared.watch(), Page::default());
     for (time, to) in [(1_000_000, 2), (5_000_999, 3), (9_000_000, 2)] {
@@ -280,7 +280,7 @@ fn a_page_that_comes_late_knows_how_old_links_are() {
 }
 
 #[test]
-fn too_many_links_are_counted_and_the_busiest_are_told() {
+fn excess_links_are_counted_and_the_busiest_are_sent() {
     let shared = SharedView::new(View::new(run(10_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     let mut view = shared.lock();
@@ -293,16 +293,16 @@ fn too_many_links_are_counted_and_the_busiest_are_told() {
     assert_eq!(page.edges[&vec![7, 8, 0, 0]], [10, 100, 0, 0]);
     assert!(page.hidden as usize + page.edges.len() == 120_000);
     page.drain(&mut watcher);
-    assert!((100_000..110_000).contains(&page.edges.len()), "{} links told", page.edges.len());
+    assert!((100_000..110_000).contains(&page.edges.len()), "{} links sent", page.edges.len());
 
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     page.drain(&mut watcher);
-    assert_eq!(page.edges.len(), cursor::EDGES_WAIT_MAX, "a page that comes late is told the busiest");
+    assert_eq!(page.edges.len(), cursor::EDGES_WAIT_MAX, "a late page receives the busiest links");
     assert_eq!(page.edges[&vec![7, 8, 0, 0]], [10, 100, 0, 0]);
 }
 
 #[test]
-fn a_huge_run_is_told_in_groups() {
+fn a_huge_run_is_sent_in_groups() {
     let shared = SharedView::new(View::new(run(100_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());
     let mut view = shared.lock();
@@ -326,12 +326,12 @@ fn a_huge_run_is_told_in_groups() {
     assert_eq!(page.edges.values().map(|edge| edge[0]).sum::<u64>(), 100_000);
     assert!(
         page.edges.keys().all(|link| link[0] % 98 == 1 && link[1] % 98 == 1),
-        "98 peers a group, the first at each end"
+        "each endpoint is the first peer of a group of 98"
     );
 }
 
 #[test]
-fn a_group_that_is_looked_into_shows_its_peers() {
+fn an_expanded_group_shows_its_peers() {
     let shared = SharedView::new(View::new(run(100_000)));
     let members = |watcher: &mut Watcher| {
         let frames = std::iter::from_fn(|| watcher.frame()).map(|frame| serde_json::from_str::<Value>(&frame).unwrap());
@@ -341,7 +341,7 @@ fn a_group_that_is_looked_into_shows_its_peers() {
     let (mut inside, mut outside) = (shared.watch(), shared.watch());
     assert_eq!(members(&mut inside), []);
     inside.focus(&[2, 2, 9_999]);
-    assert!(members(&mut inside).into_iter().eq((197..=294).map(|peerid| (peerid, 0))), "98 peers a group");
+    assert!(members(&mut inside).into_iter().eq((197..=294).map(|peerid| (peerid, 0))), "98 peers per group");
     for peerid in [196, 197, 294, 295] {
         shared.lock().event(&event(1, peerid, Kind::Started));
     }
@@ -353,23 +353,23 @@ fn a_group_that_is_looked_into_shows_its_peers() {
 }
 
 #[test]
-fn a_snapshot_is_the_view_and_goes_its_own_way() {
+fn a_snapshot_equals_the_view_and_changes_independently() {
     let mut view = View::new(run(10));
     (0..200).for_each(|time| view.event(&message(time, time as u32 % 10 + 1, 3, "push")));
     let mut copy = view.snapshot();
-    assert_eq!((truth(&copy), copy.log().seen(), copy.clock()), (truth(&view), 200, view.clock()));
+    assert_eq!((expected_page(&copy), copy.log().seen(), copy.clock()), (expected_page(&view), 200, view.clock()));
     assert_eq!(copy.log().newest(0, usize::MAX).last(), view.log().last());
     assert!(view.has_seen(EventId::new(1, 190)) && !view.has_seen(EventId::new(1, 200)));
-    let before = truth(&view);
+    let before = expected_page(&view);
     copy.event(&message(300, 1, 2, "pull"));
-    assert_eq!(truth(&view), before);
+    assert_eq!(expected_page(&view), before);
     copy.set_playback(run(10));
     assert_eq!((copy.run().messages.sent, copy.run().peers), (201, 10));
     assert!(copy.bytes(None) > 1_000);
 }
 
 #[test]
-fn a_page_that_knows_everything_is_told_nothing() {
+fn an_up_to_date_page_receives_no_frame() {
     let shared = SharedView::new(View::new(run(3)));
     let mut watcher = shared.watch();
     assert!(watcher.frame().is_some(), "the first frame shows all peers");
@@ -392,7 +392,7 @@ fn peers_that_join_unannounced_have_labels() {
 }
 
 #[test]
-fn a_pause_of_many_peers_is_seen_at_each() {
+fn a_multi_peer_pause_applies_to_each_peer() {
     let mut view = View::new(run(4));
     let peers = plan::Peers::Share { from: 0.0, to: 0.5 };
     let at = std::time::Duration::from_secs;
@@ -423,31 +423,31 @@ fn a_message_lost_at_its_receiver_is_drawn_from_its_sender() {
 }
 
 #[test]
-fn peers_that_stand_somewhere_are_told_once_for_each_move() {
+fn positions_and_ranges_are_sent_once_per_change() {
     let shared = SharedView::new(View::new(run(3)));
     let mut page = shared.watch();
-    let stand = |peer, text: &str| {
+    let set_position = |peer, text: &str| {
         let place = Event { name: POSITION.into(), text: text.into(), ..event(1, peer, Kind::Note) };
         shared.lock().event(&place);
     };
-    let mut told = || -> Value {
+    let mut next_positions = || -> Value {
         let mut frame: Value = serde_json::from_str(&page.frame().unwrap()).unwrap();
         frame["positions"].take()
     };
-    stand(2, "0.25 0.5");
-    stand(7, "0.25 0.5");
-    assert_eq!(told(), serde_json::json!([[2, 0.25, 0.5]]), "there is no peer 7");
-    stand(1, "1 0");
-    assert_eq!(told(), serde_json::json!([[1, 1.0, 0.0]]));
-    stand(2, "0.25 0.5");
-    assert_eq!(told(), Value::Null);
-    let answers = |peer, text: &str| Event {
+    set_position(2, "0.25 0.5");
+    set_position(7, "0.25 0.5");
+    assert_eq!(next_positions(), serde_json::json!([[2, 0.25, 0.5]]), "there is no peer 7");
+    set_position(1, "1 0");
+    assert_eq!(next_positions(), serde_json::json!([[1, 1.0, 0.0]]));
+    set_position(2, "0.25 0.5");
+    assert_eq!(next_positions(), Value::Null);
+    let owned_ranges = |peer, text: &str| Event {
         name: rumormill_core::trace::RANGES.into(),
         text: text.into(),
         ..event(1, peer, Kind::Note)
     };
-    shared.lock().event(&answers(2, "0.25 0.5 0.75 1"));
-    shared.lock().event(&answers(7, "0 1"));
+    shared.lock().event(&owned_ranges(2, "0.25 0.5 0.75 1"));
+    shared.lock().event(&owned_ranges(7, "0 1"));
     let frame: Value = serde_json::from_str(&page.frame().unwrap()).unwrap();
     assert_eq!(frame["ranges"], serde_json::json!([[2, [[0.25, 0.5], [0.75, 1.0]]]]));
     shared.lock().event(&event(2, 2, Kind::Crashed));
@@ -456,7 +456,7 @@ fn peers_that_stand_somewhere_are_told_once_for_each_move() {
 }
 
 #[test]
-fn measured_values_fit_into_frames_and_those_of_another_life_are_gone() {
+fn gauges_fit_into_frames_and_are_cleared_on_restart() {
     let shared = SharedView::new(View::new(run(100)));
     let mut page = (shared.watch(), Page::default());
     let names: Vec<String> = (0..60).map(|slot| format!("replica timestamp {slot}")).collect();
@@ -467,14 +467,14 @@ fn measured_values_fit_into_frames_and_those_of_another_life_are_gone() {
             }
         }
         page.1.drain(&mut page.0);
-        assert_knows_everything(&page.1, &shared.lock());
+        assert_converged(&page.1, &shared.lock());
     }
     assert_eq!(page.1.gauges.len(), gauges::GAUGES_MAX);
     assert_eq!(page.1.gauges_left_out, 2 * (6_000 - gauges::GAUGES_MAX as u64));
     shared.lock().event(&event(3, 7, Kind::Restarted));
     shared.lock().event(&Event { value: 1, ..measured(4, 7, &names[3]) });
     page.1.drain(&mut page.0);
-    assert_knows_everything(&page.1, &shared.lock());
+    assert_converged(&page.1, &shared.lock());
     let of_peer_7: Vec<_> = page.1.gauges.range((7, 0)..(8, 0)).collect();
     assert_eq!(of_peer_7, [(&(7, 3), &1)]);
     let mut late = (shared.watch(), Page::default());
@@ -483,7 +483,7 @@ fn measured_values_fit_into_frames_and_those_of_another_life_are_gone() {
 }
 
 #[test]
-fn what_is_measured_of_a_process_is_its_peers() {
+fn process_measurements_are_attributed_to_the_peer() {
     let shared = SharedView::new(View::new(run(10)));
     let of = |time_ns, peer| Event { other: Some(PeerId(peer)), value: 40, ..measured(time_ns, 0, "memory") };
     shared.lock().event(&of(1, 3));
@@ -497,11 +497,11 @@ fn what_is_measured_of_a_process_is_its_peers() {
     huge.lock().event(&measured(1, 3, "log"));
     let mut page = (huge.watch(), Page::default());
     page.1.drain(&mut page.0);
-    assert!(page.1.gauges.is_empty(), "told in groups");
+    assert!(page.1.gauges.is_empty(), "peers are grouped");
 }
 
 #[test]
-fn whom_peers_know_is_told_until_they_run_no_longer() {
+fn relations_are_sent_and_cleared_when_a_peer_crashes() {
     let shared = SharedView::new(View::new(run(1_000)));
     let mut page = (shared.watch(), Page::default());
     for peer in 1..=1_000 {
@@ -509,16 +509,16 @@ fn whom_peers_know_is_told_until_they_run_no_longer() {
         shared.lock().event(&related(1, peer, "finger", &others));
     }
     page.1.drain(&mut page.0);
-    assert_knows_everything(&page.1, &shared.lock());
+    assert_converged(&page.1, &shared.lock());
     assert_eq!((page.1.related.len(), &page.1.related_totals), (1_000, &serde_json::json!([[1_000, 30_000]])));
     shared.lock().event(&event(2, 7, Kind::Crashed));
     shared.lock().event(&related(1, 7, "finger", &[8]));
     page.1.drain(&mut page.0);
-    assert_eq!(page.1.related[&(7, 0)], serde_json::json!([]), "what a dead one said came late");
+    assert_eq!(page.1.related[&(7, 0)], serde_json::json!([]), "a crashed peer's late report is ignored");
     assert_eq!(page.1.related_totals, serde_json::json!([[999, 29_970]]));
     let huge = SharedView::new(View::new(run(100_000)));
     huge.lock().event(&related(1, 3, "finger", &[8, 9]));
     let mut page = (huge.watch(), Page::default());
     page.1.drain(&mut page.0);
-    assert_eq!((page.1.related.len(), page.1.related_totals), (0, serde_json::json!([[1, 2]])), "told in groups");
+    assert_eq!((page.1.related.len(), page.1.related_totals), (0, serde_json::json!([[1, 2]])), "peers are grouped");
 }

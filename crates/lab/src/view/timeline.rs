@@ -117,20 +117,20 @@ impl std::ops::AddAssign for Column {
 pub struct Timeline {
     width_ns: u64,
     columns: Vec<Column>,
-    marks: Vec<Kept>,
+    marks: Vec<BoundedMarks>,
     targets: BTreeMap<u8, Mark>,
     done: Option<Mark>,
 }
 
 /// The first and last marks of one kind, and the number dropped between them.
 #[derive(Clone, Debug, Default)]
-struct Kept {
+struct BoundedMarks {
     first: Vec<Mark>,
     last: VecDeque<Mark>,
     hidden: u64,
 }
 
-impl Kept {
+impl BoundedMarks {
     fn push(&mut self, mark: Mark, limit: usize) {
         if self.first.len() < limit / 2 {
             self.first.push(mark);
@@ -146,7 +146,7 @@ impl Kept {
 
 impl Default for Timeline {
     fn default() -> Self {
-        let marks = MarkKind::MANY.map(|_| Kept::default()).into();
+        let marks = MarkKind::MANY.map(|_| BoundedMarks::default()).into();
         Self { width_ns: WIDTH_NS, columns: Vec::new(), marks, targets: BTreeMap::new(), done: None }
     }
 }
@@ -154,15 +154,15 @@ impl Default for Timeline {
 impl Timeline {
     /// Adds an event, which changed the numbers of done peers and met targets by `done` and `met`.
     pub fn add(&mut self, event: &Event, done: i64, met: i64) {
-        let mut news = Column { done, met, ..Column::default() };
+        let mut delta = Column { done, met, ..Column::default() };
         match event.kind {
-            Kind::Sent => news.sent = 1,
-            Kind::Delivered => news.delivered = 1,
-            Kind::Dropped => news.dropped = 1,
+            Kind::Sent => delta.sent = 1,
+            Kind::Delivered => delta.delivered = 1,
+            Kind::Dropped => delta.dropped = 1,
             _ => {}
         }
-        if news != Column::default() {
-            *self.column(event.time) += news;
+        if delta != Column::default() {
+            *self.column(event.time) += delta;
         }
         if let Some(kind) = MarkKind::of(event.kind)
             && (kind != MarkKind::Note
@@ -170,8 +170,8 @@ impl Timeline {
         {
             // Client requests are marked as notes, so that many of them do not displace the real faults.
             let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
-            let place = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
-            self.marks[place].push(Mark::new(event, kind), MarkKind::MANY[place].1);
+            let index = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
+            self.marks[index].push(Mark::new(event, kind), MarkKind::MANY[index].1);
         }
     }
 
@@ -201,8 +201,8 @@ impl Timeline {
         let used = (to.as_nanos() / self.width_ns).saturating_add(1).max(self.columns.len() as u64);
         let each = used.div_ceil(width.max(1) as u64);
         let mut columns = vec![Column::default(); used.div_ceil(each) as usize];
-        for (place, &column) in self.columns.iter().enumerate() {
-            columns[(place as u64 / each) as usize] += column;
+        for (index, &column) in self.columns.iter().enumerate() {
+            columns[(index as u64 / each) as usize] += column;
         }
         let sum = |of: fn(&Column) -> i64| {
             let sums = columns.iter().scan(0_i64, |sum, column| {
@@ -231,20 +231,20 @@ impl Timeline {
         while time.as_nanos() / self.width_ns >= COLUMNS_MAX as u64 {
             self.widen();
         }
-        let place = (time.as_nanos() / self.width_ns) as usize;
-        if self.columns.len() <= place {
-            self.columns.resize(place + 1, Column::default());
+        let index = (time.as_nanos() / self.width_ns) as usize;
+        if self.columns.len() <= index {
+            self.columns.resize(index + 1, Column::default());
         }
-        &mut self.columns[place]
+        &mut self.columns[index]
     }
 
     fn widen(&mut self) {
         self.width_ns = self.width_ns.saturating_mul(2);
         let half = self.columns.len().div_ceil(2);
-        for place in 0..half {
-            let mut both = self.columns[2 * place];
-            both += self.columns.get(2 * place + 1).copied().unwrap_or_default();
-            self.columns[place] = both;
+        for index in 0..half {
+            let mut both = self.columns[2 * index];
+            both += self.columns.get(2 * index + 1).copied().unwrap_or_default();
+            self.columns[index] = both;
         }
         self.columns.truncate(half);
     }

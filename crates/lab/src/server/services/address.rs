@@ -75,10 +75,10 @@ impl FromStr for ServiceAddress {
     /// Parses `http://127.0.0.1:40123`, `127.0.0.1:40123`, `[::1]:40123` or `localhost:40123`.
     fn from_str(text: &str) -> Result<Self, ServiceAddressError> {
         let text = text.trim();
-        let place = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
-        let local = place.strip_prefix("localhost:").and_then(|port| port.parse().ok());
+        let authority = text.strip_prefix("http://").unwrap_or(text).trim_end_matches('/');
+        let local = authority.strip_prefix("localhost:").and_then(|port| port.parse().ok());
         let local = local.map(|port: u16| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
-        let address = local.or_else(|| place.parse().ok());
+        let address = local.or_else(|| authority.parse().ok());
         let malformed = || ServiceAddressError::Malformed { text: text.chars().take(TEXT_SHOWN_MAX).collect() };
         address.ok_or_else(malformed)?.try_into()
     }
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_has_several_names() {
+    fn loopback_addresses_parse_in_several_forms() {
         for text in ["http://127.0.0.1:40123", "127.0.0.1:40123", " http://127.0.0.1:40123/ ", "http://localhost:40123"]
         {
             assert_eq!(read(text), Ok("127.0.0.1:40123".into()), "{text}");
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_listens_everywhere_is_here_too() {
+    fn a_wildcard_listener_maps_to_loopback() {
         let here = |text: &str| ServiceAddress::of_listener(text.parse().unwrap()).map(|address| address.to_string());
         assert_eq!(here("0.0.0.0:80"), Some("127.0.0.1:80".into()));
         assert_eq!(here("[::]:80"), Some("[::1]:80".into()));
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_more_than_an_address_is_refused() {
+    fn malformed_addresses_and_urls_are_refused() {
         for text in [
             "",
             "127.0.0.1",

@@ -81,7 +81,7 @@ impl Announcement {
     /// # Errors
     /// Fails if there is no such directory, or if the file cannot be written.
     pub fn new(service: &RunningService, folders: &[PathBuf]) -> Result<Self, AnnounceError> {
-        let own = |folder: &&PathBuf| make_private(folder).is_ok() && is_reachable(folder);
+        let own = |folder: &&PathBuf| make_private(folder).is_ok() && is_trusted(folder);
         let folder = folders.iter().find(own);
         let folder = folder.ok_or_else(|| AnnounceError::NoFolder { folders: folders.to_vec() })?;
         // Remove the stale files of dead services.
@@ -124,7 +124,7 @@ pub fn announcements() -> Vec<PathBuf> {
 #[must_use]
 pub fn running(folders: &[PathBuf]) -> Vec<RunningService> {
     let mut services = Vec::new();
-    for folder in folders.iter().filter(|folder| is_reachable(folder)) {
+    for folder in folders.iter().filter(|folder| is_trusted(folder)) {
         let entries = fs::read_dir(folder).into_iter().flatten().take(ENTRIES_MAX).flatten();
         let files = entries.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|end| end == "json"));
         services.extend(files.filter_map(|path| read(&path)));
@@ -175,7 +175,7 @@ fn make_private(folder: &Path) -> io::Result<()> {
 }
 
 /// Whether both the directory and its parent are private to this user.
-fn is_reachable(folder: &Path) -> bool {
+fn is_trusted(folder: &Path) -> bool {
     is_private(folder) && folder.parent().is_some_and(is_private)
 }
 
@@ -193,7 +193,7 @@ mod tests {
     use super::*;
 
     /// Returns a temporary root, and an announcement directory in it that does not exist yet.
-    fn place() -> (tempfile::TempDir, Vec<PathBuf>) {
+    fn temp_folders() -> (tempfile::TempDir, Vec<PathBuf>) {
         let root = tempfile::tempdir().unwrap();
         let folder = root.path().join("rumormill").join("services");
         (root, vec![folder])
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn a_service_is_found_while_it_is_up() {
-        let (_root, folders) = place();
+        let (_root, folders) = temp_folders();
         assert_eq!(running(&folders), []);
         let (second, first) =
             (Announcement::new(&service(8), &folders).unwrap(), Announcement::new(&service(7), &folders).unwrap());
@@ -220,8 +220,8 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_a_dead_one_left_is_removed() {
-        let (_root, folders) = place();
+    fn a_stale_announcement_is_removed() {
+        let (_root, folders) = temp_folders();
         let living = Announcement::new(&service(7), &folders).unwrap();
         let left = folders[0].join("9.json");
         fs::copy(folders[0].join("7.json"), &left).unwrap();
@@ -233,8 +233,8 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_others_can_enter_is_not_believed() {
-        let (root, folders) = place();
+    fn a_directory_accessible_to_others_is_not_trusted() {
+        let (root, folders) = temp_folders();
         let living = Announcement::new(&service(7), &folders).unwrap();
         for folder in [folders[0].clone(), root.path().join("rumormill")] {
             fs::set_permissions(&folder, Permissions::from_mode(0o755)).unwrap();
@@ -248,8 +248,8 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_somewhere_else_is_not_followed() {
-        let (root, folders) = place();
+    fn symlinks_are_not_followed() {
+        let (root, folders) = temp_folders();
         let _living = Announcement::new(&service(7), &folders).unwrap();
         let link = root.path().join("rumormill").join("linked");
         std::os::unix::fs::symlink(&folders[0], &link).unwrap();
@@ -259,8 +259,8 @@ mod tests {
     }
 
     #[test]
-    fn the_second_folder_serves_where_the_first_cannot() {
-        let (root, mut folders) = place();
+    fn an_unusable_directory_falls_back_to_the_next() {
+        let (root, mut folders) = temp_folders();
         folders.insert(0, "/proc/rumormill/services".into());
         let _living = Announcement::new(&service(7), &folders).unwrap();
         assert_eq!(running(&folders), [service(7)]);
@@ -268,8 +268,8 @@ mod tests {
     }
 
     #[test]
-    fn odd_files_are_left_out() {
-        let (_root, folders) = place();
+    fn malformed_announcements_are_ignored() {
+        let (_root, folders) = temp_folders();
         let _living = Announcement::new(&service(7), &folders).unwrap();
         let nowhere = r#"{"kind":"tracker","pid":1,"folder":null,"about":"","addresses":[]}"#;
         let elsewhere = r#"{"kind":"store","pid":1,"folder":null,"about":"","addresses":["10.0.0.1:80"]}"#;

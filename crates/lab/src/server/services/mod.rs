@@ -59,7 +59,7 @@ pub(super) struct Services {
 
 /// An entry in the service list.
 #[derive(Serialize)]
-struct Known {
+struct ServiceEntry {
     kind: ServiceKind,
     /// Its first address.
     address: ServiceAddress,
@@ -76,13 +76,13 @@ impl Services {
     }
 
     /// Lists the announced services, then the manually added ones.
-    fn known(&self) -> Vec<Known> {
+    fn known(&self) -> Vec<ServiceEntry> {
         let running = running(&self.announced);
         let named = self.named.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let is_announced = |at: &ServiceAddress| running.iter().any(|service| service.addresses.contains(at));
-        let named = named.into_iter().filter(|named| !is_announced(&named.address)).map(Known::from);
-        let named: Vec<Known> = named.collect();
-        running.into_iter().filter_map(Known::announced).chain(named).collect()
+        let named = named.into_iter().filter(|named| !is_announced(&named.address)).map(ServiceEntry::from);
+        let named: Vec<ServiceEntry> = named.collect();
+        running.into_iter().filter_map(ServiceEntry::announced).chain(named).collect()
     }
 
     fn name(&self, new: NamedService) -> Result<(), ApiError> {
@@ -111,7 +111,7 @@ impl Services {
     }
 }
 
-impl Known {
+impl ServiceEntry {
     fn announced(service: RunningService) -> Option<Self> {
         let RunningService { kind, pid, folder, about, addresses } = service;
         let address = *addresses.first()?;
@@ -119,7 +119,7 @@ impl Known {
     }
 }
 
-impl From<NamedService> for Known {
+impl From<NamedService> for ServiceEntry {
     fn from(NamedService { kind, address }: NamedService) -> Self {
         Self { kind, address, addresses: vec![address], pid: None, folder: None, about: None }
     }

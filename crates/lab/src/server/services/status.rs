@@ -147,22 +147,22 @@ impl Client {
 
 fn answer<T: DeserializeOwned>(agent: &ureq::Agent, at: ServiceAddress, call: Call) -> Result<T, CallError> {
     let (wanted, bytes_max) = (call.server, call.bytes_max);
-    let stranger = |why: String| CallError::WrongServer { at, wanted, why };
-    let request = call.request(at).map_err(|error| stranger(error.to_string()))?;
-    let mut response = agent.run(request).map_err(|error| unanswered(at, wanted, &error))?;
+    let wrong_server = |why: String| CallError::WrongServer { at, wanted, why };
+    let request = call.request(at).map_err(|error| wrong_server(error.to_string()))?;
+    let mut response = agent.run(request).map_err(|error| transport_error(at, wanted, &error))?;
     let status = response.status().as_u16();
     let body = response.body_mut().with_config().limit(bytes_max).read_to_vec();
-    let body = body.map_err(|error| unanswered(at, wanted, &error))?;
+    let body = body.map_err(|error| transport_error(at, wanted, &error))?;
     if status == 200 {
-        return serde_json::from_slice(&body).map_err(|error| stranger(format!("its response has {error}")));
+        return serde_json::from_slice(&body).map_err(|error| wrong_server(format!("its response has {error}")));
     }
     match serde_json::from_slice::<Refusal>(&body) {
         Ok(Refusal { error: Reason { message } }) => Err(CallError::Refused { status, message }),
-        Err(_) => Err(stranger(format!("HTTP status {status}"))),
+        Err(_) => Err(wrong_server(format!("HTTP status {status}"))),
     }
 }
 
-fn unanswered(at: ServiceAddress, wanted: &'static str, error: &ureq::Error) -> CallError {
+fn transport_error(at: ServiceAddress, wanted: &'static str, error: &ureq::Error) -> CallError {
     match error {
         ureq::Error::Io(source) => {
             // Report the operating system's error without the library's wrapper.
@@ -186,11 +186,11 @@ pub(super) fn parse_address(address: &str) -> Result<ServiceAddress, ApiError> {
 
 impl From<CallError> for ApiError {
     fn from(error: CallError) -> Self {
-        let said = error.to_string();
+        let text = error.to_string();
         match error {
-            CallError::Refused { status, .. } if (400..500).contains(&status) => Self::bad(said),
-            CallError::Busy => Self::new(StatusCode::SERVICE_UNAVAILABLE, said).next("try again in a moment"),
-            _ => Self::new(StatusCode::GATEWAY_TIMEOUT, said),
+            CallError::Refused { status, .. } if (400..500).contains(&status) => Self::bad(text),
+            CallError::Busy => Self::new(StatusCode::SERVICE_UNAVAILABLE, text).next("try again in a moment"),
+            _ => Self::new(StatusCode::GATEWAY_TIMEOUT, text),
         }
     }
 }
