@@ -16,20 +16,21 @@ pub(super) fn network(plan: &Plan) -> String {
 /// Describes the faults in time order, followed by the churn.
 pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
     let timed = |at: Duration, text| FaultDescription { at_s: at.as_secs_f64(), text };
-    let mut words: Vec<_> = plan.schedule().into_iter().map(|one| timed(one.at, one.fault.to_string())).collect();
+    let mut descriptions: Vec<_> =
+        plan.schedule().into_iter().map(|one| timed(one.at, one.fault.to_string())).collect();
     match &plan.churn {
         Some(Churn::Exponential { mean_up, mean_down, peers, until, .. }) => {
             let (up, down, until) = (say(*mean_up), say(*mean_down), say(*until));
             let who = peers;
-            words
+            descriptions
                 .push(timed(Duration::ZERO, format!("churn of {who}: {up} up, {down} down on average, until {until}")));
         }
         Some(Churn::Schedule { absences, .. }) => {
-            words.push(timed(Duration::ZERO, format!("{} scheduled absences", absences.len())));
+            descriptions.push(timed(Duration::ZERO, format!("{} scheduled absences", absences.len())));
         }
         _ => {}
     }
-    words
+    descriptions
 }
 
 /// Describes the stop condition.

@@ -12,12 +12,12 @@ pub fn read_fault(text: &str) -> Result<Fault, Problem> {
     let source = format!(
         "experiment(title = \"fault\", protocol = \"none\", parameters = [count(\"peers\", 1)], faults = [at(\"0s\",\n{text}\n)])"
     );
-    let world = language::world("fault", &source, &Default::default()).map_err(|problem| {
+    let scenario = language::scenario("fault", &source, &Default::default()).map_err(|problem| {
         // Drop the line and column, which refer to the generated wrapper file.
         let next = problem.next.clone().unwrap_or_else(|| "for example: crash(3), or partition(halves())".into());
         Problem::field("fault", format!("\"{text}\": {}", problem.message)).next(next)
     })?;
-    match <[_; 1]>::try_from(world.faults) {
+    match <[_; 1]>::try_from(scenario.faults) {
         Ok([timed]) => Ok(timed.fault),
         Err(faults) => {
             Err(Problem::field("fault", format!("\"{text}\" describes {} faults; expected one", faults.len())))
@@ -32,12 +32,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_is_read_and_nothing_else() {
+    fn exactly_one_fault_is_accepted() {
         assert_eq!(read_fault("crash([3, 4])"), Ok(Fault::Crash { peers: Peers::Numbers(vec![3, 4]) }));
         assert_eq!(read_fault("heal()"), Ok(Fault::Heal));
-        let wrong = |text: &str| read_fault(text).unwrap_err().to_string();
-        assert!(wrong("crush(3)").starts_with("fault: \"crush(3)\": "), "{}", wrong("crush(3)"));
-        assert!(wrong("7").contains("at() takes a fault"), "{}", wrong("7"));
-        assert!(wrong("heal()), at(\"1s\", heal()").contains("2 faults"));
+        let error_of = |text: &str| read_fault(text).unwrap_err().to_string();
+        assert!(error_of("crush(3)").starts_with("fault: \"crush(3)\": "), "{}", error_of("crush(3)"));
+        assert!(error_of("7").contains("at() takes a fault"), "{}", error_of("7"));
+        assert!(error_of("heal()), at(\"1s\", heal()").contains("2 faults"));
     }
 }

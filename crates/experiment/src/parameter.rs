@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn values_come_as_json_or_as_typed() {
+    fn values_parse_from_json_or_strings() {
         let read = |kind, value: Json| parameter(kind).read(&value).unwrap();
         assert_eq!(read(Kind::Count, json!(7)), Value::Count(7));
         assert_eq!(read(Kind::Count, json!("1_0")), Value::Count(10));
@@ -203,16 +203,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_names_the_field() {
-        let said = |kind, value: Json| parameter(kind).read(&value).unwrap_err().to_string();
-        assert_eq!(said(Kind::Count, json!(0)), "it: 0 is not between 1 and 100");
+    fn errors_name_the_field() {
+        let error_of = |kind, value: Json| parameter(kind).read(&value).unwrap_err().to_string();
+        assert_eq!(error_of(Kind::Count, json!(0)), "it: 0 is not between 1 and 100");
         assert_eq!(
-            said(Kind::Count, json!("99999999999999999999")),
+            error_of(Kind::Count, json!("99999999999999999999")),
             "it: 99999999999999999999 is not between 1 and 100"
         );
-        assert_eq!(said(Kind::Count, json!(1.5)), "it: expected a whole number, not \"1.5\" (for example: 10)");
-        assert_eq!(said(Kind::Number, json!("inf")), "it: expected a number, not \"inf\" (for example: 0.3)");
-        assert_eq!(said(Kind::Span, json!("10m")), "it: 10m is more than 100 s");
-        assert_eq!(said(Kind::Choice, json!("")), "it: nothing is not one of the choices (choose: auto, yes)");
+        assert_eq!(error_of(Kind::Count, json!(1.5)), "it: expected a whole number, not \"1.5\" (for example: 10)");
+        assert_eq!(error_of(Kind::Number, json!("inf")), "it: expected a number, not \"inf\" (for example: 0.3)");
+        assert_eq!(error_of(Kind::Span, json!("10m")), "it: 10m is more than 100 s");
+        assert_eq!(error_of(Kind::Choice, json!("")), "it: nothing is not one of the choices (choose: auto, yes)");
     }
 }

@@ -133,17 +133,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_problem_says_what_where_and_what_next() {
+    fn a_problem_displays_its_location_message_and_fix() {
         let problem = Problem::field("messages", "expected an expression after \"==\"").at(1, 14);
         let problem = problem.next("for example: 100 if peerid == 1 else 0");
-        let said = "messages: line 1, column 14: expected an expression after \"==\" \
+        let expected = "messages: line 1, column 14: expected an expression after \"==\" \
                     (for example: 100 if peerid == 1 else 0)";
-        assert_eq!(problem.to_string(), said);
+        assert_eq!(problem.to_string(), expected);
         assert_eq!(Problem::new("broken").at(3, 5).in_file("a.star").to_string(), "a.star:3:5: broken");
     }
 
     #[test]
-    fn a_slip_of_the_finger_is_recognised() {
+    fn a_typo_suggests_the_closest_name() {
         assert_eq!(did_you_mean("flod", ["flood", "flood-faults", "ring"]), Some("flood"));
         assert_eq!(did_you_mean("flood-fautls", ["flood", "flood-faults", "ring"]), Some("flood-faults"));
         assert_eq!(did_you_mean("zebra", ["flood", "ring"]), None);

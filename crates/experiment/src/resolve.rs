@@ -80,14 +80,14 @@ impl Experiment {
         let parameters = self.parameters(&self.with_current_names(chosen))?;
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
-        let mut world = language::world(&file, &self.source, &parameters.0)?;
-        notes.printed = std::mem::take(&mut world.printed);
-        let stop = match world.stop {
+        let mut scenario = language::scenario(&file, &self.source, &parameters.0)?;
+        notes.printed = std::mem::take(&mut scenario.printed);
+        let stop = match scenario.stop {
             language::Stop::TargetsMet(time_limit) => Stop { targets_met: true, time_limit },
             language::Stop::TimeLimit(time_limit) => Stop { targets_met: false, time_limit },
         };
-        let topology = world.topology.unwrap_or(Topology::Random { degree: DEGREE });
-        let mut plan = self.plan(world, notes).map_err(|problem| problem.in_file(file.clone()))?;
+        let topology = scenario.topology.unwrap_or(Topology::Random { degree: DEGREE });
+        let mut plan = self.plan(scenario, notes).map_err(|problem| problem.in_file(file.clone()))?;
         for timed in &mut plan.faults {
             let faults = match timed {
                 Timed { fault: Fault::When { faults, .. }, .. } => faults,
@@ -180,10 +180,10 @@ impl Experiment {
         read.collect::<Result<_, Problem>>().map(Parameters)
     }
 
-    fn plan(&self, world: Scenario, notes: &mut Notes) -> Result<Plan, Problem> {
-        let latency = self.latency(&world.network, notes)?;
-        let network = Network { latency, conditions: world.network.conditions() };
-        Ok(Plan { network, disk: world.disk.unwrap_or_default(), faults: world.faults, churn: world.churn })
+    fn plan(&self, scenario: Scenario, notes: &mut Notes) -> Result<Plan, Problem> {
+        let latency = self.latency(&scenario.network, notes)?;
+        let network = Network { latency, conditions: scenario.network.conditions() };
+        Ok(Plan { network, disk: scenario.disk.unwrap_or_default(), faults: scenario.faults, churn: scenario.churn })
     }
 
     fn latency(&self, network: &Parts, notes: &mut Notes) -> Result<Latency, Problem> {
@@ -192,7 +192,7 @@ impl Experiment {
             Some(LatencyPart::Given(latency)) => Ok(latency.clone()),
             Some(LatencyPart::File(name, unit)) => {
                 let about = |message: String| format!("matrix \"{name}\": {message}");
-                let read = self.beside(name).and_then(|bytes| crate::matrix::read(&bytes, *unit));
+                let read = self.read_data_file(name).and_then(|bytes| crate::matrix::read(&bytes, *unit));
                 let (latency, warnings) = read.map_err(|message| Problem::new(about(message)))?;
                 notes.files.push(name.clone());
                 notes.warnings.extend(warnings.into_iter().map(about));
@@ -202,12 +202,12 @@ impl Experiment {
     }
 
     /// Reads a file from the experiment's own directory, or else an embedded matrix. No other file is accessible.
-    fn beside(&self, name: &str) -> Result<Vec<u8>, String> {
+    fn read_data_file(&self, name: &str) -> Result<Vec<u8>, String> {
         let ours = MATRICES.iter().find(|(known, _)| *known == name).map(|(_, text)| text.as_bytes().to_vec());
-        self.own(name).or_else(|why| ours.ok_or(why))
+        self.read_sibling(name).or_else(|why| ours.ok_or(why))
     }
 
-    fn own(&self, name: &str) -> Result<Vec<u8>, String> {
+    fn read_sibling(&self, name: &str) -> Result<Vec<u8>, String> {
         let folder = self.path.as_ref().and_then(|path| path.parent());
         let folder = folder.ok_or("a built-in experiment cannot read files")?;
         if Path::new(name).components().any(|part| !matches!(part, Component::Normal(_))) {

@@ -24,14 +24,14 @@ fn setup(arguments: &str) -> Setup {
     read(&file(arguments)).unwrap().resolve(&Values::new()).unwrap()
 }
 
-fn wrong(arguments: &str) -> String {
+fn error_of(arguments: &str) -> String {
     read(&file(arguments)).unwrap_err()
 }
 
 inventory::submit!(crate::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
 
 #[test]
-fn chosen_values_take_the_place_of_defaults() {
+fn chosen_values_override_defaults() {
     let flood = Gallery::new().find("flood").unwrap();
     let chosen = Values::from([
         ("peers".to_string(), json!("4")),
@@ -49,28 +49,28 @@ fn chosen_values_take_the_place_of_defaults() {
 }
 
 #[test]
-fn everything_wrong_with_the_values_is_said_at_once() {
+fn all_invalid_values_are_reported_together() {
     let flood = Gallery::new().find("flood").unwrap();
     let chosen = Values::from([
         ("mesages".to_string(), json!("1")),
         ("messages".to_string(), json!("100 if peerid==")),
         ("loss".to_string(), json!(7)),
     ]);
-    let said = flood.resolve(&chosen).unwrap_err().to_string();
+    let message = flood.resolve(&chosen).unwrap_err().to_string();
     let lines = [
         "mesages: flood has no such parameter (did you mean messages?)",
         "messages: line 1, column 14: expected an expression after \"==\" (for example: 100 if peerid == 1 else 0)",
         "loss: 7 is more than 0.99",
     ];
-    assert_eq!(said, lines.join("\n"));
+    assert_eq!(message, lines.join("\n"));
     for peers in [json!(0), json!(1_000_000_000), json!("-1"), json!(1e30)] {
-        let said = flood.resolve(&Values::from([("peers".to_string(), peers)])).unwrap_err().to_string();
-        assert!(said.starts_with("peers: "), "{said}");
+        let message = flood.resolve(&Values::from([("peers".to_string(), peers)])).unwrap_err().to_string();
+        assert!(message.starts_with("peers: "), "{message}");
     }
 }
 
 #[test]
-fn the_world_is_read_as_written() {
+fn network_topology_disk_faults_and_churn_are_parsed() {
     let setup = setup(
         "network = latency(lognormal = (\"5ms\", \"20ms\", 0.5)) + loss(0.1) + duplicate(0.2) + \
          reorder(0.3, by = \"4ms\") + bandwidth(\"10Mbit\") + delay(\"1ms\"), topology = ring(2), \
@@ -92,7 +92,7 @@ fn the_world_is_read_as_written() {
 }
 
 #[test]
-fn what_is_written_is_read_again() {
+fn a_written_experiment_round_trips() {
     let arguments = [
         "network = latency(lognormal = (\"5ms\", \"20ms\", 0.5)) + loss(0.1) + duplicate(0.2) + reorder(0.3, by = \"4ms\") \
          + bandwidth(\"1500kbit\") + upload(\"3Mbit\") + delay(\"1ms\"), topology = ring(2), disk = disk(\"2ms\", keeps_unsynced = 1), \
@@ -135,11 +135,12 @@ fn a_search_alternates_among_the_values_that_the_user_leaves_open() {
     let peers = |count: u64| Values::from([("peers".to_string(), json!(count))]);
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);
     assert_eq!((experiment.variants(&peers(7)), experiment.seed()), (vec![peers(7)], Some(9)));
-    assert!(wrong("explore = {\"piers\": 3}").contains("piers"));
+    assert!(error_of("explore = {\"piers\": 3}").contains("piers"));
     assert!(
-        wrong("faults = [at(\"0s\", nemesis(\"1s\", kinds = [\"fire\"]))]").contains("unknown nemesis kind \"fire\"")
+        error_of("faults = [at(\"0s\", nemesis(\"1s\", kinds = [\"fire\"]))]")
+            .contains("unknown nemesis kind \"fire\"")
     );
-    assert!(wrong("faults = [at(\"0s\", when(crash(1)))]").contains("such as after_write()"));
+    assert!(error_of("faults = [at(\"0s\", when(crash(1)))]").contains("such as after_write()"));
 }
 
 #[test]
@@ -151,30 +152,30 @@ fn regions_may_name_each_pair_once() {
     let Latency::Regions(regions) = plan.network.latency else { panic!("no regions") };
     assert_eq!(regions.names, ["eu", "us"]);
     assert_eq!(regions.latency, [5, 40, 40, 8].map(Duration::from_millis));
-    assert!(wrong("network = latency(regions = {(\"eu\", \"us\"): \"40ms\"})").contains("from eu to eu is missing"));
+    assert!(error_of("network = latency(regions = {(\"eu\", \"us\"): \"40ms\"})").contains("from eu to eu is missing"));
 }
 
 #[test]
-fn what_is_wrong_in_a_file_has_a_line_and_a_column() {
+fn file_errors_have_a_line_and_a_column() {
     assert_eq!(
         read("experiment(\n  title = \n)").unwrap_err(),
         "it.star:3:1: unexpected symbol ')', expected expression"
     );
     assert!(read("x = 1").unwrap_err().starts_with("it.star: the file does not call experiment()"));
     assert_eq!(read("x = [\n  nothing,\n]").unwrap_err(), "it.star:2:3: Variable `nothing` not found");
-    assert!(wrong("faults = [crash(1)]").contains("expected at(\"3s\", ...)"));
-    assert!(wrong("faults = [crash(1)]").starts_with("it.star:1:1: "));
-    assert!(wrong("network = loss(1.5)").contains("loss 1.5 is not between 0 and 1"));
-    assert!(wrong("network = loss(0.1) + loss(0.2)").contains("loss is given twice"));
-    assert!(wrong("network = lambda p: p.los").contains("los"));
-    assert!(wrong("faults = [at(\"3s\", crash(11))]").contains("names peer 11, but there are only 10"));
-    assert!(wrong("modes = [\"cloud\"]").contains("cloud"));
-    assert!(wrong("network = latency(matrix = \"rtt.csv\")").contains("cannot read files"));
+    assert!(error_of("faults = [crash(1)]").contains("expected at(\"3s\", ...)"));
+    assert!(error_of("faults = [crash(1)]").starts_with("it.star:1:1: "));
+    assert!(error_of("network = loss(1.5)").contains("loss 1.5 is not between 0 and 1"));
+    assert!(error_of("network = loss(0.1) + loss(0.2)").contains("loss is given twice"));
+    assert!(error_of("network = lambda p: p.los").contains("los"));
+    assert!(error_of("faults = [at(\"3s\", crash(11))]").contains("names peer 11, but there are only 10"));
+    assert!(error_of("modes = [\"cloud\"]").contains("cloud"));
+    assert!(error_of("network = latency(matrix = \"rtt.csv\")").contains("cannot read files"));
     assert!(read("load(\"a.star\", \"b\")\n").unwrap_err().contains("load"));
 }
 
 #[test]
-fn files_cannot_run_away() {
+fn resource_limits_stop_runaway_files() {
     let bombs = [
         "x = \"a\" * 1000000000",
         "x = [0] * 1000000000",
@@ -207,7 +208,7 @@ fn files_cannot_run_away() {
 }
 
 #[test]
-fn a_matrix_is_read_beside_the_file_and_nowhere_else() {
+fn a_matrix_is_read_only_from_the_experiments_directory() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("rtt.csv"), "0,20\n20,0\n").unwrap();
     let read = |name: &str| {
@@ -228,7 +229,7 @@ fn a_matrix_is_read_beside_the_file_and_nowhere_else() {
 }
 
 #[test]
-fn broken_files_are_listed_with_what_is_wrong() {
+fn broken_files_are_listed_with_their_errors() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("broken.star"), "experiment(").unwrap();
     std::fs::write(folder.path().join("flood.star"), file("")).unwrap();
@@ -245,7 +246,7 @@ fn broken_files_are_listed_with_what_is_wrong() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
     #[test]
-    fn any_file_gives_an_experiment_or_a_problem(cut in 0_usize..1_600, put in "[a-z(){}\\[\\]=,:\"0-9+*. \n-]{0,12}") {
+    fn mutated_files_never_panic(cut in 0_usize..1_600, put in "[a-z(){}\\[\\]=,:\"0-9+*. \n-]{0,12}") {
         let mut source = rumormill_test_kit::FLOOD_EXPERIMENTS[1].1.to_string();
         let at = source.floor_char_boundary(cut.min(source.len()));
         source.insert_str(at, &put);
@@ -261,7 +262,7 @@ fn printed(lines: &str) -> String {
 }
 
 #[test]
-fn python_habits_give_pythons_results() {
+fn python_idioms_behave_as_in_python() {
     for (lines, expected) in [
         ("\u{feff}def f():\n\tif True:\n\t\treturn 'a\tb'\nprint(f(),\t1, sep = '-')", "a\tb-1"),
         ("x = 1\nx += 2 # two\nx *= 1 + 1; x -= 1\nif x: x //= 2\nprint(x)", "2"),
@@ -295,7 +296,7 @@ fn durations_have_arithmetic_and_an_order() {
 }
 
 #[test]
-fn mistakes_in_python_habits_keep_their_line() {
+fn errors_in_rewritten_code_keep_their_line() {
     for (source, expected) in [
         ("def f():\n    a = 1\n\tb = 2", "it.star:3:1: the indentation mixes tabs and spaces"),
         ("x = f'''a\n{1}'''\nx += ''.join(\n[])\ny = nothing", "it.star:5:5: "),

@@ -189,7 +189,7 @@ fn parts(conditions: &Conditions) -> String {
 }
 
 /// Like `parts`, but writes `loss(0)` instead of an empty string.
-fn parts_or_good(conditions: &Conditions) -> String {
+fn parts_or_no_loss(conditions: &Conditions) -> String {
     let parts = parts(conditions);
     if parts.is_empty() { "loss(0)".into() } else { parts }
 }
@@ -222,9 +222,9 @@ fn fault(fault: &Fault) -> String {
         }
         Fault::Link { from, to, conditions: None } => format!("link({}, {}, None)", peers(from), peers(to)),
         Fault::Link { from, to, conditions: Some(holds) } => {
-            format!("link({}, {}, {})", peers(from), peers(to), parts_or_good(holds))
+            format!("link({}, {}, {})", peers(from), peers(to), parts_or_no_loss(holds))
         }
-        Fault::Conditions(holds) => format!("conditions({})", parts_or_good(holds)),
+        Fault::Conditions(holds) => format!("conditions({})", parts_or_no_loss(holds)),
         Fault::Crash { peers } => format!("crash({})", self::peers(peers)),
         Fault::Restart { peers, disk } => format!("restart({}, disk = {})", self::peers(peers), fate(*disk)),
         Fault::Disk { peers, fault: DiskFault::RollBack { detected: false } } => {

@@ -18,9 +18,9 @@ impl Scope {
 
     /// Returns a variable's index and marks the variable as used.
     pub(super) fn find(&mut self, name: &str) -> Option<usize> {
-        let place = self.variables.iter().position(|(known, _)| known == name)?;
-        self.used[place] = true;
-        Some(place)
+        let position = self.variables.iter().position(|(known, _)| known == name)?;
+        self.used[position] = true;
+        Some(position)
     }
 
     pub(super) fn names(&self) -> String {
@@ -40,7 +40,7 @@ impl Scope {
 
 /// A list literal, or a range, which is never materialized.
 enum Items<'a> {
-    Written(&'a [Spanned]),
+    Literal(&'a [Spanned]),
     Range { first: i64, step: i64, len: i64 },
 }
 
@@ -48,7 +48,7 @@ enum Items<'a> {
 pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionError> {
     match &at.node {
         Node::Number(number) => Ok(*number),
-        Node::Variable(place) => Ok(scope.variables[*place].1),
+        Node::Variable(position) => Ok(scope.variables[*position].1),
         Node::Unary(operator, value) => unary(*operator, number(value, scope)?, at.start),
         Node::Binary(operator, pair) => {
             let (left, right) = (number(&pair[0], scope)?, number(&pair[1], scope)?);
@@ -84,7 +84,7 @@ pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionEr
 fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> Result<Number, ExpressionError> {
     match (function, arguments) {
         (Function::Min | Function::Max, [one]) => items(one, scope)?.extreme(function, scope, at),
-        (Function::Min | Function::Max, [_, ..]) => Items::Written(arguments).extreme(function, scope, at),
+        (Function::Min | Function::Max, [_, ..]) => Items::Literal(arguments).extreme(function, scope, at),
         (Function::Len, [one]) => Ok(Number::Int(items(one, scope)?.len())),
         (Function::Sum, [one]) => items(one, scope)?.sum(scope, at),
         (Function::Abs, [one]) => match number(one, scope)? {
@@ -110,7 +110,7 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
 /// Evaluates a node to a list.
 fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
     match &at.node {
-        Node::List(items) => Ok(Items::Written(items)),
+        Node::List(items) => Ok(Items::Literal(items)),
         Node::If(parts) => items(if truth(number(&parts[0], scope)?) { &parts[1] } else { &parts[2] }, scope),
         Node::Call(Function::Range, arguments) => {
             let bounds = arguments.iter().map(|one| int(one, scope)).collect::<Result<Vec<_>, _>>()?;
@@ -137,14 +137,14 @@ fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionErro
 impl Items<'_> {
     fn len(&self) -> i64 {
         match self {
-            Items::Written(items) => items.len() as i64,
+            Items::Literal(items) => items.len() as i64,
             Items::Range { len, .. } => *len,
         }
     }
 
     fn contains(&self, value: Number, scope: &Scope) -> Result<bool, ExpressionError> {
         match *self {
-            Items::Written(items) => {
+            Items::Literal(items) => {
                 for item in items {
                     if equal(number(item, scope)?, value) {
                         return Ok(true);
@@ -156,9 +156,9 @@ impl Items<'_> {
                 if matches!(value, Number::Float(float) if float.fract() != 0.0 || float.abs() >= 9e18) {
                     return Ok(false);
                 }
-                let away = i128::from(whole(value)) - i128::from(first);
-                let steps = away / i128::from(step);
-                Ok(away % i128::from(step) == 0 && (0..i128::from(len)).contains(&steps))
+                let offset = i128::from(whole(value)) - i128::from(first);
+                let steps = offset / i128::from(step);
+                Ok(offset % i128::from(step) == 0 && (0..i128::from(len)).contains(&steps))
             }
         }
     }
@@ -166,13 +166,13 @@ impl Items<'_> {
     /// Returns the item at `index`; a negative index counts from the end.
     fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         let len = self.len();
-        let place = if index < 0 { index.saturating_add(len) } else { index };
-        if !(0..len).contains(&place) {
+        let position = if index < 0 { index.saturating_add(len) } else { index };
+        if !(0..len).contains(&position) {
             return Err(ExpressionError::new(start, format!("there is no item {index} in a list of {len}")));
         }
         match *self {
-            Items::Written(items) => number(&items[place as usize], scope),
-            Items::Range { first, step, .. } => Ok(Number::Int(first + step * place)),
+            Items::Literal(items) => number(&items[position as usize], scope),
+            Items::Range { first, step, .. } => Ok(Number::Int(first + step * position)),
         }
     }
 
@@ -182,12 +182,12 @@ impl Items<'_> {
             _ => float(new) > float(old),
         };
         match *self {
-            Items::Range { len: 0, .. } | Items::Written([]) => Err(ExpressionError::new(start, "the list is empty")),
+            Items::Range { len: 0, .. } | Items::Literal([]) => Err(ExpressionError::new(start, "the list is empty")),
             Items::Range { first, step, len } => {
                 let (one, other) = (Number::Int(first), Number::Int(first + step * (len - 1)));
                 Ok(if better(other, one) { other } else { one })
             }
-            Items::Written(items) => {
+            Items::Literal(items) => {
                 let mut best = number(&items[0], scope)?;
                 for item in &items[1..] {
                     let new = number(item, scope)?;
@@ -200,7 +200,7 @@ impl Items<'_> {
 
     fn sum(&self, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         match *self {
-            Items::Written(items) => items.iter().try_fold(Number::Int(0), |sum, item| {
+            Items::Literal(items) => items.iter().try_fold(Number::Int(0), |sum, item| {
                 binary(Binary::Add, sum, number(item, scope)?).map_err(|message| ExpressionError::new(start, message))
             }),
             Items::Range { first, step, len } => {

@@ -64,7 +64,7 @@ impl Expression {
             return Err(Problem::new(message));
         }
         let mut scope = Scope::new(variables);
-        let root = parse::parse(source, &mut scope).map_err(|wrong| problem(source, wrong))?;
+        let root = parse::parse(source, &mut scope).map_err(|error| problem(source, error))?;
         Ok(Self { source: source.into(), root, scope })
     }
 
@@ -88,12 +88,12 @@ impl Expression {
 
     fn value(&mut self, peerid: u32) -> Result<u64, Problem> {
         self.scope.bind("peerid", Number::Int(i64::from(peerid)));
-        let said = |wrong: ExpressionError| {
-            let message = format!("{} (for peerid {peerid})", wrong.message);
-            problem(&self.source, ExpressionError { message, ..wrong })
+        let with_peerid = |error: ExpressionError| {
+            let message = format!("{} (for peerid {peerid})", error.message);
+            problem(&self.source, ExpressionError { message, ..error })
         };
-        let number = evaluate::number(&self.root, &self.scope).map_err(said)?;
-        count(number).map_err(|message| said(ExpressionError::new(self.root.start, message)))
+        let number = evaluate::number(&self.root, &self.scope).map_err(with_peerid)?;
+        count(number).map_err(|message| with_peerid(ExpressionError::new(self.root.start, message)))
     }
 }
 
@@ -112,11 +112,11 @@ fn count(number: Number) -> Result<u64, String> {
 }
 
 /// Converts an error with a byte offset to a problem with a line and column.
-fn problem(source: &str, wrong: ExpressionError) -> Problem {
-    let before = &source[..source.floor_char_boundary(wrong.at)];
+fn problem(source: &str, error: ExpressionError) -> Problem {
+    let before = &source[..source.floor_char_boundary(error.at)];
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;
-    Problem { next: wrong.next, ..Problem::new(wrong.message).at(line as u32, column as u32) }
+    Problem { next: error.next, ..Problem::new(error.message).at(line as u32, column as u32) }
 }
 
 /// The fuzz target for expressions: parses and evaluates arbitrary bytes, which must never panic.

@@ -117,35 +117,35 @@ const COMPARISON: u8 = 1;
 pub(super) fn parse(source: &str, scope: &mut Scope) -> Result<Spanned, ExpressionError> {
     let tokens = tokens(source)?;
     if let Some(unbounded) = tokens.iter().find(|token| matches!(token.text, "for" | "while" | "lambda" | "def")) {
-        let wrong = ExpressionError::new(
+        let error = ExpressionError::new(
             unbounded.start,
             format!("\"{}\" is not supported: expressions have no loops or functions", unbounded.text),
         );
-        return Err(wrong.next(EXAMPLE));
+        return Err(error.next(EXAMPLE));
     }
-    let mut parser = Parser { tokens, place: 0, depth: 0, scope };
+    let mut parser = Parser { tokens, position: 0, depth: 0, scope };
     let root = parser.test()?;
     match parser.peek().kind {
         Kind::End => Ok(root),
-        _ => Err(parser.surplus()),
+        _ => Err(parser.unexpected_token()),
     }
 }
 
 struct Parser<'a, 's> {
     tokens: Vec<Token<'a>>,
-    place: usize,
+    position: usize,
     depth: usize,
     scope: &'s mut Scope,
 }
 
 impl<'a> Parser<'a, '_> {
     fn peek(&self) -> Token<'a> {
-        self.tokens[self.place]
+        self.tokens[self.position]
     }
 
     fn advance(&mut self) -> Token<'a> {
         let token = self.peek();
-        self.place = (self.place + 1).min(self.tokens.len() - 1);
+        self.position = (self.position + 1).min(self.tokens.len() - 1);
         token
     }
 
@@ -159,7 +159,7 @@ impl<'a> Parser<'a, '_> {
 
     /// Parses `value if condition else other`, which has the lowest precedence.
     fn test(&mut self) -> Result<Spanned, ExpressionError> {
-        self.deeper(|parser| {
+        self.nested(|parser| {
             let value = parser.or()?;
             let start = value.start;
             let condition = parser.peek();
@@ -199,7 +199,7 @@ impl<'a> Parser<'a, '_> {
         if !self.eat("not") {
             return self.binary(COMPARISON);
         }
-        let inner = self.deeper(Self::not)?;
+        let inner = self.nested(Self::not)?;
         Ok(Spanned { node: Node::Unary(Unary::Not, Box::new(inner)), start })
     }
 
@@ -211,7 +211,7 @@ impl<'a> Parser<'a, '_> {
             let (start, token) = (left.start, self.peek());
             let membership = match token.text {
                 "in" => Some(false),
-                "not" if self.tokens.get(self.place + 1).is_some_and(|next| next.text == "in") => Some(true),
+                "not" if self.tokens.get(self.position + 1).is_some_and(|next| next.text == "in") => Some(true),
                 _ => None,
             };
             let operator = BINARY.iter().find(|(text, ..)| *text == token.text);
@@ -221,8 +221,8 @@ impl<'a> Parser<'a, '_> {
                 let message = format!("comparisons cannot be chained with \"{}\"", token.text);
                 return Err(ExpressionError::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
             }
-            self.place += 1 + usize::from(membership == Some(true));
-            let pair = Box::new([left, self.deeper(|parser| parser.binary(binds + 1))?]);
+            self.position += 1 + usize::from(membership == Some(true));
+            let pair = Box::new([left, self.nested(|parser| parser.binary(binds + 1))?]);
             let node = match (membership, operator) {
                 (Some(negated), _) => Node::In(pair, negated),
                 (None, Some((_, operator, _))) => Node::Binary(*operator, pair),
@@ -241,7 +241,7 @@ impl<'a> Parser<'a, '_> {
             _ => return self.postfix(),
         };
         self.advance();
-        let inner = self.deeper(Self::unary)?;
+        let inner = self.nested(Self::unary)?;
         Ok(Spanned { node: Node::Unary(operator, Box::new(inner)), start: token.start })
     }
 
@@ -258,8 +258,8 @@ impl<'a> Parser<'a, '_> {
                     value = Spanned { node: Node::Index(Box::new([value, index])), start };
                 }
                 "**" => {
-                    let wrong = ExpressionError::new(token.start, "the operator ** is not supported");
-                    return Err(wrong.next("write peerid * peerid, or 1 << peerid for a power of two"));
+                    let error = ExpressionError::new(token.start, "the operator ** is not supported");
+                    return Err(error.next("write peerid * peerid, or 1 << peerid for a power of two"));
                 }
                 _ => return Ok(value),
             }
@@ -312,21 +312,21 @@ impl<'a> Parser<'a, '_> {
         if open.text == "(" {
             let Some((_, function)) = FUNCTIONS.iter().find(|(name, _)| *name == token.text) else {
                 let known = FUNCTIONS.map(|(name, _)| name).join(", ");
-                let wrong = ExpressionError::new(token.start, format!("unknown function \"{}\"", token.text));
-                return Err(wrong.next(format!("available: {known}")));
+                let error = ExpressionError::new(token.start, format!("unknown function \"{}\"", token.text));
+                return Err(error.next(format!("available: {known}")));
             };
             self.advance();
             let arguments = self.items(")", open)?;
             return Ok(Spanned { node: Node::Call(*function, arguments), start: token.start });
         }
-        let place = self.scope.find(token.text).ok_or_else(|| {
-            let wrong = ExpressionError::new(token.start, format!("unknown variable \"{}\"", token.text));
+        let position = self.scope.find(token.text).ok_or_else(|| {
+            let error = ExpressionError::new(token.start, format!("unknown variable \"{}\"", token.text));
             match self.scope.names() {
-                names if names.is_empty() => wrong.next("write a number"),
-                names => wrong.next(format!("available: {names}")),
+                names if names.is_empty() => error.next("write a number"),
+                names => error.next(format!("available: {names}")),
             }
         })?;
-        Ok(Spanned { node: Node::Variable(place), start: token.start })
+        Ok(Spanned { node: Node::Variable(position), start: token.start })
     }
 
     fn items(&mut self, end: &str, open: Token<'a>) -> Result<Vec<Spanned>, ExpressionError> {
@@ -355,7 +355,7 @@ impl<'a> Parser<'a, '_> {
     /// Reports a missing operand at the preceding token, which is the incomplete one.
     fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
-        let Some(before) = self.place.checked_sub(1).map(|place| self.tokens[place]) else {
+        let Some(before) = self.position.checked_sub(1).map(|position| self.tokens[position]) else {
             let message = match token.kind {
                 Kind::End => "expected an expression".to_string(),
                 _ => format!("expected an expression before \"{}\"", token.text),
@@ -366,18 +366,18 @@ impl<'a> Parser<'a, '_> {
     }
 
     /// Reports a token that follows a complete expression.
-    fn surplus(&self) -> ExpressionError {
+    fn unexpected_token(&self) -> ExpressionError {
         let token = self.peek();
-        let wrong = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));
+        let error = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));
         match token.text {
-            "=" => wrong.next("to compare, write =="),
-            "else" => wrong.next("\"else\" needs an \"if\" before it; ".to_string() + EXAMPLE),
-            "," => wrong.next("write a single number"),
-            _ => wrong.next(EXAMPLE),
+            "=" => error.next("to compare, write =="),
+            "else" => error.next("\"else\" needs an \"if\" before it; ".to_string() + EXAMPLE),
+            "," => error.next("write a single number"),
+            _ => error.next(EXAMPLE),
         }
     }
 
-    fn deeper<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, ExpressionError>) -> Result<T, ExpressionError> {
+    fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, ExpressionError>) -> Result<T, ExpressionError> {
         if self.depth == DEPTH_MAX {
             let message = format!("the expression is nested more than {DEPTH_MAX} levels deep");
             return Err(ExpressionError::new(self.peek().start, message));

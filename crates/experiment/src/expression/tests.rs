@@ -10,12 +10,12 @@ fn values(source: &str, peers: u32) -> Result<Vec<u64>, String> {
     expression.values(peers).map(|values| values.to_vec()).map_err(|problem| problem.to_string())
 }
 
-fn wrong(source: &str) -> String {
+fn error_of(source: &str) -> String {
     values(source, 10).unwrap_err()
 }
 
 #[test]
-fn a_number_for_each_peer() {
+fn expressions_evaluate_per_peer() {
     let same: [(&str, &[u64]); 16] = [
         ("100 if peerid == 1 else 0", &[100, 0, 0, 0]),
         ("1", &[1, 1, 1, 1]),
@@ -40,33 +40,33 @@ fn a_number_for_each_peer() {
 }
 
 #[test]
-fn what_is_wrong_has_a_place_and_an_example() {
+fn errors_have_a_location_and_an_example() {
     let example = "(for example: 100 if peerid == 1 else 0)";
     let after = format!("line 1, column 14: expected an expression after \"==\" {example}");
-    assert_eq!(wrong("100 if peerid== else 0"), after);
-    assert_eq!(wrong("100 if peerid=="), after);
-    assert_eq!(wrong(""), format!("line 1, column 1: expected an expression {example}"));
-    assert_eq!(wrong("1 if peerid == 1"), format!("line 1, column 3: \"if\" needs an \"else\" {example}"));
-    assert_eq!(wrong("peerid = 1"), "line 1, column 8: unexpected \"=\" (to compare, write ==)");
-    assert_eq!(wrong("(1 + 2"), "line 1, column 1: \"(\" is never closed");
-    assert_eq!(wrong("peer + 1"), "line 1, column 1: unknown variable \"peer\" (available: peerid, peers)");
-    assert_eq!(wrong("1 +\n * 2"), format!("line 1, column 3: expected an expression after \"+\" {example}"));
-    assert_eq!(wrong("peerid - 2"), "line 1, column 1: the value is -1, less than 0 (for peerid 1)");
-    assert_eq!(wrong("8 // (peerid - 3)"), "line 1, column 1: the value is -4, less than 0 (for peerid 1)");
+    assert_eq!(error_of("100 if peerid== else 0"), after);
+    assert_eq!(error_of("100 if peerid=="), after);
+    assert_eq!(error_of(""), format!("line 1, column 1: expected an expression {example}"));
+    assert_eq!(error_of("1 if peerid == 1"), format!("line 1, column 3: \"if\" needs an \"else\" {example}"));
+    assert_eq!(error_of("peerid = 1"), "line 1, column 8: unexpected \"=\" (to compare, write ==)");
+    assert_eq!(error_of("(1 + 2"), "line 1, column 1: \"(\" is never closed");
+    assert_eq!(error_of("peer + 1"), "line 1, column 1: unknown variable \"peer\" (available: peerid, peers)");
+    assert_eq!(error_of("1 +\n * 2"), format!("line 1, column 3: expected an expression after \"+\" {example}"));
+    assert_eq!(error_of("peerid - 2"), "line 1, column 1: the value is -1, less than 0 (for peerid 1)");
+    assert_eq!(error_of("8 // (peerid - 3)"), "line 1, column 1: the value is -4, less than 0 (for peerid 1)");
     assert_eq!(
-        wrong("peerid / 2"),
+        error_of("peerid / 2"),
         "line 1, column 1: the value is 0.5, not a whole number; use // or int() (for peerid 1)"
     );
-    assert_eq!(wrong("\u{e4} + 1"), "line 1, column 1: unexpected character \"\u{e4}\"");
-    assert!(wrong("1 < peerid < 3").contains("write: 1 <= peerid and peerid <= 5"));
-    assert!(wrong("open(\"/etc/passwd\")").contains("strings are not allowed"));
-    assert!(wrong("2 ** peerid").contains("** is not supported"));
-    assert!(wrong("open(1)").contains("unknown function \"open\""));
-    assert!(wrong("[x for x in range(9)]").contains("no loops"));
+    assert_eq!(error_of("\u{e4} + 1"), "line 1, column 1: unexpected character \"\u{e4}\"");
+    assert!(error_of("1 < peerid < 3").contains("write: 1 <= peerid and peerid <= 5"));
+    assert!(error_of("open(\"/etc/passwd\")").contains("strings are not allowed"));
+    assert!(error_of("2 ** peerid").contains("** is not supported"));
+    assert!(error_of("open(1)").contains("unknown function \"open\""));
+    assert!(error_of("[x for x in range(9)]").contains("no loops"));
 }
 
 #[test]
-fn nothing_can_grow_or_hang() {
+fn expressions_with_unbounded_cost_are_rejected() {
     let bombs = [
         "\"a\" * 10 ** 9",
         "10 ** 10 ** 9",
@@ -85,13 +85,13 @@ fn nothing_can_grow_or_hang() {
     for bomb in bombs {
         assert!(values(bomb, 3).is_err(), "{bomb}: {:?}", values(bomb, 3));
     }
-    assert!(wrong(&"(".repeat(500)).contains("levels"));
-    assert!(wrong(&"-".repeat(900)).contains("levels"));
-    assert!(wrong(&"not ".repeat(200)).contains("levels"));
-    assert!(wrong(&"1+".repeat(1000)).contains("longer than"));
+    assert!(error_of(&"(".repeat(500)).contains("levels"));
+    assert!(error_of(&"-".repeat(900)).contains("levels"));
+    assert!(error_of(&"not ".repeat(200)).contains("levels"));
+    assert!(error_of(&"1+".repeat(1000)).contains("longer than"));
     assert_eq!(values(&format!("1{}", "+1".repeat(499)), 1), Ok(vec![500]));
     assert_eq!(values("1000000000", 1), Ok(vec![COUNT_MAX]));
-    assert!(wrong("1000000001").contains("more than"));
+    assert!(error_of("1000000001").contains("more than"));
 }
 
 #[test]
@@ -103,12 +103,12 @@ fn a_million_peers_get_their_values() {
 
 proptest! {
     #[test]
-    fn any_text_gives_a_value_or_a_problem(text in "[0-9a-z+*/%<>=!()\\[\\],. \n\"#-]{0,80}") {
+    fn arbitrary_text_never_panics(text in "[0-9a-z+*/%<>=!()\\[\\],. \n\"#-]{0,80}") {
         fuzz_expression(text.as_bytes());
     }
 
     #[test]
-    fn any_sum_of_words_gives_a_value_or_a_problem(words in proptest::collection::vec(
+    fn arbitrary_token_sequences_never_panic(words in proptest::collection::vec(
         prop::sample::select(vec!["peerid", "peers", "1", "0", "9223372036854775807", "2.5", "if", "else", "and", "or",
             "not", "in", "(", ")", "[", "]", ",", "+", "-", "*", "/", "//", "%", "<<", ">>", "==", "<", "~", "&", "|",
             "^", "range(", "min(", "max(", "sum(", "len(", "abs(", "int(", "float(", "True"]), 0..30)) {
@@ -116,7 +116,7 @@ proptest! {
     }
 
     #[test]
-    fn division_is_starlarks(left in -50_i64..50, right in -9_i64..9) {
+    fn division_rounds_as_in_starlark(left in -50_i64..50, right in -9_i64..9) {
         prop_assume!(right != 0);
         let source = format!("({left}) // ({right}) + 100");
         let floor = (left as f64 / right as f64).floor() as i64;

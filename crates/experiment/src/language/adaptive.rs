@@ -142,15 +142,15 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             let found = FaultKind::ALL.into_iter().find(|kind| kind.name() == name);
             found.ok_or_else(|| anyhow::anyhow!("unknown nemesis kind \"{name}\"; choose one of: {known}"))
         };
-        let usual = Nemesis::new(time(duration)?);
+        let defaults = Nemesis::new(time(duration)?);
         fault(Fault::Nemesis(Nemesis {
-            settle: settle.map_or(Ok(usual.settle), time)?,
-            kinds: kinds.map_or(Ok(usual.kinds), |kinds| kinds.items.iter().map(kind).collect())?,
+            settle: settle.map_or(Ok(defaults.settle), time)?,
+            kinds: kinds.map_or(Ok(defaults.kinds), |kinds| kinds.items.iter().map(kind).collect())?,
             peers: or_all(peers)?,
             down_max,
-            lose_disks: lose_disks.map_or(Ok(usual.lose_disks), read::peers)?,
+            lose_disks: lose_disks.map_or(Ok(defaults.lose_disks), read::peers)?,
             requests: requests.map(|requests| requests.items).unwrap_or_default(),
-            duration: usual.duration,
+            duration: defaults.duration,
         }))
     }
 
@@ -161,11 +161,11 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] timeout: Option<&str>,
         #[starlark(require = named)] peers: Option<Value<'v>>,
     ) -> anyhow::Result<Data> {
-        let usual = Clients::new(count, time(duration)?);
+        let defaults = Clients::new(count, time(duration)?);
         fault(Fault::Clients(Clients {
-            timeout: timeout.map_or(Ok(usual.timeout), time)?,
+            timeout: timeout.map_or(Ok(defaults.timeout), time)?,
             peers: or_all(peers)?,
-            ..usual
+            ..defaults
         }))
     }
 }

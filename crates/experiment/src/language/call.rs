@@ -41,15 +41,15 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         read::allow(allow)?;
         read::strings("modes", modes)?;
         read::strings("check", check)?;
-        now(network, read::network)?;
-        now(topology, read::topology)?;
-        now(disk, read::disk)?;
-        now(faults, read::faults)?;
-        now(churn, read::churn)?;
-        now(stop, read::stop)?;
+        validate(network, read::network)?;
+        validate(topology, read::topology)?;
+        validate(disk, read::disk)?;
+        validate(faults, read::faults)?;
+        validate(churn, read::churn)?;
+        validate(stop, read::stop)?;
         let heap = eval.heap();
         let or_none = |value: Option<Value<'v>>| value.unwrap_or_else(Value::new_none);
-        let said = heap.alloc(AllocStruct([
+        let arguments = heap.alloc(AllocStruct([
             ("title", heap.alloc(title)),
             ("about", heap.alloc(about)),
             ("topic", heap.alloc(topic)),
@@ -67,15 +67,15 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("explore", or_none(explore)),
             ("allow", or_none(allow)),
         ]));
-        eval.module().set_extra_value(said);
+        eval.module().set_extra_value(arguments);
         Ok(NoneType)
     }
 }
 
 /// Validates a value, unless it is a function of the parameters.
-fn now<'v, T>(value: Option<Value<'v>>, look: impl FnOnce(Value<'v>) -> anyhow::Result<T>) -> anyhow::Result<()> {
+fn validate<'v, T>(value: Option<Value<'v>>, check: impl FnOnce(Value<'v>) -> anyhow::Result<T>) -> anyhow::Result<()> {
     match value {
-        Some(value) if !value.is_none() && !read::is_function(value) => look(value).map(drop),
+        Some(value) if !value.is_none() && !read::is_function(value) => check(value).map(drop),
         _ => Ok(()),
     }
 }

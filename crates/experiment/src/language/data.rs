@@ -131,8 +131,8 @@ thread_local! {
 impl Data {
     /// Returns the datum that a value refers to, if any.
     pub(crate) fn from_value(value: Value<'_>) -> Option<Self> {
-        let said = StructRef::from_value(value)?;
-        let (_, number) = said.iter().find(|(name, _)| name.as_str() == NUMBER)?;
+        let fields = StructRef::from_value(value)?;
+        let (_, number) = fields.iter().find(|(name, _)| name.as_str() == NUMBER)?;
         let number = usize::try_from(number.unpack_i32()?).ok()?;
         TABLE.with_borrow(|table| table.get(number).cloned()).map(Self)
     }

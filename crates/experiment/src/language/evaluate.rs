@@ -67,15 +67,15 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
 }
 
 fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Problem> {
-    run(file, source, |_, said, _| {
-        let text = |name: &str| field(&said, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
-        let list = |name: &str| read::strings(name, field(&said, name));
-        let parameters = read::parameters(field(&said, "parameters"))?;
-        let (protocol, program) = programs::protocol(field(&said, "protocol").unwrap_or_default())?;
+    run(file, source, |_, fields, _| {
+        let text = |name: &str| field(&fields, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
+        let list = |name: &str| read::strings(name, field(&fields, name));
+        let parameters = read::parameters(field(&fields, "parameters"))?;
+        let (protocol, program) = programs::protocol(field(&fields, "protocol").unwrap_or_default())?;
         Ok(Definition {
-            seed: read::seed(field(&said, "seed"))?,
-            explore: read::explore(field(&said, "explore"), &parameters)?,
-            allow: read::allow(field(&said, "allow"))?,
+            seed: read::seed(field(&fields, "seed"))?,
+            explore: read::explore(field(&fields, "explore"), &parameters)?,
+            allow: read::allow(field(&fields, "allow"))?,
             title: text("title"),
             about: text("about"),
             topic: text("topic"),
@@ -83,7 +83,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
             program,
             parameters,
             modes: list("modes")?,
-            check: match field(&said, "check").filter(|check| !check.is_none()) {
+            check: match field(&fields, "check").filter(|check| !check.is_none()) {
                 Some(_) => list("check")?,
                 None => vec![crate::ALL_PROPERTIES.into()],
             },
@@ -92,7 +92,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
 }
 
 /// Evaluates the file and returns its scenario for these parameter values.
-pub(crate) fn world(file: &str, source: &str, values: &Parameters) -> Result<Scenario, Problem> {
+pub(crate) fn scenario(file: &str, source: &str, values: &Parameters) -> Result<Scenario, Problem> {
     static CACHE: Cache<([String; 2], Parameters), Scenario> = Cache::new();
     let bytes = values.values().map(|value| match value {
         Resolved::PerPeer(values) => size_of_val(&values[..]),
@@ -104,11 +104,11 @@ pub(crate) fn world(file: &str, source: &str, values: &Parameters) -> Result<Sce
 }
 
 fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scenario, usize), Problem> {
-    run(file, source, |eval, said, procedures| {
+    run(file, source, |eval, fields, procedures| {
         let heap = eval.heap();
         let values = heap.alloc(AllocStruct(values.iter().map(|(name, value)| (name.as_str(), value_of(value, heap)))));
         let mut of = |name: &str| -> starlark::Result<Option<Value<'_>>> {
-            let Some(value) = field(&said, name).filter(|value| !value.is_none()) else { return Ok(None) };
+            let Some(value) = field(&fields, name).filter(|value| !value.is_none()) else { return Ok(None) };
             if !read::is_function(value) {
                 return Ok(Some(value));
             }
@@ -171,20 +171,20 @@ fn run<R: Send>(
             eval.set_max_heap_size(HEAP_MAX).map_err(starlark::Error::new_other)?;
             eval.set_max_callstack_size(CALLS_MAX).map_err(starlark::Error::new_other)?;
             eval.eval_module(ast, globals())?;
-            let Some(said) = module.extra_value().and_then(StructRef::from_value) else { return Ok(None) };
-            Ok(Some((take(&mut eval, said, &procedures)?, text_bytes + module.heap().allocated_bytes())))
+            let Some(fields) = module.extra_value().and_then(StructRef::from_value) else { return Ok(None) };
+            Ok(Some((take(&mut eval, fields, &procedures)?, text_bytes + module.heap().allocated_bytes())))
         })
     };
-    let unusual = |message: &str| Problem::new(message).in_file(file);
+    let file_problem = |message: &str| Problem::new(message).in_file(file);
     let evaluated = std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("experiment".into()).stack_size(STACK_BYTES);
         let thread = thread.spawn_scoped(scope, move || evaluate().map_err(|error| problem(file, &error)));
         let thread =
-            thread.map_err(|error| unusual(&format!("cannot start a thread to evaluate the file: {error}")))?;
-        thread.join().map_err(|_| unusual("the interpreter panicked on this file"))?
+            thread.map_err(|error| file_problem(&format!("cannot start a thread to evaluate the file: {error}")))?;
+        thread.join().map_err(|_| file_problem("the interpreter panicked on this file"))?
     })?;
     let next = "end the file with experiment(title = ..., protocol = ..., ...)";
-    evaluated.ok_or_else(|| unusual("the file does not call experiment()").next(next))
+    evaluated.ok_or_else(|| file_problem("the file does not call experiment()").next(next))
 }
 
 /// Returns the built-in functions.
@@ -206,8 +206,8 @@ fn globals() -> &'static Globals {
     })
 }
 
-fn field<'v>(said: &StructRef<'v>, name: &str) -> Option<Value<'v>> {
-    said.iter().find(|(known, _)| known.as_str() == name).map(|(_, value)| value)
+fn field<'v>(fields: &StructRef<'v>, name: &str) -> Option<Value<'v>> {
+    fields.iter().find(|(known, _)| known.as_str() == name).map(|(_, value)| value)
 }
 
 fn read_as<'v, T>(
@@ -234,18 +234,18 @@ fn value_of<'v>(value: &Resolved, heap: Heap<'v>) -> Value<'v> {
 
 /// Converts a Starlark error to a problem with its location.
 fn problem(file: &str, error: &starlark::Error) -> Problem {
-    let said = error.without_diagnostic().to_string();
-    let said = said.strip_prefix("Parse error: ").unwrap_or(&said);
+    let text = error.without_diagnostic().to_string();
+    let text = text.strip_prefix("Parse error: ").unwrap_or(&text);
     let (message, next) = match error.kind() {
-        _ if said.contains("ticks has been exceeded") => {
+        _ if text.contains("ticks has been exceeded") => {
             (format!("the file takes more than {STEPS_MAX} steps"), Some("simplify the experiment"))
         }
-        _ if said.contains("Heap memory limit") => {
+        _ if text.contains("Heap memory limit") => {
             let mib = HEAP_MAX >> 20;
             (format!("the file takes more than {mib} MiB of memory"), Some("simplify the experiment"))
         }
         ErrorKind::StackOverflow(_) => (format!("calls are nested more than {CALLS_MAX} deep"), None),
-        _ => (said.lines().next().unwrap_or("the file cannot be evaluated").to_string(), None),
+        _ => (text.lines().next().unwrap_or("the file cannot be evaluated").to_string(), None),
     };
     let mut problem = Problem::new(message).in_file(file);
     problem.next = next.map(Into::into);

@@ -20,4 +20,4 @@ mod scan;
 mod text;
 
 pub(crate) use data::{LatencyPart, Parts, Stop};
-pub(crate) use evaluate::{Scenario, define, world};
+pub(crate) use evaluate::{Scenario, define, scenario};

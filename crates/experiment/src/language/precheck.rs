@@ -14,7 +14,7 @@ pub(super) const BYTES_MAX: usize = 64 << 10;
 
 /// Maximum number of tokens since the last comma or line end, summed over all open brackets. This is more than any
 /// experiment needs, and too few to overflow the stack.
-const PILE_MAX: usize = 600;
+const NESTING_MAX: usize = 600;
 
 /// Maximum number of `elif` branches per file; the parser nests each one inside the previous.
 const ELIF_MAX: usize = 100;
@@ -34,7 +34,7 @@ pub(super) fn prepare(file: &str, source: &str, dialect: &Dialect) -> Result<Str
 
 fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
     let codemap = CodeMap::new(file.into(), source.into());
-    let mut piles = vec![0_usize];
+    let mut counts = vec![0_usize];
     let (mut elifs, mut after_dot) = (0, false);
     for lexeme in Lexer::new(source, dialect, codemap.clone()) {
         // Leave lexer errors to the parser, which reports them better.
@@ -44,7 +44,7 @@ fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
                 Some((format!("{name} cannot be used as a value"), "call it, on a variable"))
             }
             _ if is_assignment(&token) => Some(("an assignment cannot stand here".into(), "put it on its own line")),
-            _ => pile(&token, &mut piles, &mut elifs).map(|message| (message, "simplify it")),
+            _ => track_nesting(&token, &mut counts, &mut elifs).map(|message| (message, "simplify it")),
         };
         after_dot = token == Token::Dot;
         if let Some((message, next)) = refused {
@@ -57,25 +57,25 @@ fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
     Ok(())
 }
 
-fn pile(token: &Token, piles: &mut Vec<usize>, elifs: &mut usize) -> Option<String> {
+fn track_nesting(token: &Token, counts: &mut Vec<usize>, elifs: &mut usize) -> Option<String> {
     match token {
-        Token::OpeningRound | Token::OpeningSquare | Token::OpeningCurly | Token::Indent => piles.push(1),
-        Token::ClosingRound | Token::ClosingSquare | Token::ClosingCurly | Token::Dedent if piles.len() > 1 => {
-            piles.pop();
+        Token::OpeningRound | Token::OpeningSquare | Token::OpeningCurly | Token::Indent => counts.push(1),
+        Token::ClosingRound | Token::ClosingSquare | Token::ClosingCurly | Token::Dedent if counts.len() > 1 => {
+            counts.pop();
         }
-        Token::Comma | Token::Newline | Token::Semicolon => *piles.last_mut()? = 0,
+        Token::Comma | Token::Newline | Token::Semicolon => *counts.last_mut()? = 0,
         Token::Comment(_) => {}
         token => {
             *elifs += usize::from(*token == Token::Elif);
-            *piles.last_mut()? += 1;
+            *counts.last_mut()? += 1;
         }
     }
     if *elifs > ELIF_MAX {
         return Some(format!("there are more than {ELIF_MAX} elif branches"));
     }
     // An open bracket costs more, because the parser recurses through every precedence level.
-    let weight = piles.iter().sum::<usize>() + 5 * piles.len();
-    (weight > PILE_MAX).then(|| "the code is nested too deeply".into())
+    let weight = counts.iter().sum::<usize>() + 5 * counts.len();
+    (weight > NESTING_MAX).then(|| "the code is nested too deeply".into())
 }
 
 /// Whether the token is an augmented assignment, which would bypass the bounded operators.

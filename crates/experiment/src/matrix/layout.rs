@@ -69,12 +69,12 @@ fn list(rows: &[Row]) -> Result<Grid, String> {
     if !has_names {
         labels.sort_unstable();
     }
-    let places: BTreeMap<_, _> = labels.iter().copied().zip(0..).collect();
+    let indices: BTreeMap<_, _> = labels.iter().copied().zip(0..).collect();
     let mut times = vec![None; sites * sites];
     for row in rows {
         let Some(time) = time(row, &row.cells[2])? else { continue };
-        let place: usize = places[&label(&row.cells[0])] * sites + places[&label(&row.cells[1])];
-        if times[place].replace(time).is_some_and(|earlier| earlier != time) {
+        let index: usize = indices[&label(&row.cells[0])] * sites + indices[&label(&row.cells[1])];
+        if times[index].replace(time).is_some_and(|earlier| earlier != time) {
             return Err(format!("line {}: this pair already has another round-trip time; keep one", row.line));
         }
     }
