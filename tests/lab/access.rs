@@ -3,7 +3,7 @@
 use crate::client::Lab;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_page_needs_the_token_and_then_a_cookie_does() {
+async fn the_page_requires_the_token_and_then_accepts_its_cookie() {
     let lab = Lab::new().await;
     let (host, token) = (lab.host(), lab.token.clone());
     let get = |path: &str, more: &str| format!("GET {path} HTTP/1.1\r\nHost: {host}{more}");
@@ -25,7 +25,7 @@ async fn the_page_needs_the_token_and_then_a_cookie_does() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_api_says_what_to_do_without_a_token() {
+async fn a_request_without_a_token_gets_401_with_a_hint() {
     let lab = Lab::new().await;
     let host = lab.host();
     let refused = lab.raw(&format!("GET /api/runs HTTP/1.1\r\nHost: {host}"), "").await;
@@ -36,7 +36,7 @@ async fn the_api_says_what_to_do_without_a_token() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rebound_name_and_another_sites_page_are_refused() {
+async fn dns_rebinding_and_cross_site_requests_are_refused() {
     let lab = Lab::new().await;
     let (host, token) = (lab.host(), lab.token.clone());
     let evil = format!("GET /?token={token} HTTP/1.1\r\nHost: evil.example:{}", lab.serving.listen().port());
@@ -75,7 +75,7 @@ async fn files_are_public_cached_and_hardened() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn odd_requests_get_plain_answers() {
+async fn malformed_requests_get_the_matching_error_status() {
     let lab = Lab::new().await;
     assert_eq!(lab.ask("GET", "/api/nothing", None).await.status, 404);
     assert_eq!(lab.ask("PUT", "/api/runs", None).await.status, 405);

@@ -17,7 +17,7 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
 /// The timeout after which an operation is considered stuck.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A lab under test, with a temporary directory for its runs.
 pub struct Lab {
@@ -58,7 +58,7 @@ pub fn options(folder: &TempDir) -> LabOptions {
             named: Vec::new(),
             announced: vec![folder.path().join("rumormill").join("services")],
         },
-        networks: Arc::new(crate::networks::Played),
+        networks: Arc::new(crate::networks::MockNetworks),
     }
 }
 
@@ -85,7 +85,7 @@ impl Lab {
         // A server that rejects a body may close the connection before reading all of it.
         let _ = socket.write_all(request.as_bytes()).await;
         let mut bytes = Vec::new();
-        tokio::time::timeout(PATIENCE, socket.read_to_end(&mut bytes)).await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, socket.read_to_end(&mut bytes)).await.unwrap().unwrap();
         let text = String::from_utf8_lossy(&bytes);
         let (head, body) = text.split_once("\r\n\r\n").unwrap_or((&text, ""));
         let status = head.split(' ').nth(1).and_then(|status| status.parse().ok()).unwrap_or(0);
@@ -123,11 +123,11 @@ impl Lab {
     pub async fn end(&self, run: &str) -> Value {
         let began = Instant::now();
         loop {
-            let told = self.get(&format!("/api/runs/{run}")).await;
-            if told["state"] == "ended" {
-                return told;
+            let summary = self.get(&format!("/api/runs/{run}")).await;
+            if summary["state"] == "ended" {
+                return summary;
             }
-            assert!(began.elapsed() < PATIENCE, "{run} does not end: {told}");
+            assert!(began.elapsed() < TIMEOUT, "{run} does not end: {summary}");
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
@@ -153,9 +153,9 @@ pub struct Live {
 
 impl Live {
     /// Returns the next message from the lab, or `None` once the socket is closed.
-    pub async fn word(&mut self) -> Option<Value> {
-        let word = tokio::time::timeout(PATIENCE, self.socket.next()).await.expect("the lab says nothing");
-        match word {
+    pub async fn message(&mut self) -> Option<Value> {
+        let message = tokio::time::timeout(TIMEOUT, self.socket.next()).await.expect("no message from the lab");
+        match message {
             Some(Ok(Message::Text(text))) => {
                 assert!(text.len() <= 100_000, "a frame of {} bytes", text.len());
                 Some(serde_json::from_str(&text).unwrap())
@@ -166,23 +166,23 @@ impl Live {
 
     /// Returns all messages, starting with `hello`, until the run has ended and every peer has been reported.
     pub async fn until_end(&mut self, peers: usize) -> Vec<Value> {
-        let mut words = Vec::new();
-        let mut told = std::collections::BTreeSet::new();
+        let mut messages = Vec::new();
+        let mut seen = std::collections::BTreeSet::new();
         loop {
-            let word = self.word().await.expect("the lab stays");
-            told.extend(word["peers"].as_array().into_iter().flatten().map(|row| row[0].as_u64()));
-            let ended = word["run"]["state"] == "ended" && word["run"].get("loading").is_none();
-            let greeting = word["type"] == "hello";
-            words.push(word);
-            if ended && told.len() == peers && !greeting {
-                return words;
+            let message = self.message().await.expect("the socket stays open");
+            seen.extend(message["peers"].as_array().into_iter().flatten().map(|row| row[0].as_u64()));
+            let ended = message["run"]["state"] == "ended" && message["run"].get("loading").is_none();
+            let is_hello = message["type"] == "hello";
+            messages.push(message);
+            if ended && seen.len() == peers && !is_hello {
+                return messages;
             }
         }
     }
 }
 
 /// Returns the last row received for each peer.
-pub fn peers(words: &[Value]) -> std::collections::BTreeMap<u64, Value> {
-    let rows = words.iter().flat_map(|word| word["peers"].as_array().cloned().unwrap_or_default());
+pub fn peers(messages: &[Value]) -> std::collections::BTreeMap<u64, Value> {
+    let rows = messages.iter().flat_map(|message| message["peers"].as_array().cloned().unwrap_or_default());
     rows.map(|row| (row[0].as_u64().unwrap(), row)).collect()
 }

@@ -12,13 +12,13 @@ async fn check(lab: &Lab, experiment: &str, values: Value) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_gallery_has_forms_and_broken_files() {
+async fn the_gallery_lists_parameters_and_broken_files() {
     let lab = Lab::new().await;
     let folder = lab.folder.path().join("experiments");
     std::fs::create_dir(&folder).unwrap();
     std::fs::write(folder.join("broken.star"), "experiment(\n    title = ,\n)\n").unwrap();
-    let told = lab.get("/api/experiments").await;
-    let find = |name: &str| told["experiments"].as_array().unwrap().iter().find(|one| one["name"] == name).unwrap();
+    let reply = lab.get("/api/experiments").await;
+    let find = |name: &str| reply["experiments"].as_array().unwrap().iter().find(|one| one["name"] == name).unwrap();
     let flood = find("flood");
     assert_eq!((&flood["title"], &flood["broken"]), (&json!("Flood community"), &Value::Null));
     let names: Vec<_> =
@@ -33,7 +33,7 @@ async fn the_gallery_has_forms_and_broken_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_form_is_checked_as_it_is_typed() {
+async fn form_validation_returns_totals_errors_and_warnings() {
     let lab = Lab::new().await;
     let good = check(&lab, "flood", json!({ "peers": 10, "messages": "100 if peerid == 1 else 0" })).await;
     assert_eq!((&good["ok"], &good["totals"]["messages"]), (&json!(true), &json!(100)));
@@ -55,7 +55,7 @@ async fn a_form_is_checked_as_it_is_typed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_order_that_cannot_run_says_why_beside_the_field() {
+async fn an_invalid_run_request_names_the_offending_field() {
     let lab = Lab::new().await;
     for (more, field) in [
         (json!({ "values": { "messages": "peerid +" } }), json!("messages")),

@@ -3,7 +3,7 @@
 use rumormill::experiment::Gallery;
 
 #[test]
-fn the_gallery_is_sound() {
+fn every_built_in_experiment_is_listed_and_loads() {
     let entries = Gallery::new().entries();
     assert_eq!(
         entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),

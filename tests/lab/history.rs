@@ -33,12 +33,12 @@ fn ids_of<'a>(events: impl IntoIterator<Item = &'a Event>) -> Vec<EventId> {
 async fn a_diagram_has_every_event_and_message_of_its_span() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 12 })).await;
-    let told = lab.get(&format!("{run}/spacetime?limit=20000&rows=500")).await;
-    assert_eq!((&told["detail"], &told["total"]), (&json!(true), &json!(events.len())), "the whole run");
-    assert_eq!(ids(&told["events"]), ids_of(&events));
-    let peers: BTreeSet<u64> = told["peers"].as_array().unwrap().iter().map(|peer| peer.as_u64().unwrap()).collect();
+    let reply = lab.get(&format!("{run}/spacetime?limit=20000&rows=500")).await;
+    assert_eq!((&reply["detail"], &reply["total"]), (&json!(true), &json!(events.len())), "the whole run");
+    assert_eq!(ids(&reply["events"]), ids_of(&events));
+    let peers: BTreeSet<u64> = reply["peers"].as_array().unwrap().iter().map(|peer| peer.as_u64().unwrap()).collect();
     assert_eq!(peers, (1..=12).collect());
-    let messages = told["messages"].as_array().unwrap();
+    let messages = reply["messages"].as_array().unwrap();
     let ends: BTreeSet<EventId> = messages.iter().filter(|row| !row[1].is_null()).map(|row| id(&row[1])).collect();
     let is_end = |event: &&Event| matches!(event.kind, Kind::Delivered | Kind::Dropped);
     assert_eq!(ends, events.iter().filter(is_end).map(|event| event.id).collect(), "every end has an arrow");
@@ -63,12 +63,12 @@ async fn a_diagram_has_every_event_and_message_of_its_span() {
         assert_eq!(counts, inside.iter().filter(|event| event.peer.0 == peer).count() as u64, "peer {peer}");
     }
     let sent = inside.iter().filter(|event| event.kind == Kind::Sent).count();
-    assert_eq!(dense["of"], json!(sent), "true counts beside a sample");
-    assert_eq!(lab.get(&query).await, dense, "asked again");
+    assert_eq!(dense["of"], json!(sent), "the total is exact although the messages are sampled");
+    assert_eq!(lab.get(&query).await, dense, "the cached response is the same");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cone_tells_why() {
+async fn a_cone_contains_an_events_causal_past() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood", json!({ "peers": 20, "messages": "1 if peerid == 1 else 0" })).await;
     let last = events.iter().rfind(|event| event.kind == Kind::Delivered && event.name == "push").unwrap();
@@ -88,7 +88,7 @@ async fn a_cone_tells_why() {
     let past: Vec<&Event> = events.iter().filter(is_past).collect();
     assert_eq!(cone["past"]["events"], json!(past.len() - 1));
     let is_closed = |event: &&Event| event.cause.is_none_or(|cause| is_past(&known[&cause]));
-    assert!(past.iter().all(is_closed), "what led to the past is in the past");
+    assert!(past.iter().all(is_closed), "the causal past is closed under causes");
 
     assert_eq!(
         ids(&lab.get(&format!("{run}/events?ids={},{}", last.id.0, path[0].0)).await["events"]),
@@ -100,7 +100,7 @@ async fn a_cone_tells_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_link_tells_how_long_its_messages_took() {
+async fn a_link_reports_its_message_latencies() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 8 })).await;
     let t = events[events.len() / 2].time;
@@ -112,13 +112,13 @@ async fn a_link_tells_how_long_its_messages_took() {
     let mut took: Vec<f64> = took.map(|span| span.as_secs_f64()).collect();
     took.sort_by(f64::total_cmp);
     assert!(took.len() > 2, "peer 1 sends to peer 2");
-    let told = lab.get(&format!("{run}/link?from=1&to=2&t={}", t.as_secs_f64())).await;
+    let reply = lab.get(&format!("{run}/link?from=1&to=2&t={}", t.as_secs_f64())).await;
     let expected = json!({
         "measured": took.len(), "least_s": took[0], "median_s": took[(took.len() - 1) / 2], "most_s": took.last(),
     });
-    assert_eq!((&told["there"]["took"], &told["there"]["delivered"]), (&expected, &json!(took.len())));
+    assert_eq!((&reply["there"]["took"], &reply["there"]["delivered"]), (&expected, &json!(took.len())));
     let back = lab.get(&format!("{run}/link?from=2&to=1&t={}", t.as_secs_f64())).await;
-    assert_eq!((&back["there"], &back["back"]), (&told["back"], &told["there"]), "seen from the other end");
+    assert_eq!((&back["there"], &back["back"]), (&reply["back"], &reply["there"]), "seen from the other end");
     for query in ["", "from=1", "from=0&to=2", "from=1&to=x", "from=1&to=2&t=soon", "from=1&to=2&what=ever"] {
         let answer = lab.ask("GET", &format!("{run}/link?{query}"), None).await;
         assert_eq!(answer.status, 400, "{query}: {}", answer.body);
@@ -126,23 +126,23 @@ async fn a_link_tells_how_long_its_messages_took() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_search_goes_on_where_it_stopped() {
+async fn a_search_is_paginated_and_matches_patterns() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "flood-faults", json!({ "peers": 12 })).await;
     let is_wanted = |event: &&Event| event.kind == Kind::Delivered && event.peer.0 == 3;
     let expected = ids_of(events.iter().filter(is_wanted));
     let (mut found, mut after) = (Vec::new(), String::new());
     loop {
-        let told = lab.get(&format!("{run}/search?kind=delivered&peer=3&limit=7{after}")).await;
-        found.extend(ids(&told["events"]));
-        if told["more"] == json!(false) {
+        let reply = lab.get(&format!("{run}/search?kind=delivered&peer=3&limit=7{after}")).await;
+        found.extend(ids(&reply["events"]));
+        if reply["more"] == json!(false) {
             break;
         }
-        after = format!("&after={}", told["next"].as_str().unwrap());
+        after = format!("&after={}", reply["next"].as_str().unwrap());
     }
     assert_eq!(found, expected);
-    let told = lab.get(&format!("{run}/search?pattern=crashed%20then%20restarted%20within%205s")).await;
-    let pairs = told["matches"].as_array().unwrap();
+    let reply = lab.get(&format!("{run}/search?pattern=crashed%20then%20restarted%20within%205s")).await;
+    let pairs = reply["matches"].as_array().unwrap();
     assert_eq!(pairs.len(), events.iter().filter(|event| event.kind == Kind::Crashed).count());
     assert!(!pairs.is_empty() && pairs.iter().all(|pair| pair[0]["peer"] == pair[1]["peer"]));
     let lasting =
@@ -161,35 +161,38 @@ async fn a_search_goes_on_where_it_stopped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_chart_lights_the_states_that_peers_are_in() {
+async fn a_chart_shows_the_states_that_peers_are_in() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab, "election", json!({ "peers": 5 })).await;
-    let told = lab.get(&format!("{run}/chart")).await;
-    let chart = &told["charts"][0];
+    let reply = lab.get(&format!("{run}/chart")).await;
+    let chart = &reply["charts"][0];
     assert_eq!((&chart["name"], &chart["initial"]), (&json!("election"), &json!("follower")));
-    let now = |told: &Value, state: &str| {
-        let states = told["charts"][0]["states"].as_array().unwrap();
+    let now = |reply: &Value, state: &str| {
+        let states = reply["charts"][0]["states"].as_array().unwrap();
         states.iter().find(|known| known["name"] == state).map(|known| known["peers_now"].as_u64().unwrap())
     };
-    assert_eq!((now(&told, "leader"), now(&told, "follower"), now(&told, "candidate")), (Some(1), Some(4), Some(0)));
+    assert_eq!((now(&reply, "leader"), now(&reply, "follower"), now(&reply, "candidate")), (Some(1), Some(4), Some(0)));
     let elected = events.iter().filter(|event| event.kind == Kind::Entered && event.name == "leader");
-    let ways = chart["transitions"].as_array().unwrap();
-    let way = ways.iter().find(|way| way["from"] == "candidate" && way["to"] == "leader").unwrap();
+    let transitions = chart["transitions"].as_array().unwrap();
+    let transition = transitions
+        .iter()
+        .find(|transition| transition["from"] == "candidate" && transition["to"] == "leader")
+        .unwrap();
     assert_eq!(
-        (&way["count"], &way["trigger"]),
+        (&transition["count"], &transition["trigger"]),
         (&json!(elected.clone().count()), &json!("RequestVoteResponse")),
-        "{way}"
+        "{transition}"
     );
     let t = elected.clone().next().unwrap().time.as_secs_f64();
     let before = lab.get(&format!("{run}/chart?t={}", t - 0.001)).await;
-    assert_eq!(now(&before, "leader"), Some(0), "nobody leads yet");
+    assert_eq!(now(&before, "leader"), Some(0), "there is no leader yet");
     let leader = elected.clone().next().unwrap().peer.0.to_string();
     let at = lab.get(&format!("{run}/chart?t={}", t + 0.000_001)).await;
     assert_eq!((now(&at, "leader"), &at["peers"][&leader]), (Some(1), &json!([["election", "leader"]])));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_that_is_not_recorded_cannot_be_looked_up() {
+async fn an_unrecorded_run_cannot_be_queried() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "record": false })).await;
     lab.end(&run).await;

@@ -6,17 +6,17 @@ use rumormill_run::Registry;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::client::{Lab, PATIENCE, options};
+use crate::client::{Lab, TIMEOUT, options};
 
 /// Waits until the job has ended, and returns its status.
-async fn over(lab: &Lab, address: &str) -> Value {
+async fn wait_for_job(lab: &Lab, address: &str) -> Value {
     let began = std::time::Instant::now();
     loop {
-        let told = lab.get(address).await;
-        if told["state"] != "running" {
-            return told;
+        let reply = lab.get(address).await;
+        if reply["state"] != "running" {
+            return reply;
         }
-        assert!(began.elapsed() < PATIENCE, "{address} does not end: {told}");
+        assert!(began.elapsed() < TIMEOUT, "{address} does not end: {reply}");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
 }
@@ -28,7 +28,7 @@ async fn start(lab: &Lab, kind: &str, order: Value) -> String {
 }
 
 /// Returns the seeds that fail when each is run individually.
-async fn truly_failing(lab: &Lab, experiment: &str, values: &Value, seeds: [u64; 2]) -> Vec<u64> {
+async fn failing_seeds(lab: &Lab, experiment: &str, values: &Value, seeds: [u64; 2]) -> Vec<u64> {
     let mut failing = Vec::new();
     for seed in seeds[0]..=seeds[1] {
         let order = json!({ "experiment": experiment, "values": values, "seed": seed, "record": false });
@@ -41,20 +41,24 @@ async fn truly_failing(lab: &Lab, experiment: &str, values: &Value, seeds: [u64;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_planted_bug_is_found_made_small_recorded_and_kept() {
+async fn an_injected_bug_is_found_shrunk_recorded_and_saved() {
     let lab = Lab::new().await;
     let values = json!({ "anti_entropy": false, "loss": 0.1, "crashes": 0 });
     let order = json!({ "experiment": "flood-faults", "values": values, "seeds": [1, 12] });
-    let told = over(&lab, &start(&lab, "explore", order).await).await;
-    assert_eq!((&told["state"], &told["done"], &told["error"]), (&json!("ended"), &json!(12), &Value::Null), "{told}");
-    let letters = told["outcomes"].as_str().unwrap();
+    let reply = wait_for_job(&lab, &start(&lab, "explore", order).await).await;
+    assert_eq!(
+        (&reply["state"], &reply["done"], &reply["error"]),
+        (&json!("ended"), &json!(12), &Value::Null),
+        "{reply}"
+    );
+    let letters = reply["outcomes"].as_str().unwrap();
     assert_eq!(letters.len(), 12, "every seed has a letter: {letters}");
     assert!(letters.chars().all(|letter| "cvtf".contains(letter)), "{letters}");
-    let truth = truly_failing(&lab, "flood-faults", &values, [1, 12]).await;
-    assert_eq!(told["failing"], json!(truth));
+    let truth = failing_seeds(&lab, "flood-faults", &values, [1, 12]).await;
+    assert_eq!(reply["failing"], json!(truth));
     assert!(!truth.is_empty(), "the bug shows");
 
-    let (shrink, found) = (&told["shrink"], &told["found"]);
+    let (shrink, found) = (&reply["shrink"], &reply["found"]);
     assert_eq!((&shrink["state"], &shrink["peers"][0]), (&json!("ended"), &json!(20)), "{shrink}");
     assert!(shrink["peers"][1].as_u64().unwrap() <= 4 && shrink["faults"][1].as_u64().unwrap() <= 2, "{shrink}");
     assert!(shrink["messages"][1].as_u64() < shrink["messages"][0].as_u64(), "{shrink}");
@@ -73,9 +77,9 @@ async fn a_planted_bug_is_found_made_small_recorded_and_kept() {
 async fn an_exploration_without_failures_leaves_nothing_behind() {
     let lab = Lab::new().await;
     let address = start(&lab, "explore", json!({ "experiment": "flood", "seeds": [5, 14] })).await;
-    let told = over(&lab, &address).await;
-    assert_eq!((&told["outcomes"], &told["found"]), (&json!("cccccccccc"), &Value::Null));
-    assert_eq!((&told["shrink"], &told["failing"]), (&Value::Null, &json!([])));
+    let reply = wait_for_job(&lab, &address).await;
+    assert_eq!((&reply["outcomes"], &reply["found"]), (&json!("cccccccccc"), &Value::Null));
+    assert_eq!((&reply["shrink"], &reply["failing"]), (&Value::Null, &json!([])));
     assert!(!lab.folder.path().join("experiments").exists());
     let jobs = lab.get("/api/jobs").await;
     let line = &jobs["jobs"][0];
@@ -83,7 +87,7 @@ async fn an_exploration_without_failures_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn jobs_can_be_stopped_and_are_few() {
+async fn jobs_are_limited_and_can_be_stopped() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 50, "messages": "3" });
     let order = json!({ "experiment": "flood", "values": values, "seeds": [1, 10_000] });
@@ -95,23 +99,23 @@ async fn jobs_can_be_stopped_and_are_few() {
     assert_eq!((fifth.status, &fifth.json()["error"]["next"]), (409, &json!("stop one first")), "{}", fifth.body);
     for job in &jobs {
         assert_eq!(lab.ask("POST", &format!("{job}/stop"), None).await.status, 200);
-        let told = over(&lab, job).await;
-        assert_eq!(told["state"], "stopped", "{told}");
-        assert!(told["done"].as_u64().unwrap() < 10_000);
+        let reply = wait_for_job(&lab, job).await;
+        assert_eq!(reply["state"], "stopped", "{reply}");
+        assert!(reply["done"].as_u64().unwrap() < 10_000);
     }
     let many = start(&lab, "explore", json!({ "experiment": "flood", "seeds": [1, 10_000] })).await;
     assert_eq!(lab.get(&many).await["state"], "running");
-    assert!(lab.serving.stop().await, "a lab that ends ends its jobs");
+    assert!(lab.serving.stop().await, "shutdown stops the jobs");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sweep_measures_what_single_runs_show() {
+async fn a_sweep_agrees_with_individual_runs() {
     let lab = Lab::new().await;
     let order = json!({ "experiment": "flood", "parameter": "peers", "points": [5, 20], "seeds": [1, 3] });
     let address = start(&lab, "sweeps", order).await;
-    let told = over(&lab, &address).await;
-    assert_eq!((&told["state"], &told["as"], &told["parameter"]), (&json!("ended"), &json!("sim"), &json!("peers")));
-    for point in told["points"].as_array().unwrap() {
+    let reply = wait_for_job(&lab, &address).await;
+    assert_eq!((&reply["state"], &reply["as"], &reply["parameter"]), (&json!("ended"), &json!("sim"), &json!("peers")));
+    for point in reply["points"].as_array().unwrap() {
         assert_eq!(
             (&point["runs"], &point["done"], &point["outcomes"]["completed"]),
             (&json!(3), &json!(3), &json!(3))
@@ -130,9 +134,9 @@ async fn a_sweep_measures_what_single_runs_show() {
         let mean = sent.iter().sum::<f64>() / 3.0;
         assert!((measures["messages_sent"]["mean"].as_f64().unwrap() - mean).abs() < 1e-9, "{measures}");
         assert_eq!(measures["met_messages"]["mean"], json!(1.0));
-        assert!(told["measures"].as_array().unwrap().iter().all(|name| measures[name.as_str().unwrap()].is_object()));
+        assert!(reply["measures"].as_array().unwrap().iter().all(|name| measures[name.as_str().unwrap()].is_object()));
     }
-    let csv = lab.ask("GET", told["csv"].as_str().unwrap(), None).await;
+    let csv = lab.ask("GET", reply["csv"].as_str().unwrap(), None).await;
     assert_eq!((csv.status, csv.header("content-type")), (200, Some("text/csv; charset=utf-8")));
     let lines: Vec<&str> = csv.body.lines().collect();
     assert!(lines[0].starts_with("peers,seed,outcome,"), "{}", lines[0]);
@@ -141,7 +145,7 @@ async fn a_sweep_measures_what_single_runs_show() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_worked_on_is_said_at_once() {
+async fn invalid_jobs_are_rejected_before_they_start() {
     let lab = Lab::new().await;
     let wrong = async |kind: &str, order: Value, field: &str, says: &str| {
         let answer = lab.ask("POST", &format!("/api/{kind}"), Some(order)).await;
@@ -160,9 +164,9 @@ async fn what_cannot_be_worked_on_is_said_at_once() {
     wrong("sweeps", sweep("pears", json!([10])), "pears", "no such parameter").await;
     wrong("sweeps", sweep("peers", json!([])), "points", "nothing to run").await;
     wrong("sweeps", sweep("peers", json!(vec![1; 201])), "points", "the limit of 200").await;
-    let crowd =
+    let too_many_peers =
         json!({ "experiment": "flood", "parameter": "peers", "points": [5_000], "seeds": seeds, "as": "processes" });
-    wrong("sweeps", crowd, "peers", "the limit of 1000").await;
+    wrong("sweeps", too_many_peers, "peers", "the limit of 1000").await;
     for missing in ["/api/explore/j9", "/api/sweeps/j9", "/api/sweeps/9/csv"] {
         assert_eq!(lab.ask("GET", missing, None).await.status, 404, "{missing}");
     }
@@ -244,7 +248,7 @@ async fn read(lab: &Lab, run: &str, kind: &str, least: usize) -> Vec<Value> {
         if events.len() >= least {
             return events.clone();
         }
-        assert!(began.elapsed() < PATIENCE, "{least} events of kind {kind}: {log}");
+        assert!(began.elapsed() < TIMEOUT, "{least} events of kind {kind}: {log}");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
 }
@@ -260,36 +264,36 @@ async fn potato_lab() -> Lab {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn among_many_peers_the_very_event_is_found_by_running_again() {
+async fn the_violating_event_of_a_large_run_is_found_by_rerunning() {
     let lab = potato_lab().await;
     for seed in 1..30 {
         let order = json!({ "experiment": "potato", "values": { "peers": 400 }, "seed": seed });
         let run = lab.start(order).await;
-        let told = lab.end(&run).await;
-        if told["outcome"] == "completed" {
+        let reply = lab.end(&run).await;
+        if reply["outcome"] == "completed" {
             continue;
         }
-        let violation = &told["violations"][0];
+        let violation = &reply["violations"][0];
         let log = lab.get(&format!("/api/runs/{run}/log?kind=delivered&limit=100")).await;
         let twelfth = &log["events"][11];
-        assert_eq!((&violation["event"], &violation["peer"]), (&twelfth["id"], &twelfth["peer"]), "{told}");
-        assert_eq!(violation["at_s"], twelfth["t"], "{told}");
+        assert_eq!((&violation["event"], &violation["peer"]), (&twelfth["id"], &twelfth["peer"]), "{reply}");
+        assert_eq!(violation["at_s"], twelfth["t"], "{reply}");
         return;
     }
     panic!("the potato was always lost");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_shrunk_run_opens_at_the_event_that_shows_what_is_wrong() {
+async fn the_shrunk_run_opens_at_the_violating_event() {
     let lab = potato_lab().await;
     let address = start(&lab, "explore", json!({ "experiment": "potato", "seeds": [1, 20] })).await;
-    let told = over(&lab, &address).await;
-    let letters = told["outcomes"].as_str().unwrap();
-    assert!(letters.contains('v') && letters.contains('c') && letters.len() == 20, "{told}");
-    let found = &told["found"];
-    assert_eq!((&found["property"], &found["seed"]), (&json!("hot"), &told["failing"][0]), "{found}");
+    let reply = wait_for_job(&lab, &address).await;
+    let letters = reply["outcomes"].as_str().unwrap();
+    assert!(letters.contains('v') && letters.contains('c') && letters.len() == 20, "{reply}");
+    let found = &reply["found"];
+    assert_eq!((&found["property"], &found["seed"]), (&json!("hot"), &reply["failing"][0]), "{found}");
     assert_eq!(found["seed"], json!(letters.find('v').unwrap() + 1));
-    assert_eq!(told["shrink"]["peers"], json!([12, 2]), "two peers are enough to burn");
+    assert_eq!(reply["shrink"]["peers"], json!([12, 2]), "two peers suffice for the violation");
     // The recording reports the same violation.
     let run = found["run"].as_str().unwrap();
     let recorded = lab.get(&format!("/api/runs/{run}")).await;

@@ -7,15 +7,15 @@ use serde_json::json;
 use crate::client::{Lab, options};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_taken_port_is_named_with_what_to_do() {
+async fn a_port_in_use_is_reported_with_a_hint() {
     let lab = Lab::new().await;
     let folder = tempfile::tempdir().unwrap();
     let mut again = options(&folder);
     again.listen = lab.serving.listen();
     let error = serve(again).await.err().unwrap();
     assert!(matches!(error, ServeError::Taken { .. }));
-    let said = error.to_string();
-    assert!(said.contains(&lab.serving.listen().port().to_string()) && said.contains("--listen 127.0.0.1:0"), "{said}");
+    let text = error.to_string();
+    assert!(text.contains(&lab.serving.listen().port().to_string()) && text.contains("--listen 127.0.0.1:0"), "{text}");
 
     let mut reporter = options(&folder);
     reporter.reporter = Some(lab.serving.listen());
@@ -23,7 +23,7 @@ async fn a_taken_port_is_named_with_what_to_do() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_loopback_is_listened_on() {
+async fn non_loopback_listen_addresses_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     for address in ["0.0.0.0:0", "[::]:0", "192.0.2.1:7117"] {
         let mut open = options(&folder);
@@ -41,22 +41,22 @@ async fn a_folder_that_cannot_be_written_is_an_error_when_a_run_starts() {
     let answer = lab.order(json!({})).await;
     assert_eq!(answer.status, 409, "{}", answer.body);
     assert!(answer.json()["error"]["message"].as_str().unwrap().contains("runs"), "{}", answer.body);
-    assert_eq!(lab.get("/api/runs").await["runs"], json!([]), "nothing half started stays");
+    assert_eq!(lab.get("/api/runs").await["runs"], json!([]), "the failed run is not listed");
     let run = lab.start(json!({ "record": false })).await;
     assert_eq!(lab.end(&run).await["outcome"], "completed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stopping_ends_runs_and_says_goodbye_to_pages() {
+async fn shutdown_ends_runs_before_disconnecting_pages() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.00001" })).await;
     let mut live = lab.watch(&run, None).await.unwrap();
-    assert_eq!(live.word().await.unwrap()["type"], "hello");
+    assert_eq!(live.message().await.unwrap()["type"], "hello");
     let folder = lab.folder;
     assert!(lab.serving.stop().await, "the run ended in time");
     let mut last = None;
-    while let Some(word) = live.word().await {
-        last = Some(word);
+    while let Some(message) = live.message().await {
+        last = Some(message);
     }
     assert_eq!(last.unwrap()["run"]["outcome"], "stopped", "the page saw how it ended");
     let recorded = rumormill_trace::list(&folder.path().join("runs"));

@@ -4,7 +4,7 @@ use rumormill_core::plan::Timed;
 use serde_json::{Value, json};
 
 use crate::client::Lab;
-use crate::model::Told;
+use crate::model::PageState;
 use crate::playback::Page;
 
 async fn inject(lab: &Lab, run: &str, fault: Value) -> f64 {
@@ -40,7 +40,7 @@ fn faults() -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_broken_by_hand_is_saved_and_happens_again() {
+async fn a_saved_run_reproduces_its_manual_faults() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 10, "messages": "peerid % 4" });
     let run = lab.start(json!({ "speed": "0.1", "values": values, "seed": 11 })).await;
@@ -83,35 +83,35 @@ async fn a_run_broken_by_hand_is_saved_and_happens_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peers_paused_by_hand_look_paused_now_and_in_the_past() {
+async fn manually_paused_peers_are_shown_live_and_in_playback() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.02", "values": { "peers": 10, "messages": "5" } })).await;
-    let paused = |told: &Told| -> Vec<u64> {
-        told.model.peers.iter().filter(|(_, peer)| peer.0 == 3).map(|(&id, _)| id).collect()
+    let paused = |state: &PageState| -> Vec<u64> {
+        state.model.peers.iter().filter(|(_, peer)| peer.0 == 3).map(|(&id, _)| id).collect()
     };
     let mut page = Page::open(&lab, &run).await;
-    page.until("the peers are up", |told| told.model.peers.len() == 10 && told.model.delivered > 0).await;
+    page.until("the peers are up", |state| state.model.peers.len() == 10 && state.model.delivered > 0).await;
     let some = json!({ "share": { "from": 0.0, "to": 0.3 } });
     let at = inject(&lab, &run, json!({ "pause": { "peers": some } })).await;
-    page.until("they are paused", |told| paused(told) == vec![1, 2, 3]).await;
+    page.until("they are paused", |state| paused(state) == vec![1, 2, 3]).await;
     inject(&lab, &run, json!({ "resume": { "peers": numbers(&[2]) } })).await;
-    page.until("one goes on", |told| paused(told) == vec![1, 3]).await;
+    page.until("one resumes", |state| paused(state) == vec![1, 3]).await;
     let resumed = inject(&lab, &run, json!({ "resume": { "peers": "all" } })).await;
-    page.until("all go on", |told| paused(told).is_empty()).await;
+    page.until("all resume", |state| paused(state).is_empty()).await;
     assert_eq!(lab.end(&run).await["outcome"], "completed");
 
     let mut page = Page::open(&lab, &run).await;
     for (t, expected) in [(at, vec![1, 2, 3]), (at / 2.0, vec![]), (resumed, vec![]), ((at + resumed) / 2.0, vec![9])] {
-        page.say(json!({ "type": "seek", "t": t })).await;
-        page.until("the time", |told| told.is_past && (told.cursor["t"].as_f64().unwrap() - t).abs() < 2e-9).await;
-        let paused: Vec<u64> = paused(&page.told);
+        page.send(json!({ "type": "seek", "t": t })).await;
+        page.until("the time", |state| state.is_past && (state.cursor["t"].as_f64().unwrap() - t).abs() < 2e-9).await;
+        let paused: Vec<u64> = paused(&page.state);
         // Between the two resumes, whether peer 2 is still paused depends on when the first one happened.
         assert!(paused == expected || expected == [9] && paused.starts_with(&[1]), "at {t}: {paused:?}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_fault_that_cannot_be_names_its_field() {
+async fn an_invalid_fault_is_rejected_with_its_field() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.00001" })).await;
     for (fault, field) in [
@@ -132,7 +132,7 @@ async fn a_fault_that_cannot_be_names_its_field() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whatever_was_done_to_real_peers_survives_being_saved() {
+async fn saving_a_real_run_preserves_its_plan() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 10, "messages": "peerid % 3" });
     let run = lab.start(json!({ "experiment": "flood-faults", "values": values })).await;

@@ -18,15 +18,15 @@ fn counted(metrics: &Value, id: &str) -> u64 {
 async fn metrics_of_a_run_are_the_same_live_and_recorded() {
     let lab = Lab::new().await;
     let run = lab.start(json!({})).await;
-    let told = lab.end(&run).await;
+    let summary = lab.end(&run).await;
     let live = lab.get(&format!("/api/runs/{run}/metrics")).await;
     for (id, what) in [("sent", "sent"), ("delivered", "delivered"), ("sent_bytes", "bytes")] {
-        assert_eq!(json!(counted(&live, id)), told["messages"][what], "{id}");
+        assert_eq!(json!(counted(&live, id)), summary["messages"][what], "{id}");
     }
-    let recorded = lab.get(&format!("/api/runs/{}/metrics", told["name"].as_str().unwrap())).await;
+    let recorded = lab.get(&format!("/api/runs/{}/metrics", summary["name"].as_str().unwrap())).await;
     assert_eq!((&live["series"], &live["histograms"]), (&recorded["series"], &recorded["histograms"]));
     let latency = &live["histograms"][0];
-    assert_eq!((&latency["n"], &latency["name"]), (&told["messages"]["delivered"], &json!("all messages")));
+    assert_eq!((&latency["n"], &latency["name"]), (&summary["messages"]["delivered"], &json!("all messages")));
 
     let table = lab.ask("GET", &format!("/api/runs/{run}/metrics.csv?width=7&series=sent*,up"), None).await;
     assert_eq!(table.header("content-type"), Some("text/csv; charset=utf-8"));
@@ -37,7 +37,7 @@ async fn metrics_of_a_run_are_the_same_live_and_recorded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_under_way_has_metrics_and_wrong_wishes_are_named() {
+async fn a_live_run_has_metrics_and_invalid_queries_are_rejected() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "speed": "0.05", "record": false })).await;
     let mut sent = 0;
@@ -64,7 +64,7 @@ async fn a_run_under_way_has_metrics_and_wrong_wishes_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn runs_of_one_seed_agree_and_of_two_differ_where_the_first_draw_differs() {
+async fn comparison_finds_a_divergence_only_between_different_seeds() {
     let lab = Lab::new().await;
     let mut runs = Vec::new();
     for seed in [7, 7, 8] {
@@ -135,10 +135,10 @@ fn sample(line: &str) -> Option<(String, BTreeMap<String, String>, f64)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn prometheus_reads_what_the_runs_do() {
+async fn the_prometheus_endpoint_reports_run_metrics() {
     let lab = Lab::new().await;
     let run = lab.start(json!({})).await;
-    let told = lab.end(&run).await;
+    let summary = lab.end(&run).await;
     let answer = lab.ask("GET", "/metrics", None).await;
     assert_eq!((answer.status, answer.header("content-type")), (200, Some("text/plain; version=0.0.4; charset=utf-8")));
     let (mut families, mut samples, mut family) = (BTreeSet::new(), Vec::new(), String::new());
@@ -152,7 +152,7 @@ async fn prometheus_reads_what_the_runs_do() {
             family = name.to_string();
         } else {
             let sample = sample(line).unwrap_or_else(|| panic!("no sample: {line}"));
-            assert_eq!(sample.0, family, "samples stand together");
+            assert_eq!(sample.0, family, "a family's samples are contiguous");
             samples.push(sample);
         }
     }
@@ -162,11 +162,11 @@ async fn prometheus_reads_what_the_runs_do() {
             .find(|sample| sample.0 == name && sample.1.get(label.0).is_some_and(|value| value == label.1));
         found.unwrap_or_else(|| panic!("no {name} {label:?}")).2
     };
-    assert_eq!(json!(value("rumormill_run_messages_total", ("what", "sent")) as u64), told["messages"]["sent"]);
+    assert_eq!(json!(value("rumormill_run_messages_total", ("what", "sent")) as u64), summary["messages"]["sent"]);
     assert_eq!(value("rumormill_run_peers", ("state", "done")), 10.0);
     assert_eq!(value("rumormill_run_target_peers", ("state", "met")), 10.0);
     assert_eq!(value("rumormill_runs", ("state", "ended")), 1.0);
     assert_eq!(value("rumormill_run_info", ("outcome", "completed")), 1.0);
     let alone = lab.raw(&format!("GET /metrics HTTP/1.1\r\nHost: {}", lab.host()), "").await;
-    assert_eq!(alone.status, 401, "the token is asked for");
+    assert_eq!(alone.status, 401, "the token is required");
 }

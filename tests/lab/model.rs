@@ -73,7 +73,7 @@ impl Model {
 
 /// A page's state, built only from the messages that it receives.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct PageState {
     pub model: Model,
     pub cursor: Value,
     pub is_past: bool,
@@ -82,40 +82,40 @@ pub struct Told {
     targets: Vec<String>,
 }
 
-impl Told {
-    pub fn take(&mut self, word: &Value) {
-        if word["type"] == "hello" {
-            *self = Self { hellos: self.hellos + 1, is_past: word["past"] == true, ..Self::default() };
+impl PageState {
+    pub fn take(&mut self, message: &Value) {
+        if message["type"] == "hello" {
+            *self = Self { hellos: self.hellos + 1, is_past: message["past"] == true, ..Self::default() };
         }
-        let names = if word["type"] == "hello" { word } else { &word["dict"] };
+        let names = if message["type"] == "hello" { message } else { &message["dict"] };
         let list = |name: &str| names[name].as_array().map(|names| names.iter().map(text).collect::<Vec<_>>());
         self.kinds = list("kinds").unwrap_or(std::mem::take(&mut self.kinds));
         self.targets = list("targets").unwrap_or(std::mem::take(&mut self.targets));
-        for row in rows(word, "peers") {
+        for row in rows(message, "peers") {
             let targets = row[3].as_array().unwrap().iter();
             let targets = targets
                 .map(|cell| (self.targets[number(&cell[0]) as usize].clone(), number(&cell[1]), number(&cell[2])));
             self.model.peers.insert(number(&row[0]), (number(&row[1]), row[2] == json!(1), targets.collect()));
         }
-        for row in rows(word, "edges") {
+        for row in rows(message, "edges") {
             let kind = self.kinds[number(&row[2]) as usize].clone();
             let link = self.model.links.entry((number(&row[0]), number(&row[1]), kind)).or_default();
             link.iter_mut().zip(4..).for_each(|(sum, column)| *sum += number(&row[column]));
         }
-        if let Some(run) = word.get("run").filter(|_| word["type"] == "frame") {
+        if let Some(run) = message.get("run").filter(|_| message["type"] == "frame") {
             let messages = |name: &str| number(&run["messages"][name]);
             (self.model.sent, self.model.delivered) = (messages("sent"), messages("delivered"));
             (self.model.dropped, self.model.done) = (messages("dropped"), number(&run["done"]));
-            self.model.clock = word["t"].as_f64().unwrap();
+            self.model.clock = message["t"].as_f64().unwrap();
         }
-        if let Some(cursor) = word.get("cursor") {
+        if let Some(cursor) = message.get("cursor") {
             self.cursor = cursor.clone();
         }
     }
 }
 
-fn rows(word: &Value, name: &str) -> Vec<Value> {
-    word[name].as_array().cloned().unwrap_or_default()
+fn rows(message: &Value, name: &str) -> Vec<Value> {
+    message[name].as_array().cloned().unwrap_or_default()
 }
 
 fn number(value: &Value) -> u64 {

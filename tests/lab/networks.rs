@@ -16,37 +16,37 @@ use crate::client::Lab;
 const KEY: &str = "open sesame";
 
 /// Accepts every network whose key is [`KEY`]; the address selects the mock's behavior.
-pub struct Played;
+pub struct MockNetworks;
 
-struct Play(String);
+struct MockNetwork(String);
 
-impl Networks for Played {
+impl Networks for MockNetworks {
     fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems> {
         match wanted.key.reveal() {
-            KEY => Ok(Box::new(Play(wanted.place.reveal().into()))),
+            KEY => Ok(Box::new(MockNetwork(wanted.place.reveal().into()))),
             _ => Err(Problem::field("key", "this is no key").into()),
         }
     }
 }
 
-impl Network for Play {
+impl Network for MockNetwork {
     fn about(&self) -> NetworkInfo {
         let facts = vec![("broker", self.0.clone())];
         NetworkInfo { name: "played", title: "A network that is played", facts, recorded_max: RECORDED_MAX }
     }
 
-    fn hear(self: Box<Self>, mut ear: NetworkSink) -> ListenFuture {
+    fn hear(self: Box<Self>, mut sink: NetworkSink) -> ListenFuture {
         Box::pin(async move {
             if self.0 == "nowhere" {
                 return Err("there is no way to nowhere".into());
             }
-            ear.publish(&Chart::new("light", "on").state("on").state_in("on", "red").state_in("on", "green"));
+            sink.publish(&Chart::new("light", "on").state("on").state_in("on", "red").state_in("on", "green"));
             // The events arrive out of order, and the later one has a clock that is an hour ahead.
             for (count, state) in [(2, "green"), (1, "red")] {
                 let time = Instant::ZERO + Duration::from_secs(3_600 * u64::from(count == 2));
                 let mut event = Event::new(EventId::new(1, count), time, PeerId(1), Kind::Entered);
                 (event.name, event.community) = (state.into(), "light".into());
-                ear.event(&event);
+                sink.event(&event);
             }
             std::future::pending().await
         })
@@ -60,7 +60,7 @@ async fn join(lab: &Lab, wanted: Value) -> (u16, Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_network_is_a_run_that_a_person_stops() {
+async fn a_joined_network_is_a_live_run_until_stopped() {
     let lab = Lab::new().await;
     let (status, joined) = join(&lab, json!({ "place": "here", "hears": "trace", "key": KEY })).await;
     assert_eq!(status, 201, "{joined}");
@@ -68,15 +68,15 @@ async fn a_network_is_a_run_that_a_person_stops() {
     let chart = async || lab.ask("GET", &format!("/api/runs/{run}/chart"), None).await;
     let begun = std::time::Instant::now();
     while chart().await.json()["peers"]["1"].is_null() {
-        assert!(begun.elapsed() < crate::client::PATIENCE, "{}", chart().await.body);
+        assert!(begun.elapsed() < crate::client::TIMEOUT, "{}", chart().await.body);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     // A peer in a state is also in its parent state, according to the published chart.
     let states = json!([["light", "on"], ["light", "red"], ["light", "green"]]);
     assert_eq!(chart().await.json()["peers"]["1"], states, "{}", chart().await.body);
-    let told = lab.get(&format!("/api/runs/{run}")).await;
+    let reply = lab.get(&format!("/api/runs/{run}")).await;
     assert_eq!(
-        (&told["state"], &told["peers"], &told["values"]["broker"]),
+        (&reply["state"], &reply["peers"], &reply["values"]["broker"]),
         (&"running".into(), &1.into(), &"here".into())
     );
 
@@ -90,7 +90,7 @@ async fn a_network_is_a_run_that_a_person_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_joined_says_why() {
+async fn a_failed_join_reports_the_reason() {
     let lab = Lab::new().await;
     let (status, refused) = join(&lab, json!({ "place": "here", "key": "sesame" })).await;
     assert_eq!((status, &refused["error"]["field"]), (400, &"key".into()));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
 use crate::client::{Lab, Live, options};
-use crate::model::{Model, Told};
+use crate::model::{Model, PageState};
 
 const PEERS: u64 = 20;
 
@@ -28,46 +28,46 @@ fn events(folder: &str) -> Vec<Event> {
 /// A page's connection and its received state.
 pub struct Page {
     live: Live,
-    pub told: Told,
+    pub state: PageState,
 }
 
 impl Page {
     pub async fn open(lab: &Lab, run: &str) -> Self {
-        Self { live: lab.watch(run, None).await.unwrap(), told: Told::default() }
+        Self { live: lab.watch(run, None).await.unwrap(), state: PageState::default() }
     }
 
-    pub async fn say(&mut self, wish: Value) {
-        self.live.socket.send(Message::text(wish.to_string())).await.unwrap();
+    pub async fn send(&mut self, request: Value) {
+        self.live.socket.send(Message::text(request.to_string())).await.unwrap();
     }
 
     /// Applies incoming messages until the state satisfies `holds`.
-    pub async fn until(&mut self, what: &str, holds: impl Fn(&Told) -> bool) {
+    pub async fn until(&mut self, what: &str, holds: impl Fn(&PageState) -> bool) {
         for _ in 0..2_000 {
-            let word = self.live.word().await.unwrap_or_else(|| panic!("the lab went before {what}"));
-            self.told.take(&word);
-            if word["type"] == "frame" && holds(&self.told) {
+            let message = self.live.message().await.unwrap_or_else(|| panic!("the socket closed before {what}"));
+            self.state.take(&message);
+            if message["type"] == "frame" && holds(&self.state) {
                 return;
             }
         }
-        panic!("{what} never came; the cursor is {}", self.told.cursor);
+        panic!("{what} never came; the cursor is {}", self.state.cursor);
     }
 
-    async fn hear_problem(&mut self) -> String {
+    async fn next_problem(&mut self) -> String {
         loop {
-            let word = self.live.word().await.expect("the lab stays");
-            self.told.take(&word);
-            if let Some(problem) = word["problem"].as_str() {
+            let message = self.live.message().await.expect("the socket stays open");
+            self.state.take(&message);
+            if let Some(problem) = message["problem"].as_str() {
                 return problem.to_owned();
             }
         }
     }
 
     fn assert_shows(&self, events: &[Event], n: usize) {
-        let truth = Model { clock: self.told.model.clock, ..Model::of(PEERS, &events[..n]) };
-        assert_eq!(self.told.model, truth, "after {n} events");
-        assert_eq!((&self.told.cursor["of"], self.told.is_past), (&json!(events.len()), true));
+        let truth = Model { clock: self.state.model.clock, ..Model::of(PEERS, &events[..n]) };
+        assert_eq!(self.state.model, truth, "after {n} events");
+        assert_eq!((&self.state.cursor["of"], self.state.is_past), (&json!(events.len()), true));
         let last = n.checked_sub(1).map_or(Value::Null, |last| json!(events[last].id.0.to_string()));
-        assert_eq!(self.told.cursor["event"].get("id").cloned().unwrap_or(Value::Null), last);
+        assert_eq!(self.state.cursor["event"].get("id").cloned().unwrap_or(Value::Null), last);
     }
 }
 
@@ -81,102 +81,103 @@ fn draws(count: usize, below: u64) -> impl Iterator<Item = u64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_moments_look_as_they_did() {
+async fn random_seeks_match_the_reference_model() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
     assert!(events.len() > 9_000, "several checkpoints: {} events", events.len());
     let mut page = Page::open(&lab, &run).await;
     for (turn, draw) in draws(100, events.len() as u64).enumerate() {
-        let place = draw as usize;
+        let index = draw as usize;
         if turn % 2 == 0 {
-            let id = events[place].id.0.to_string();
-            page.say(json!({ "type": "seek", "event": id })).await;
-            page.until("the event", |told| told.cursor["event"]["id"] == json!(id)).await;
-            page.assert_shows(&events, place + 1);
+            let id = events[index].id.0.to_string();
+            page.send(json!({ "type": "seek", "event": id })).await;
+            page.until("the event", |state| state.cursor["event"]["id"] == json!(id)).await;
+            page.assert_shows(&events, index + 1);
         } else {
-            let t = events[place].time.as_secs_f64();
-            page.say(json!({ "type": "seek", "t": t })).await;
-            page.until("the time", |told| told.is_past && told.cursor["t"] == json!(t)).await;
-            page.assert_shows(&events, events.partition_point(|event| event.time <= events[place].time));
+            let t = events[index].time.as_secs_f64();
+            page.send(json!({ "type": "seek", "t": t })).await;
+            page.until("the time", |state| state.is_past && state.cursor["t"] == json!(t)).await;
+            page.assert_shows(&events, events.partition_point(|event| event.time <= events[index].time));
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn steps_lead_from_event_to_event_and_back() {
+async fn stepping_forward_and_back_matches_the_reference_model() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
     let mut page = Page::open(&lab, &run).await;
-    page.say(json!({ "type": "seek", "t": 0 })).await;
+    page.send(json!({ "type": "seek", "t": 0 })).await;
     let begin = events.partition_point(|event| event.time.as_nanos() == 0);
-    page.until("the beginning", |told| told.cursor["n"] == json!(begin)).await;
-    let mut place = begin as i64;
+    page.until("the beginning", |state| state.cursor["n"] == json!(begin)).await;
+    let mut index = begin as i64;
     for by in [1, 1, 7, -1, -3, 500, -1, -100, 4_500, -4_400, 1] {
-        page.say(json!({ "type": "step", "by": by })).await;
-        place += by;
-        page.until("the step", |told| told.cursor["n"] == json!(place)).await;
-        page.assert_shows(&events, place as usize);
+        page.send(json!({ "type": "step", "by": by })).await;
+        index += by;
+        page.until("the step", |state| state.cursor["n"] == json!(index)).await;
+        page.assert_shows(&events, index as usize);
     }
     for (by, n) in [(i64::MIN, 0), (i64::MAX, events.len())] {
-        page.say(json!({ "type": "step", "by": by })).await;
-        page.until("the end", |told| told.cursor["n"] == json!(n)).await;
+        page.send(json!({ "type": "step", "by": by })).await;
+        page.until("the end", |state| state.cursor["n"] == json!(n)).await;
         page.assert_shows(&events, n);
     }
-    let hellos = page.told.hellos;
-    page.say(json!({ "type": "live" })).await;
-    page.until("the present", |told| told.cursor["live"] == true).await;
-    assert_eq!((page.told.is_past, page.told.hellos), (false, hellos + 1));
+    let hellos = page.state.hellos;
+    page.send(json!({ "type": "live" })).await;
+    page.until("the live view", |state| state.cursor["live"] == true).await;
+    assert_eq!((page.state.is_past, page.state.hellos), (false, hellos + 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn playing_goes_on_to_the_end_and_stays_there() {
+async fn playback_pauses_and_stops_at_the_end() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
     let span = lab.end(&run).await["virtual_seconds"].as_f64().unwrap();
     let mut page = Page::open(&lab, &run).await;
-    page.say(json!({ "type": "seek", "t": 0 })).await;
-    page.say(json!({ "type": "play", "speed": span / 2.0 })).await;
-    page.until("the middle", |told| told.is_past && told.cursor["t"].as_f64().unwrap() > span / 2.0).await;
-    let n = page.told.cursor["n"].as_u64().unwrap() as usize;
+    page.send(json!({ "type": "seek", "t": 0 })).await;
+    page.send(json!({ "type": "play", "speed": span / 2.0 })).await;
+    page.until("the middle", |state| state.is_past && state.cursor["t"].as_f64().unwrap() > span / 2.0).await;
+    let n = page.state.cursor["n"].as_u64().unwrap() as usize;
     page.assert_shows(&events, n);
-    assert!(n < events.len() && page.told.cursor["speed"] == json!(span / 2.0), "{}", page.told.cursor);
-    page.say(json!({ "type": "pause" })).await;
-    page.until("the pause", |told| told.cursor["speed"] == json!(0.0)).await;
-    let paused = page.told.cursor["n"].clone();
-    page.say(json!({ "type": "step", "by": 1 })).await;
-    page.until("the step", |told| told.cursor["n"].as_u64() == paused.as_u64().map(|n| n + 1)).await;
-    page.say(json!({ "type": "play", "speed": 1000 })).await;
-    page.until("the end", |told| told.cursor["n"] == json!(events.len()) && told.cursor["speed"] == json!(0.0)).await;
+    assert!(n < events.len() && page.state.cursor["speed"] == json!(span / 2.0), "{}", page.state.cursor);
+    page.send(json!({ "type": "pause" })).await;
+    page.until("the pause", |state| state.cursor["speed"] == json!(0.0)).await;
+    let paused = page.state.cursor["n"].clone();
+    page.send(json!({ "type": "step", "by": 1 })).await;
+    page.until("the step", |state| state.cursor["n"].as_u64() == paused.as_u64().map(|n| n + 1)).await;
+    page.send(json!({ "type": "play", "speed": 1000 })).await;
+    page.until("the end", |state| state.cursor["n"] == json!(events.len()) && state.cursor["speed"] == json!(0.0))
+        .await;
     page.assert_shows(&events, events.len());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_past_of_a_run_that_goes_on_leads_back_to_its_present() {
+async fn playback_of_a_live_run_catches_up_and_goes_live() {
     let lab = Lab::new().await;
     let run = lab.start(json!({ "experiment": "flood-faults", "speed": "0.05", "values": { "peers": PEERS } })).await;
     let mut page = Page::open(&lab, &run).await;
-    page.until("some messages", |told| told.model.delivered > 50).await;
-    page.say(json!({ "type": "seek", "t": 0 })).await;
-    page.until("the past", |told| told.is_past && told.cursor["n"].as_u64() > Some(0)).await;
-    assert_eq!(page.told.model.delivered, 0);
-    page.until("more of it is recorded", |told| told.cursor["of"].as_u64() > Some(200)).await;
-    page.say(json!({ "type": "play", "speed": 1000 })).await;
-    page.until("the present", |told| told.cursor["live"] == true).await;
-    assert!(!page.told.is_past && page.told.model.delivered > 50);
+    page.until("some messages", |state| state.model.delivered > 50).await;
+    page.send(json!({ "type": "seek", "t": 0 })).await;
+    page.until("playback", |state| state.is_past && state.cursor["n"].as_u64() > Some(0)).await;
+    assert_eq!(page.state.model.delivered, 0);
+    page.until("more of it is recorded", |state| state.cursor["of"].as_u64() > Some(200)).await;
+    page.send(json!({ "type": "play", "speed": 1000 })).await;
+    page.until("the live view", |state| state.cursor["live"] == true).await;
+    assert!(!page.state.is_past && page.state.model.delivered > 50);
     lab.ask("POST", &format!("/api/runs/{run}/stop"), None).await;
     lab.end(&run).await;
 
     let unrecorded = lab.start(json!({ "speed": "0.00001", "record": false })).await;
     let mut page = Page::open(&lab, &unrecorded).await;
-    page.say(json!({ "type": "seek", "t": 0 })).await;
-    assert!(page.hear_problem().await.contains("not recorded"));
-    assert!(!page.told.is_past);
+    page.send(json!({ "type": "seek", "t": 0 })).await;
+    assert!(page.next_problem().await.contains("not recorded"));
+    assert!(!page.state.is_past);
     lab.ask("POST", &format!("/api/runs/{unrecorded}/stop"), None).await;
     lab.end(&unrecorded).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nonsense_is_answered_with_a_sentence_and_the_page_stays() {
+async fn invalid_messages_get_an_error_without_a_disconnect() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
     let mut page = Page::open(&lab, &run).await;
@@ -184,37 +185,37 @@ async fn nonsense_is_answered_with_a_sentence_and_the_page_stays() {
         ["", "{", "[]", "null", "{\"type\":\"seek\",\"t\":NaN}", "{\"type\":\"play\",\"speed\":1e999}", "\u{0}"]
     {
         page.live.socket.send(Message::text(wrong)).await.unwrap();
-        assert!(!page.hear_problem().await.is_empty(), "{wrong}");
+        assert!(!page.next_problem().await.is_empty(), "{wrong}");
     }
     page.live.socket.send(Message::binary(vec![0xff; 100])).await.unwrap();
-    assert!(page.hear_problem().await.contains("text"));
-    page.say(json!({ "type": "seek", "event": "18446744073709551615" })).await;
-    assert!(page.hear_problem().await.contains("no event"));
-    page.say(json!({ "type": "seek", "t": 1e300 })).await;
-    page.until("the end", |told| told.cursor["n"] == json!(events.len())).await;
+    assert!(page.next_problem().await.contains("text"));
+    page.send(json!({ "type": "seek", "event": "18446744073709551615" })).await;
+    assert!(page.next_problem().await.contains("no event"));
+    page.send(json!({ "type": "seek", "t": 1e300 })).await;
+    page.until("the end", |state| state.cursor["n"] == json!(events.len())).await;
     page.assert_shows(&events, events.len());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_course_of_a_run_counts_what_the_trace_says() {
+async fn the_timeline_matches_the_trace() {
     let lab = Lab::new().await;
     let (run, events) = recorded(&lab).await;
-    let course = lab.get(&format!("/api/runs/{run}/timeline?width=200")).await;
+    let timeline = lab.get(&format!("/api/runs/{run}/timeline?width=200")).await;
     let numbers = |name: &str| -> Vec<i64> {
-        course[name].as_array().unwrap().iter().map(|number| number.as_i64().unwrap()).collect()
+        timeline[name].as_array().unwrap().iter().map(|number| number.as_i64().unwrap()).collect()
     };
     let truth = Model::of(PEERS, &events);
     let sum = |name: &str| numbers(name).iter().sum::<i64>() as u64;
     assert_eq!((sum("sent"), sum("delivered"), sum("dropped")), (truth.sent, truth.delivered, truth.dropped));
-    assert_eq!((course["total"].as_u64(), &course["live"]), (Some(events.len() as u64), &json!(false)));
+    assert_eq!((timeline["total"].as_u64(), &timeline["live"]), (Some(events.len() as u64), &json!(false)));
     assert_eq!(numbers("done").last(), Some(&(truth.done as i64)));
-    let dt = course["dt"].as_f64().unwrap();
+    let dt = timeline["dt"].as_f64().unwrap();
     let mut delivered = vec![0; numbers("delivered").len()];
     for event in events.iter().filter(|event| event.kind == rumormill_core::trace::Kind::Delivered) {
         delivered[(event.time.as_secs_f64() / dt) as usize] += 1;
     }
     assert_eq!(numbers("delivered"), delivered);
-    let marks = course["marks"].as_array().unwrap();
+    let marks = timeline["marks"].as_array().unwrap();
     let count = |kind: &str| marks.iter().filter(|mark| mark["kind"] == kind).count();
     let kinds = |kind: rumormill_core::trace::Kind| events.iter().filter(|event| event.kind == kind).count();
     assert_eq!(count("fault"), kinds(rumormill_core::trace::Kind::Fault));
@@ -230,7 +231,7 @@ async fn the_course_of_a_run_counts_what_the_trace_says() {
     let Lab { serving, folder, .. } = lab;
     assert!(serving.stop().await);
     let lab = Lab::with(options(&folder), folder).await;
-    Page::open(&lab, &name).await.until("all is read", |told| told.model.done == truth.done).await;
+    Page::open(&lab, &name).await.until("all is read", |state| state.model.done == truth.done).await;
     let again = lab.get(&format!("/api/runs/{name}/timeline?width=200")).await;
-    assert_eq!((&again["delivered"], &again["marks"]), (&course["delivered"], &course["marks"]));
+    assert_eq!((&again["delivered"], &again["marks"]), (&timeline["delivered"], &timeline["marks"]));
 }

@@ -6,12 +6,12 @@ use crate::client::Lab;
 
 async fn faults_run(lab: &Lab) -> (String, Value) {
     let run = lab.start(json!({ "experiment": "flood-faults", "seed": 3 })).await;
-    let told = lab.end(&run).await;
-    (run, told)
+    let summary = lab.end(&run).await;
+    (run, summary)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_page_sees_a_peer_as_it_was() {
+async fn past_peer_states_and_messages_can_be_inspected() {
     let lab = Lab::new().await;
     let (run, _) = faults_run(&lab).await;
     let seen = lab.get(&format!("/api/runs/{run}/state?peer=3&t=1.5")).await;
@@ -41,7 +41,7 @@ async fn a_run_with_a_nemesis_shows_its_concrete_faults() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_branch_is_a_run_that_remembers_where_it_came_from() {
+async fn a_branch_records_its_parent_and_diverges_only_if_changed() {
     let lab = Lab::new().await;
     let (run, parent) = faults_run(&lab).await;
     let branch = async |order: Value| {
@@ -59,7 +59,7 @@ async fn a_branch_is_a_run_that_remembers_where_it_came_from() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_shown_or_branched_is_said() {
+async fn invalid_state_and_branch_requests_are_rejected() {
     let lab = Lab::new().await;
     let (run, _) = faults_run(&lab).await;
     for (question, status, says) in [

@@ -14,20 +14,20 @@ async fn a_page_sees_a_run_from_beginning_to_end() {
     let lab = Lab::new().await;
     let run =
         lab.start(json!({ "speed": "1", "values": { "peers": 10, "messages": "100 if peerid == 1 else 0" } })).await;
-    let words = lab.watch(&run, None).await.unwrap().until_end(10).await;
-    let hello = &words[0];
+    let messages = lab.watch(&run, None).await.unwrap().until_end(10).await;
+    let hello = &messages[0];
     assert_eq!((&hello["type"], &hello["peers"], &hello["aggregated"]), (&json!("hello"), &json!(10), &json!(false)));
-    assert!(words.len() > 4, "updates while it runs: {}", words.len());
+    assert!(messages.len() > 4, "updates while it runs: {}", messages.len());
 
-    let last = words.last().unwrap();
+    let last = messages.last().unwrap();
     assert_eq!(last["run"]["outcome"], "completed", "{last}");
     assert_eq!(last["run"]["targets"]["messages"], json!({ "met": 10, "peers": 10 }));
-    for (peerid, row) in peers(&words) {
+    for (peerid, row) in peers(&messages) {
         assert_eq!((&row[1], &row[2], &row[3]), (&json!(1), &json!(1), &json!([[0, 100, 100]])), "peer {peerid}");
     }
-    let sent: u64 = words
+    let sent: u64 = messages
         .iter()
-        .flat_map(|word| word["edges"].as_array().cloned().unwrap_or_default())
+        .flat_map(|message| message["edges"].as_array().cloned().unwrap_or_default())
         .map(|edge| edge[4].as_u64().unwrap())
         .sum();
     assert_eq!(json!(sent), last["run"]["messages"]["sent"], "every message was drawn");
@@ -79,7 +79,7 @@ async fn the_log_of_a_long_run_reaches_back_to_its_beginning() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn runs_go_on_side_by_side_up_to_a_bound() {
+async fn concurrent_runs_are_limited() {
     let lab = Lab::new().await;
     let mut runs = Vec::new();
     for _ in 0..8 {
@@ -88,7 +88,7 @@ async fn runs_go_on_side_by_side_up_to_a_bound() {
     let ninth = lab.order(endless()).await;
     assert_eq!((ninth.status, &ninth.json()["error"]["next"]), (409, &json!("stop one first")), "{}", ninth.body);
     let delete = lab.ask("DELETE", &format!("/api/runs/{}", runs[0]), None).await;
-    assert_eq!(delete.status, 409, "it is under way");
+    assert_eq!(delete.status, 409, "it is still running");
     for run in &runs {
         assert_eq!(lab.ask("POST", &format!("/api/runs/{run}/stop"), None).await.status, 200);
         let ended = lab.end(run).await;
@@ -104,19 +104,22 @@ async fn a_recorded_run_looks_the_same_in_another_lab() {
     let lab = Lab::new().await;
     let run = lab.start(json!({})).await;
     let live = lab.watch(&run, None).await.unwrap().until_end(10).await;
-    let told = lab.end(&run).await;
+    let summary = lab.end(&run).await;
     let Lab { serving, folder, .. } = lab;
     assert!(serving.stop().await);
 
     let lab = Lab::with(options(&folder), folder).await;
     let listed = lab.get("/api/runs").await["runs"][0].clone();
-    assert_eq!((&listed["live"], &listed["name"], &listed["digest"]), (&json!(false), &told["name"], &told["digest"]));
+    assert_eq!(
+        (&listed["live"], &listed["name"], &listed["digest"]),
+        (&json!(false), &summary["name"], &summary["digest"])
+    );
     let id = listed["id"].as_str().unwrap();
     let recorded = lab.watch(id, None).await.unwrap().until_end(10).await;
     assert_eq!(peers(&recorded), peers(&live));
     assert_eq!(recorded.last().unwrap()["run"]["messages"], live.last().unwrap()["run"]["messages"]);
     let whole = lab.get(&format!("/api/runs/{id}")).await;
-    assert_eq!(whole["parameters"], told["parameters"]);
+    assert_eq!(whole["parameters"], summary["parameters"]);
     assert!(whole["plan"].is_object());
 
     assert_eq!(lab.ask("POST", &format!("/api/runs/{id}/stop"), None).await.status, 409);
@@ -144,10 +147,10 @@ async fn two_hundred_peers_are_shown_in_bounded_frames_while_they_run() {
     let values = json!({ "peers": 200, "messages": "1", "signed": "no" });
     let run = lab.start(json!({ "speed": "0.02", "values": values, "record": false })).await;
     let mut live: Live = lab.watch(&run, None).await.unwrap();
-    while live.word().await.unwrap()["run"]["messages"]["sent"].as_u64().unwrap_or(0) == 0 {}
+    while live.message().await.unwrap()["run"]["messages"]["sent"].as_u64().unwrap_or(0) == 0 {}
     let mut times = Vec::new();
     for _ in 0..10 {
-        let frame = live.word().await.unwrap();
+        let frame = live.message().await.unwrap();
         assert!(frame.to_string().len() <= rumormill_lab_server::view::FRAME_BYTES_MAX);
         times.extend(frame["run"]["virtual_seconds"].as_f64());
     }

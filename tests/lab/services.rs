@@ -4,10 +4,10 @@ use rumormill_lab_server::server::{Announcement, NamedService, RunningService, S
 use serde_json::{Value, json};
 
 use crate::client::{Lab, options};
-use crate::service::Service;
+use crate::mock_service::Service;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_list_has_those_that_are_up_and_those_that_were_named() {
+async fn the_list_has_announced_and_manually_added_services() {
     let folder = tempfile::tempdir().unwrap();
     let mut options = options(&folder);
     let named = NamedService { kind: ServiceKind::Store, address: "127.0.0.1:40001".parse().unwrap() };
@@ -15,8 +15,8 @@ async fn the_list_has_those_that_are_up_and_those_that_were_named() {
     let announced = options.services.announced.clone();
     let lab = Lab::with(options, folder).await;
     let listed = async || {
-        let told = lab.get("/api/services").await;
-        let services = told["services"].as_array().unwrap().clone();
+        let reply = lab.get("/api/services").await;
+        let services = reply["services"].as_array().unwrap().clone();
         services.iter().map(|service| service["address"].as_str().unwrap().to_string()).collect::<Vec<_>>()
     };
     assert_eq!(listed().await, ["127.0.0.1:40001"]);
@@ -52,7 +52,7 @@ async fn the_list_has_those_that_are_up_and_those_that_were_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tracker_is_asked_for_its_overlay_which_is_gathered_for_the_page() {
+async fn a_trackers_overlay_is_fetched_and_summarized() {
     let lab = Lab::new().await;
     let [one, other, gone] = ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"];
     let node = |name: &str, standing: &str, event: &str, by: Value| {
@@ -66,19 +66,19 @@ async fn a_tracker_is_asked_for_its_overlay_which_is_gathered_for_the_page() {
         "silence_s": 180.0,
         "what_else": "there may be in a later version",
     });
-    let tracker = Service::saying(&overlay).await;
-    let told = lab.get(&format!("/api/trackers/{}", tracker.address)).await;
-    assert_eq!((&told["answers"], &told["address"]), (&json!(true), &json!(tracker.address)));
-    let told = &told["told"];
-    assert_eq!(told["totals"], json!({ "nodes": 2, "suspects": 1, "links": 1 }));
-    assert_eq!((&told["nodes"][0]["node"], &told["links"]), (&json!(other), &json!([[1, 0, 20.5]])));
-    assert_eq!(told["gone"], json!([[gone, 1.5]]));
-    assert_eq!(told["log"][0], json!({ "ago_s": 1.5, "node": gone, "event": "GONE", "by": null }));
-    assert_eq!(told["log"].as_array().unwrap().len(), 3, "announcements are left out: {told}");
-    let asked = tracker.asked();
-    assert!(asked.len() == 1 && asked[0].starts_with("GET /v1/overlay HTTP/1.1\r\n"), "{asked:?}");
+    let tracker = Service::with_json(&overlay).await;
+    let reply = lab.get(&format!("/api/trackers/{}", tracker.address)).await;
+    assert_eq!((&reply["answers"], &reply["address"]), (&json!(true), &json!(tracker.address)));
+    let reply = &reply["told"];
+    assert_eq!(reply["totals"], json!({ "nodes": 2, "suspects": 1, "links": 1 }));
+    assert_eq!((&reply["nodes"][0]["node"], &reply["links"]), (&json!(other), &json!([[1, 0, 20.5]])));
+    assert_eq!(reply["gone"], json!([[gone, 1.5]]));
+    assert_eq!(reply["log"][0], json!({ "ago_s": 1.5, "node": gone, "event": "GONE", "by": null }));
+    assert_eq!(reply["log"].as_array().unwrap().len(), 3, "announcements are left out: {reply}");
+    let requests = tracker.requests();
+    assert!(requests.len() == 1 && requests[0].starts_with("GET /v1/overlay HTTP/1.1\r\n"), "{requests:?}");
 
-    let store = Service::saying(&json!({ "replicas": [] })).await;
-    let told = lab.get(&format!("/api/trackers/{}", store.address)).await;
-    assert!(told["why"].as_str().unwrap().contains("is not a tracker"), "{told}");
+    let store = Service::with_json(&json!({ "replicas": [] })).await;
+    let reply = lab.get(&format!("/api/trackers/{}", store.address)).await;
+    assert!(reply["why"].as_str().unwrap().contains("is not a tracker"), "{reply}");
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use crate::client::Lab;
-use crate::service::{Service, http};
+use crate::mock_service::{Service, http};
 
 fn replica() -> Value {
     let line = json!({ "replica": 1, "forced": false, "incarnation": 0, "held": 5, "executed": 4 });
@@ -24,31 +24,31 @@ fn status(address: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_front_end_is_asked_for_its_replicas_and_nothing_else() {
+async fn a_status_request_fetches_only_the_replica_list() {
     let lab = Lab::new().await;
-    let front = Service::saying(&json!({ "replicas": [replica(), { "replica": 2, "reached": false }] })).await;
-    let told = lab.get(&status(&front.address)).await;
-    assert_eq!((&told["answers"], &told["address"]), (&json!(true), &json!(front.address)));
-    assert_eq!(told["told"]["replicas"][0], replica());
-    assert_eq!(told["told"]["replicas"][1]["reached"], false);
-    let asked = front.asked();
-    assert_eq!(asked.len(), 1);
-    assert!(asked[0].starts_with("GET /v1/replicas HTTP/1.1\r\n"), "{}", asked[0]);
-    assert!(!asked[0].contains(&lab.token), "the lab's token is nobody else's");
+    let front = Service::with_json(&json!({ "replicas": [replica(), { "replica": 2, "reached": false }] })).await;
+    let reply = lab.get(&status(&front.address)).await;
+    assert_eq!((&reply["answers"], &reply["address"]), (&json!(true), &json!(front.address)));
+    assert_eq!(reply["told"]["replicas"][0], replica());
+    assert_eq!(reply["told"]["replicas"][1]["reached"], false);
+    let requests = front.requests();
+    assert_eq!(requests.len(), 1);
+    assert!(requests[0].starts_with("GET /v1/replicas HTTP/1.1\r\n"), "{}", requests[0]);
+    assert!(!requests[0].contains(&lab.token), "the lab's token is not forwarded");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_is_switched_and_gossips() {
+async fn service_mode_and_gossip_requests_are_forwarded() {
     let lab = Lab::new().await;
-    let front = Service::saying(&replica()).await;
+    let front = Service::with_json(&replica()).await;
     let path = format!("{}/replicas/1", status(&front.address));
     let offline = lab.ask("PUT", &format!("{path}/service"), Some(json!({ "service": "offline" }))).await;
     assert_eq!((offline.status, offline.json()), (200, replica()));
     assert_eq!(lab.ask("POST", &format!("{path}/gossip"), None).await.status, 200);
-    let asked = front.asked();
-    assert!(asked[0].starts_with("PUT /v1/replicas/1/service HTTP/1.1\r\n"), "{}", asked[0]);
-    assert!(asked[0].ends_with("{\"service\":\"offline\"}"), "{}", asked[0]);
-    assert!(asked[1].starts_with("POST /v1/replicas/1/gossip HTTP/1.1\r\n"), "{}", asked[1]);
+    let requests = front.requests();
+    assert!(requests[0].starts_with("PUT /v1/replicas/1/service HTTP/1.1\r\n"), "{}", requests[0]);
+    assert!(requests[0].ends_with("{\"service\":\"offline\"}"), "{}", requests[0]);
+    assert!(requests[1].starts_with("POST /v1/replicas/1/gossip HTTP/1.1\r\n"), "{}", requests[1]);
     for body in [json!({ "service": "gone" }), json!({}), json!({ "service": "online", "more": 1 })] {
         let refused = lab.ask("PUT", &format!("{path}/service"), Some(body)).await;
         assert_eq!(refused.status, 422, "{}", refused.body);
@@ -57,13 +57,13 @@ async fn a_replica_is_switched_and_gossips() {
         let path = format!("{}/replicas/{number}/gossip", status(&front.address));
         assert_eq!(lab.ask("POST", &path, None).await.status, 400, "{number}");
     }
-    assert_eq!(front.asked().len(), 2);
+    assert_eq!(front.requests().len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_front_ends_on_this_machine_are_asked() {
+async fn only_loopback_front_ends_are_contacted() {
     let lab = Lab::new().await;
-    let front = Service::saying(&json!({ "replicas": [] })).await;
+    let front = Service::with_json(&json!({ "replicas": [] })).await;
     let port = front.address.rsplit_once(':').unwrap().1;
     for (address, words) in [
         ("10.0.0.1:80".to_string(), "not on this machine"),
@@ -85,13 +85,13 @@ async fn only_front_ends_on_this_machine_are_asked() {
     }
     let spelled = format!("http:%2F%2Flocalhost:{port}%2F");
     assert_eq!(lab.get(&status(&spelled)).await["address"], front.address);
-    assert_eq!(front.asked().len(), 1);
+    assert_eq!(front.requests().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stores_are_for_who_has_the_token() {
+async fn store_routes_require_the_token() {
     let lab = Lab::new().await;
-    let front = Service::saying(&json!({ "replicas": [] })).await;
+    let front = Service::with_json(&json!({ "replicas": [] })).await;
     let host = lab.host();
     for line in [
         "GET /api/services".to_string(),
@@ -101,13 +101,13 @@ async fn stores_are_for_who_has_the_token() {
         let answer = lab.raw(&format!("{line} HTTP/1.1\r\nHost: {host}"), "").await;
         assert_eq!(answer.status, 401, "{line}");
     }
-    assert!(front.asked().is_empty());
+    assert!(front.requests().is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_no_front_end_is_said_to_be_none() {
+async fn an_invalid_response_is_reported_as_no_answer() {
     let lab = Lab::new().await;
-    let other = Service::saying(&json!({ "replicas": [] })).await;
+    let other = Service::with_json(&json!({ "replicas": [] })).await;
     let redirect = format!("HTTP/1.1 302 Found\r\nLocation: http://{}/\r\nContent-Length: 0\r\n\r\n", other.address);
     let huge = http("200 OK", &format!("{{\"replicas\": [{}]}}", " ".repeat(2 << 20)));
     for answer in [
@@ -119,41 +119,41 @@ async fn what_is_no_front_end_is_said_to_be_none() {
         http("404 Not Found", "no such page"),
         "220 smtp.example ESMTP\r\n".repeat(10_000),
     ] {
-        let front = Service::answering(answer.clone()).await;
-        let told = lab.get(&status(&front.address)).await;
+        let front = Service::with_response(answer.clone()).await;
+        let reply = lab.get(&status(&front.address)).await;
         let beginning: String = answer.chars().take(60).collect();
-        assert_eq!((&told["answers"], &told["told"]), (&json!(false), &Value::Null), "{beginning}");
-        assert!(told["why"].as_str().unwrap().contains(&front.address), "{told}");
+        assert_eq!((&reply["answers"], &reply["told"]), (&json!(false), &Value::Null), "{beginning}");
+        assert!(reply["why"].as_str().unwrap().contains(&front.address), "{reply}");
     }
-    assert!(other.asked().is_empty(), "no redirect is followed");
+    assert!(other.requests().is_empty(), "no redirect is followed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_store_that_is_away_is_a_calm_answer() {
+async fn an_unreachable_store_is_a_status_rather_than_an_error() {
     let lab = Lab::new().await;
-    let nobody = rumormill_test_kit::reserve_address();
-    let told = lab.get(&status(&nobody.to_string())).await;
-    assert_eq!(told["answers"], false);
-    assert!(told["why"].as_str().unwrap().contains("connection refused"), "{told}");
-    let path = format!("{}/replicas/1/gossip", status(&nobody.to_string()));
+    let unused = rumormill_test_kit::reserve_address();
+    let reply = lab.get(&status(&unused.to_string())).await;
+    assert_eq!(reply["answers"], false);
+    assert!(reply["why"].as_str().unwrap().contains("connection refused"), "{reply}");
+    let path = format!("{}/replicas/1/gossip", status(&unused.to_string()));
     let refused = lab.ask("POST", &path, None).await;
     assert_eq!(refused.status, 504);
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let path = status(&silent.local_addr().unwrap().to_string());
-    let told = tokio::time::timeout(Duration::from_secs(15), lab.get(&path)).await.unwrap();
-    assert!(told["why"].as_str().unwrap().contains("timed out after 6 s"), "{told}");
+    let reply = tokio::time::timeout(Duration::from_secs(15), lab.get(&path)).await.unwrap();
+    assert!(reply["why"].as_str().unwrap().contains("timed out after 6 s"), "{reply}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_refusal_is_passed_on_in_the_front_ends_words() {
+async fn a_front_ends_error_message_is_forwarded() {
     let lab = Lab::new().await;
     let body = json!({ "error": { "message": "no replica \"9\"; they are numbered 1 to 3", "field": null } });
-    let front = Service::answering(http("404 Not Found", &body.to_string())).await;
+    let front = Service::with_response(http("404 Not Found", &body.to_string())).await;
     let refused = lab.ask("POST", &format!("{}/replicas/9/gossip", status(&front.address)), None).await;
     assert_eq!(refused.status, 400);
     assert_eq!(refused.json()["error"]["message"], body["error"]["message"]);
     let body = json!({ "error": { "message": "replica 2 does not answer; is it running?", "field": null } });
-    let front = Service::answering(http("502 Bad Gateway", &body.to_string())).await;
+    let front = Service::with_response(http("502 Bad Gateway", &body.to_string())).await;
     let refused = lab.ask("POST", &format!("{}/replicas/2/gossip", status(&front.address)), None).await;
     assert_eq!((refused.status, &refused.json()["error"]["message"]), (504, &body["error"]["message"]));
 }

@@ -9,19 +9,19 @@ use serde_json::json;
 use crate::client::Lab;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_tree_of_first_deliveries_is_that_of_the_recording() {
+async fn the_tree_of_first_deliveries_matches_the_recording() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 30, "messages": "1 if peerid == 4 else 0" });
     let run = lab.start(json!({ "values": values })).await;
     let ended = lab.end(&run).await;
     let tree = lab.get(&format!("/api/runs/{run}/tree?name=push")).await;
     let parents = tree["parents"].as_array().unwrap();
-    assert_eq!((parents.len(), &tree["reached"]), (29, &json!(29)), "all but the one that began");
+    assert_eq!((parents.len(), &tree["reached"]), (29, &json!(29)), "all but the origin");
 
     let recording = Run::at(ended["folder"].as_str().unwrap().as_ref()).unwrap();
     let mut first = BTreeMap::new();
-    let heard = recording.events().flatten().filter(|event| event.kind == Kind::Delivered && event.name == "push");
-    for event in heard {
+    let deliveries = recording.events().flatten().filter(|event| event.kind == Kind::Delivered && event.name == "push");
+    for event in deliveries {
         first.entry(event.peer.0).or_insert((event.other.unwrap().0, event.time.as_secs_f64()));
     }
     for row in parents {

@@ -9,16 +9,16 @@ use tokio::net::TcpListener;
 /// A mock service that gives the same response to every request, and records the requests.
 pub struct Service {
     pub address: String,
-    asked: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
 impl Service {
     /// Starts a service with this raw response.
-    pub async fn answering(answer: String) -> Self {
+    pub async fn with_response(answer: String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let asked: Arc<Mutex<Vec<String>>> = Arc::default();
-        let notes = Arc::clone(&asked);
+        let requests: Arc<Mutex<Vec<String>>> = Arc::default();
+        let notes = Arc::clone(&requests);
         tokio::spawn(async move {
             while let Ok((mut socket, _)) = listener.accept().await {
                 let (answer, notes) = (answer.clone(), Arc::clone(&notes));
@@ -37,17 +37,17 @@ impl Service {
                 });
             }
         });
-        Self { address, asked }
+        Self { address, requests }
     }
 
     /// Starts a service that responds with this JSON body.
-    pub async fn saying(body: &Value) -> Self {
-        Self::answering(http("200 OK", &body.to_string())).await
+    pub async fn with_json(body: &Value) -> Self {
+        Self::with_response(http("200 OK", &body.to_string())).await
     }
 
     /// Returns the requests received so far.
-    pub fn asked(&self) -> Vec<String> {
-        self.asked.lock().unwrap().clone()
+    pub fn requests(&self) -> Vec<String> {
+        self.requests.lock().unwrap().clone()
     }
 }
 
