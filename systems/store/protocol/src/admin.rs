@@ -8,68 +8,67 @@ use super::{Service, Timestamp};
 /// An administrative command that a front end forwards to a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdminCommand {
-    /// Say how far you are.
+    /// Reports the replica's status.
     Status,
-    /// Answer calls, or do not.
+    /// Sets whether the replica serves calls.
     Switch(Service),
-    /// Tell the others the news now.
+    /// Gossips to the other replicas at once.
     Gossip,
-    /// Take this peer in as a replica. Only the primary can; it is done when a [`Status`] has it among the members,
-    /// and the peer's own says that it is not fenced.
+    /// Adds this peer as a replica. Only the primary accepts this. The change is complete when a [`Status`] lists the
+    /// peer as a member and the peer's own status is not fenced.
     Add(PeerId),
-    /// Let this replica go, with all that it holds. Only the primary can.
+    /// Removes this replica after it has handed over its updates. Only the primary accepts this.
     Remove(PeerId),
-    /// Go on without this replica, which does not answer. What only it held is lost. Only the primary can.
+    /// Evicts this unresponsive replica, losing the updates that only it held. Only the primary accepts this.
     Evict(PeerId),
 }
 
-/// What a peer of a store is.
+/// The role of a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     /// Holds the state and executes calls.
     #[default]
     Replica,
-    /// Makes calls for clients.
+    /// Issues calls on behalf of clients.
     FrontEnd,
 }
 
-/// How far a replica or a front end is.
+/// The status of a replica or a front end.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Status {
-    /// What it is.
+    /// The peer's role.
     pub role: Role,
-    /// What it holds.
+    /// The updates that it holds.
     pub replica_timestamp: Timestamp,
-    /// What it has executed.
+    /// The updates that it has executed.
     pub value_timestamp: Timestamp,
-    /// Updates in its log.
+    /// Number of updates in its log.
     pub log: u64,
-    /// Sessions in its call table; a front end's sessions.
+    /// Number of sessions in a replica's call table, or at a front end.
     pub calls: u64,
-    /// Calls that wait for updates, or for answers.
+    /// Number of calls that wait for updates or for answers.
     pub waiting: u64,
     /// Gossip messages sent.
     pub gossip_sent: u64,
     /// Gossip messages received.
     pub gossip_received: u64,
-    /// Updates executed; a front end's answered updates.
+    /// Updates executed by a replica, or answered by a front end.
     pub executed: u64,
     /// Queries answered.
     pub queries: u64,
-    /// Does it answer calls?
+    /// Whether it serves calls.
     pub service: Service,
-    /// Members of the store, as it knows them.
+    /// The members of the store, as known to this peer.
     pub members: Vec<PeerId>,
-    /// How often the members have changed, as it knows.
+    /// Version of that membership: the number of changes so far.
     pub version: u64,
-    /// Of a replica: it takes no calls, because it is no member, or has lost its disk and not caught up yet.
+    /// Whether the replica refuses calls because it is not a member, or has not caught up after losing its disk.
     pub fenced: bool,
-    /// Of a replica: it takes no calls, because it has not reached the primary for so long that it may have been
-    /// evicted.
+    /// Whether the replica's lease has expired: it refuses calls because it may have been evicted.
     pub out_of_touch: bool,
-    /// Of a replica: it takes no calls for a moment, because an immediate call is being ordered.
+    /// Whether the replica is briefly stopped for a barrier, which orders an immediate call.
     pub stopped: bool,
-    /// Who orders forced updates, as it knows.
+    /// The primary, which orders forced updates, as known to this peer.
     pub primary: Option<PeerId>,
 }

@@ -10,32 +10,32 @@ use serde::de::DeserializeOwned;
 
 use super::{HlcTimestamp, Order, SessionId};
 
-/// What travels as an operation or an answer.
+/// The bounds on operations and answers, which are sent in messages.
 pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
 
 impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Operation for T {}
 
 /// A state machine that replicas execute.
 ///
-/// Every replica executes the same updates, each once, an update after those that it may depend on. But two
-/// concurrent updates may come in another order elsewhere, so the state must depend on the set of updates
-/// alone: as though they had been executed in the order of their stamps, which agrees with the causal order.
-/// Then replicas converge (Shapiro et al., "Conflict-Free Replicated Data Types", SSS 2011).
+/// Every replica executes each update exactly once, after its dependencies. Concurrent updates may be executed in
+/// different orders at different replicas, so the state must depend only on the set of updates, as if they had been
+/// executed in HLC timestamp order, which extends the causal order. Replicas then converge (Shapiro et al.,
+/// "Conflict-Free Replicated Data Types", SSS 2011).
 ///
-/// The state is a set of parts, each with a key, so that a change writes only the parts that it touched.
+/// The state is divided into parts, each with a key, so that only the parts that changed have to be written.
 pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'static {
     /// Examples of typed operations, and what each does, for the lab's request box.
     const REQUESTS: &'static [(&'static str, &'static str)] = &[];
 
-    /// What changes the state.
+    /// An operation that changes the state.
     type Update: Operation;
-    /// What looks at it.
+    /// An operation that reads the state.
     type Query: Operation;
-    /// What either returns.
+    /// The result of an update or a query.
     type Answer: Operation;
 
-    /// Executes an update and returns its answer: what its caller would see of it here and now. Notes the keys
-    /// of the parts that it changed.
+    /// Executes an update and returns its result in this replica's current state. Records the keys of the changed
+    /// parts in `changed`.
     fn update(&mut self, stamp: HlcTimestamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
 
     /// Answers a query.
@@ -60,16 +60,16 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     #[doc(alias = "compact")]
     fn settle(&mut self, floor: u64, changed: &mut Changed);
 
-    /// The part with this key, encoded; `None` when there is none (any more).
+    /// Returns the encoded part with this key, or `None` if there is none.
     fn part(&self, key: &[u8]) -> Option<Vec<u8>>;
 
-    /// The least key of a part after `after`, or the least of all.
+    /// Returns the smallest part key after `after`, or the smallest of all.
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>>;
 
-    /// Takes a part from a disk or a snapshot, in place of what was there.
+    /// Restores a part from disk or from a snapshot, replacing any existing one.
     ///
     /// # Errors
-    /// When `value` is no encoded part.
+    /// If `value` is not an encoded part.
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError>;
 
     /// The name of an update in traces and legends, for example `rate`.
@@ -84,7 +84,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
         "query"
     }
 
-    /// A hash of the whole state: equal states have equal ones.
+    /// Returns a hash of the whole state. Equal states have equal digests.
     fn digest(&self) -> u64 {
         let (mut digest, mut after) = (0, None);
         while let Some(key) = self.next_part(after.as_deref()) {
@@ -103,7 +103,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     }
 }
 
-/// A 64-bit hash of bytes; not for security.
+/// Returns a non-cryptographic 64-bit hash.
 pub(super) fn fingerprint(bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks::<8>();
     let last = rest.iter().rev().map(|&byte| u64::from(byte)).reduce(|word, byte| word << 8 | byte);
@@ -111,40 +111,40 @@ pub(super) fn fingerprint(bytes: &[u8]) -> u64 {
     words.fold(bytes.len() as u64, |hash, word| rumormill_core::rng::mix(hash ^ word))
 }
 
-/// Bytes that are no part of this application's state.
+/// The error for bytes that are not a valid part of the application's state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid state part: {why}")]
 pub struct PartError {
-    /// What is wrong with them.
+    /// The reason.
     pub why: String,
 }
 
-/// The keys of parts that changed, as far as somebody wants to know.
+/// The keys of the parts that have changed, while changes are being tracked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Changed {
     keys: BTreeSet<Vec<u8>>,
-    /// What the names begin with: see [`Changed::under`].
+    /// Prefix of recorded keys: see [`Changed::under`].
     prefix: Vec<u8>,
     noted: Noted,
 }
 
-/// Which changes are noted.
+/// The range of keys whose changes are tracked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 enum Noted {
     #[default]
     All,
-    /// Those of parts up to this one.
+    /// Keys up to and including this one.
     Upto(Vec<u8>),
     Nothing,
 }
 
 impl Changed {
-    /// Notes that the part with this key changed.
+    /// Records that the part with this key changed.
     pub fn part(&mut self, key: &[u8]) {
         self.part_with(|| key);
     }
 
-    /// The same of a key that is only made when somebody wants to know.
+    /// Like `part`, but computes the key only if changes are being tracked.
     pub fn part_with<K: AsRef<[u8]>>(&mut self, key: impl FnOnce() -> K) {
         if self.noted == Noted::Nothing {
             return;
@@ -155,8 +155,8 @@ impl Changed {
         }
     }
 
-    /// Notes what `work` changes under names that begin with one byte more: so an application made of others
-    /// tells their parts apart.
+    /// Runs `work`, prefixing the keys that it records with the byte `first`. A composite application uses this to
+    /// keep the parts of its components apart.
     pub fn under<T>(&mut self, first: u8, work: impl FnOnce(&mut Self) -> T) -> T {
         self.prefix.push(first);
         let result = work(self);
@@ -164,39 +164,38 @@ impl Changed {
         result
     }
 
-    /// How many parts have changed.
+    /// Returns the number of changed parts.
     #[must_use]
     pub fn len(&self) -> usize {
         self.keys.len()
     }
 
-    /// Has none changed?
+    /// Returns whether no part has changed.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 
-    /// All of them; none has changed any more.
+    /// Removes and returns all recorded keys.
     pub fn take(&mut self) -> BTreeSet<Vec<u8>> {
         std::mem::take(&mut self.keys)
     }
 
-    /// The first of them, which has not changed any more.
+    /// Removes and returns the smallest recorded key.
     pub(super) fn pop(&mut self) -> Option<Vec<u8>> {
         self.keys.pop_first()
     }
 
-    /// From now on all changes are noted.
     pub(super) fn note_all(&mut self) {
         self.noted = Noted::All;
     }
 
-    /// From now on changes of parts up to `last` are noted.
+    /// Tracks changes only of keys up to and including `last`.
     pub(super) fn note_upto(&mut self, last: Vec<u8>) {
         self.noted = Noted::Upto(last);
     }
 
-    /// From now on no change is noted, and those that were are forgotten.
+    /// Stops tracking changes and discards the recorded keys.
     pub(super) fn note_nothing(&mut self) {
         self.noted = Noted::Nothing;
         self.keys.clear();
@@ -205,9 +204,9 @@ impl Changed {
 
 /// An application that can generate a synthetic workload and translate its operations for the history checkers.
 pub trait Workload: Application {
-    /// A made-up operation of a client: an update in a fraction `updates` of all cases. `nth` counts the
-    /// client's operations from 1; written values must be unique, so that a reader's source is known: `session`
-    /// and `nth` together are. It uses only keys that have these numbers.
+    /// Generates a client's next operation, which is an update with probability `updates` and uses only the keys
+    /// numbered `keys`. `nth` counts the client's operations from 1. Written values must be unique, so that checkers
+    /// can match each read to its write; the pair of `session` and `nth` is unique.
     fn draw(
         rng: &mut rumormill_core::Rng,
         session: SessionId,
@@ -219,23 +218,23 @@ pub trait Workload: Application {
     /// Queries that together see everything that [`Workload::draw`] may have written to these keys.
     fn survey(keys: Range<u32>) -> Vec<Self::Query>;
 
-    /// What was done, as checkers of histories understand it. Of an update, the answer may be missing. Several
-    /// kinds are recorded as operations that follow each other (the fields of a hash, the members of a set); of
-    /// an immediate operation only the first, for it has one moment.
+    /// Translates an operation for the history checkers. An update's answer may be missing. Several results (the
+    /// fields of a hash, the members of a set) are recorded as consecutive operations. For an immediate operation
+    /// only the first is recorded, because it has a single linearization point.
     fn recorded(op: &Op<Self::Update, Self::Query>, answer: Option<&Self::Answer>) -> Vec<Kind>;
 
-    /// The operation that a person typed at a front end, for example `set x 5`; `None` when it is none.
+    /// Parses an operation typed at a front end, such as `set x 5`. Returns `None` if the text is not one.
     fn parse(text: &str) -> Option<Op<Self::Update, Self::Query>>;
 }
 
 /// An operation of an application.
 pub type OpOf<A> = Op<<A as Application>::Update, <A as Application>::Query>;
 
-/// An operation: what a caller asks for.
+/// An update or a query.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub enum Op<U, Q> {
     /// Changes the state.
     Update(U),
-    /// Looks at it.
+    /// Reads the state.
     Query(Q),
 }

@@ -6,15 +6,14 @@ use std::fmt;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A client's session: 128 random bits, so that no two front ends, or lives of one, share any.
+/// A session id: 128 random bits, so that ids are unique across front ends and their restarts.
 ///
-/// Of the alignment of the numbers that it stands beside: every update, answer and record has some, without gaps.
+/// It is aligned like a `u64`, so that the updates, answers and records that contain it need no padding.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(Rust, packed(8))]
 pub struct SessionId(pub u128);
 
-/// People are shown a number. Peers get its bytes: random ones are no shorter as a number of variable length, and that
-/// takes longer.
+/// Human-readable formats get a number. Binary formats get raw bytes, since a random varint is no shorter and is slower.
 impl Serialize for SessionId {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {
@@ -56,12 +55,12 @@ impl fmt::Debug for SessionId {
     }
 }
 
-/// The name of a call: the same on every try, so that it is executed once.
+/// A call id. It is the same in every retry, so that the call is executed only once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct CallId {
-    /// Whose call it is.
+    /// The call's session.
     pub session: SessionId,
-    /// The how manieth of the session's updates, or of its queries, from 1.
+    /// 1-based sequence number. A session numbers its updates and its queries separately.
     pub number: u64,
 }
 
@@ -71,26 +70,26 @@ impl fmt::Debug for CallId {
     }
 }
 
-/// How an update is ordered (Ladin et al. 1992, section 1).
+/// The ordering guarantee of a call (Ladin et al. 1992, section 1).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Order {
-    /// After all that its caller had seen.
+    /// Ordered after everything that its caller had seen.
     #[default]
     Causal,
-    /// Causal, and in one order with all other forced ones.
+    /// Causal, and totally ordered with all other forced updates.
     Forced,
-    /// In one order with everything: linearizable.
+    /// Totally ordered with all calls, and so linearizable.
     Immediate,
 }
 
-/// When an update is answered; a query shows no update before.
+/// The acknowledgement level: how durable an update must be before it is answered or visible to queries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ack {
     /// One replica holds it in memory, and writes it to its disk within a second.
     Memory,
-    /// One replica has it on its disk.
+    /// One replica has it on disk.
     #[default]
     Fsync,
-    /// So many replicas besides that one have it on their disks: as many may be lost for ever.
+    /// This many further replicas have it on disk, so that it survives the permanent loss of as many.
     Replicas(u32),
 }

@@ -9,11 +9,11 @@ use rumormill_core::property::World;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Store, Timestamp, Workload};
 
-/// Sessions of the reads that look at every replica at the end begin here: no client has such a number.
+/// Marks the session ids of the final reads from every replica. No client has such an id.
 const SURVEY: u64 = 1 << 60;
 
-/// What the clients of a run saw, what its replicas executed, and what each of these holds now. Also
-/// returns the operations' ids in the trace.
+/// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
+/// operation's id in the trace.
 pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (History, BTreeMap<OperationId, u64>) {
     let fronts = world.all().filter_map(|peer| match peer.state {
         Store::FrontEnd(front) => Some(front.history()),
@@ -42,8 +42,8 @@ pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (History, BTr
     (writer.history, writer.ids_in_trace)
 }
 
-/// A call of a made-up client that failed, if there is one: who, which, and why. Whoever types at a front end may
-/// ask for what cannot be had, and sees that it failed.
+/// Describes a failed call of a synthetic client, if there is one. Typed requests are ignored: a user may ask for
+/// something impossible, and sees the failure.
 pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String> {
     world.all().find_map(|peer| {
         let Store::FrontEnd(front) = peer.state else { return None };
@@ -55,20 +55,20 @@ pub(super) fn failure<A: Workload>(world: &World<'_, Store<A>>) -> Option<String
     })
 }
 
-/// Writes a history down.
+/// Builds a history.
 struct Writer<'a, A: Workload> {
-    /// What front ends remember, in the order of sessions.
+    /// The front ends' history entries, sorted by session.
     entries: Vec<&'a Entry<A>>,
-    /// Lines that have ended, which labels name together.
+    /// Retired incarnations, which labels represent by a single count.
     ended: RetiredIncarnations,
-    /// The place of each line of updates in labels.
+    /// The index of each update stream in the checkers' labels.
     slots: BTreeMap<Slot, usize>,
-    /// The time of each update's stamp, by which the greater one wins: replicas know it, also of what was never
-    /// answered. That of an ordered one is the primary's, and grows in its order.
+    /// Each update's HLC time, which resolves concurrent writes. It comes from the replicas, which also know it for
+    /// unanswered calls. The primary assigns the times of ordered updates, in increasing order.
     times: BTreeMap<CallId, u64>,
     /// The operation of each call.
     calls: BTreeMap<CallId, OperationId>,
-    /// The latest time that was written down.
+    /// The latest time in the history so far.
     last: Instant,
     history: History,
     ids_in_trace: BTreeMap<OperationId, u64>,
@@ -97,7 +97,7 @@ impl<'a, A: Workload> Writer<'a, A> {
             let end = entry.end.as_ref();
             self.last = self.last.max(end.map_or(entry.invoked, |end| end.returned));
             let answer = end.and_then(|end| end.result.as_ref().ok());
-            // Nobody saw what an unanswered query returned.
+            // An unanswered query has no observed result.
             if answer.is_none() && matches!(entry.op, Op::Query(_)) {
                 continue;
             }
@@ -112,7 +112,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         }
     }
 
-    /// One operation of a call. Those of one call follow each other when it returns.
+    /// Builds one of a call's operations. Further operations of the same call follow it at the call's return time.
     fn operation(&mut self, entry: &Entry<A>, id: OperationId, kind: Kind) -> Operation {
         let mut operation = Operation::new(id.session, id.number, kind, entry.invoked);
         if operation.is_update() {
@@ -147,10 +147,10 @@ impl<'a, A: Workload> Writer<'a, A> {
         Label(counts)
     }
 
-    /// What a replica executed.
+    /// Adds a replica's execution steps and digest.
     fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool, now: u64) {
         let id = |HlcTimestamp { call, .. }: &HlcTimestamp| {
-            // A call that nobody made has no operation: a checker will say so.
+            // A call that no client made gets an unknown operation id, which a checker then reports.
             let nobody = OperationId { session: (call.session.0 >> 64) as u64 | 1 << 63, number: call.number };
             self.calls.get(call).copied().unwrap_or(nobody)
         };
@@ -163,9 +163,8 @@ impl<'a, A: Workload> Writer<'a, A> {
         self.history.replicas.push(replica);
     }
 
-    /// Leaves out what was seen of counters and sets that somebody overwrote or deleted, and of values to which
-    /// somebody added: checkers of what a key holds know it as one of these. No made-up client does that, but whoever
-    /// types may.
+    /// Drops the reads of keys that were used both as a register and as a counter or set, because the checkers model
+    /// each key as one type. Synthetic clients never mix types, but typed requests may.
     fn leave_out_mixed(&mut self) {
         let (mut written, mut changed) = (BTreeSet::new(), BTreeSet::new());
         for operation in &self.history.operations {
@@ -184,7 +183,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         });
     }
 
-    /// What a replica holds at the end, as the reads of a session.
+    /// Records a replica's final state as the reads of an extra session.
     fn survey(&mut self, number: u64, replica: &Replica<A>, queries: Vec<A::Query>, quiet: Instant) {
         let mut next = 0;
         for query in queries {

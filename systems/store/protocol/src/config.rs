@@ -8,39 +8,38 @@ use rumormill_core::Instant;
 use super::{Ack, Change};
 use rumormill_raft_protocol as raft;
 
-/// What all peers of a store share.
+/// The configuration that all peers of a store share.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Founding replicas: the peers with the numbers 1 to this.
+    /// Number of initial replicas, which are the peers numbered from 1.
     pub replicas: u32,
-    /// Front ends: the next numbers.
+    /// Number of front ends, which are numbered after the replicas.
     pub front_ends: u32,
-    /// Replicas that are not members yet: the numbers after.
+    /// Number of replicas that are not members yet, which are numbered after the front ends.
     pub spares: u32,
     /// Bootstrap deadline, on the replica's clock: a replica that boots with an empty disk before it bootstraps the
     /// store. A later one has lost its disk.
     #[doc(alias = "bootstrap")]
     pub founding: Instant,
-    /// How often a replica gossips with the others, on average; drawn anew each time, between half and one and
-    /// a half of it.
+    /// Mean interval between gossip rounds. Each interval is drawn from 0.5 to 1.5 times this.
     pub gossip_every: Duration,
-    /// The most updates that may come before gossip is sent without waiting for its time.
+    /// Number of new updates that triggers gossip before the next round.
     pub gossip_after: usize,
-    /// The state is written to disk after so many bytes of updates, or as many as it has itself, if that is more.
+    /// Bytes of updates that trigger a checkpoint. If the state is larger, its size is used instead.
     pub checkpoint_after: u64,
-    /// δ: copies of a call that are older are refused, so that calls may be forgotten.
+    /// Deduplication window δ: older calls are refused, so that replicas can forget executed calls.
     pub delta: Duration,
-    /// When updates are answered.
+    /// Acknowledgement level: how durable an update must be before it is answered.
     pub ack: Ack,
     /// Consensus group that orders forced and immediate calls and changes the membership.
     #[doc(alias = "consensus")]
     pub council: raft::Config,
-    /// A replica that has not heard from the primary for so long takes no updates, so that it may be evicted.
-    /// `None`: it always takes them, and whoever evicts a replica vouches that it is dead.
+    /// Lease duration: a replica that has not heard from the primary for this long accepts no updates, so it can be
+    /// evicted safely. With `None` it always accepts them, and the operator must make sure that an evicted one is dead.
     pub lease: Option<Duration>,
-    /// How long a front end waits for an answer before it asks another replica.
+    /// Time that a front end waits for an answer before it tries another replica.
     pub retry_after: Duration,
-    /// The share of calls that a replica refuses as overloaded, 0 to 1.
+    /// Fraction of calls that a replica refuses as overloaded, from 0 to 1.
     pub overload: f64,
     /// Synthetic load of the front ends; `None` outside experiments.
     pub load: Option<Load>,
@@ -52,28 +51,28 @@ pub struct Config {
 /// The synthetic load of an experiment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Load {
-    /// Clients at each front end, each with a session of its own and one call at a time.
+    /// Number of clients per front end. Each has its own session and makes one call at a time.
     pub clients: u32,
-    /// Calls of each client.
+    /// Number of calls per client.
     pub calls: u32,
-    /// The share of updates among the calls.
+    /// Fraction of calls that are updates.
     pub updates: f64,
-    /// The share of forced ones among the updates.
+    /// Fraction of updates that are forced.
     pub forced: f64,
-    /// The share of immediate ones among all calls.
+    /// Fraction of all calls that are immediate.
     pub immediate: f64,
-    /// Keys that the clients use; immediate calls use a quarter as many of their own, so that they can be judged.
+    /// Number of keys. Immediate calls use a separate set, a quarter as large, so that their history can be checked.
     pub keys: u32,
-    /// Pause between two calls of a client, on average.
+    /// Mean pause between two calls of a client.
     pub think: Duration,
-    /// A client moves to another front end, with its token, after so many calls; 0: never.
+    /// Migration interval: a client moves to another front end, with its token, after this many calls. 0 means never.
     pub roam_after: u32,
-    /// Members that come and go meanwhile, one after the other.
+    /// Membership changes to make during the run, one at a time.
     pub changes: Vec<Change>,
 }
 
 impl Load {
-    /// The keys of immediate calls.
+    /// Returns the keys that immediate calls use.
     #[must_use]
     pub fn immediate_keys(&self) -> Range<u32> {
         self.keys..self.keys + self.keys.div_ceil(4)
@@ -83,24 +82,24 @@ impl Load {
 /// Known bugs in implementations of lazy replication, injected to show that a checker finds each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum InjectedBug {
-    /// Updates and queries do not wait for what they depend on.
+    /// Updates and queries do not wait for their dependencies.
     NoPrev,
-    /// Calls are not remembered: copies are executed again.
+    /// There is no call table, so duplicates are executed again.
     NoCallTable,
-    /// A copy of a forgotten call is answered with the replica timestamp.
+    /// A retry of a call that has left the log is answered with the replica timestamp.
     AnswersReplicaTimestamp,
     /// The timestamp of a duplicate record is not merged into the value timestamp.
     DuplicateNotMerged,
-    /// Calls are forgotten sooner than their copies have died out, and late ones are taken.
+    /// Calls are forgotten while duplicates may still arrive, and late calls are accepted.
     DeltaTooShort,
     /// A replica that restarts, even with a lost or older disk, continues its old incarnation.
     ReusedIncarnation,
-    /// Forced updates keep the times that their callers gave them: an earlier one may win over a later one.
+    /// Forced updates keep their callers' timestamps, so an earlier one may overwrite a later one.
     CallersTime,
 }
 
 impl InjectedBug {
-    /// All of them, with the names that experiments use.
+    /// Every bug, with its name in experiments.
     pub const ALL: [(Self, &'static str); 7] = [
         (Self::NoPrev, "no-prev"),
         (Self::NoCallTable, "no-call-table"),

@@ -7,14 +7,14 @@ use super::HlcTimestamp;
 /// A change of a replica's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Executed {
-    /// It executed this update, at this place among concurrent ones.
+    /// The replica executed the update with this HLC timestamp.
     Call(HlcTimestamp),
-    /// Its state was replaced by another's, in which these updates had been executed.
+    /// The replica installed another's state, which includes these updates.
     State(Vec<HlcTimestamp>),
 }
 
 impl Executed {
-    /// The updates that it is about.
+    /// Returns the updates of this step.
     #[must_use]
     pub fn updates(&self) -> &[HlcTimestamp] {
         match self {
@@ -32,32 +32,32 @@ pub struct ExecutionHistory {
 }
 
 impl ExecutionHistory {
-    /// The trail of a state that came about like this.
+    /// Creates a history from these steps. Further steps are recorded only if `is_kept` is set.
     pub(super) fn of(is_kept: bool, steps: Vec<Executed>) -> Self {
         Self { is_kept, steps }
     }
 
-    /// What was executed.
+    /// Returns the steps, oldest first.
     #[must_use]
     pub fn steps(&self) -> &[Executed] {
         &self.steps
     }
 
-    /// An update was executed.
+    /// Records the execution of an update.
     pub(super) fn execute(&mut self, update: HlcTimestamp) {
         if self.is_kept {
             self.steps.push(Executed::Call(update));
         }
     }
 
-    /// The state was replaced by one in which these had been executed.
+    /// Records the installation of a state that includes these updates.
     pub(super) fn replace(&mut self, updates: Vec<HlcTimestamp>) {
         if self.is_kept {
             self.steps.push(Executed::State(updates));
         }
     }
 
-    /// The updates that the state has in it.
+    /// Returns the updates that the current state includes.
     pub(super) fn updates(&self) -> Vec<HlcTimestamp> {
         let last = self.steps.iter().rposition(|step| matches!(step, Executed::State(_))).unwrap_or(0);
         self.steps[last.min(self.steps.len())..].iter().flat_map(Executed::updates).copied().collect()

@@ -12,9 +12,9 @@ use super::CallId;
 /// observed another has the greater timestamp.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HlcTimestamp {
-    /// Nanoseconds on the caller's clock, or one more than the greatest that it had heard of.
+    /// Nanoseconds on the caller's clock, or one more than the greatest time that it had seen.
     pub time: u64,
-    /// Tells apart what happened in the same nanosecond.
+    /// Breaks ties between updates with the same time.
     pub call: CallId,
 }
 

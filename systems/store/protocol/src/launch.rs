@@ -7,10 +7,10 @@ use rumormill_core::{Launch, ParameterError, Parameters, PeerId, Seat};
 
 use super::{AdminCommand, ClientCall, Config, Order, Request, Service, SessionId, Store, Workload, properties};
 
-/// The session of whoever types at a front end.
+/// The session of the calls that are typed at a front end.
 const TYPED: SessionId = SessionId(0);
 
-/// How long a typed call is tried.
+/// Timeout of a typed call.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 pub(super) const REPLICA_REQUESTS: &[(&str, &str)] = &[
@@ -31,16 +31,15 @@ impl<A: Workload> Launch for Store<A> {
 
     fn peer(config: &Config, seat: Seat) -> Self {
         let mut peer = Self::new(config, seat);
-        // A real server makes nothing up, and keeps no journal of what its clients do.
+        // Real servers have no synthetic clients and record no history.
         if let (Self::FrontEnd(front), Some(_)) = (&mut peer, &config.load) {
             front.set_workload(A::draw);
         }
         peer
     }
 
-    /// To a replica: `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2`, `evict 2`. To a front
-    /// end: what the application understands, such as `set x 5`, with `forced` or `immediate` before it if it
-    /// shall be. To both: `status`.
+    /// Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and `evict 2`. Front ends accept
+    /// the application's operations, such as `set x 5`, optionally after `forced` or `immediate`. Both accept `status`.
     fn request(text: &str) -> Option<Request<A>> {
         let mut words = text.split_whitespace();
         let (first, second, third) = (words.next()?, words.next(), words.next());
@@ -62,14 +61,14 @@ impl<A: Workload> Launch for Store<A> {
     }
 }
 
-/// A peer's number, or its id in sixteen hexadecimal digits.
+/// Parses a peer's number, or its id as sixteen hexadecimal digits.
 fn peer_id(text: &str) -> Option<PeerId> {
     let number = text.parse::<u32>().ok().map(u64::from);
     let id = || if text.len() == 16 { u64::from_str_radix(text, 16).ok() } else { None };
     number.or_else(id).map(PeerId)
 }
 
-/// A call that somebody typed at a front end.
+/// Parses a call typed at a front end.
 fn call<A: Workload>(text: &str) -> Option<Request<A>> {
     let text = text.trim();
     let (order, text) = match text.split_once(char::is_whitespace) {

@@ -65,27 +65,27 @@ pub use snapshot::{Content, Head, Place, SnapshotChunk};
 pub use token::{MAX_TOKEN_BYTES, Token, TokenError};
 pub use vector_clock::{MAX_SLOTS, Slot, Timestamp};
 
-/// A peer of a store.
+/// A peer of a store: a replica or a front end.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub enum Store<A: Application> {
     /// Holds the state and executes calls.
     Replica(Box<Replica<A>>),
-    /// Makes calls for clients.
+    /// Issues calls on behalf of clients.
     FrontEnd(Box<FrontEnd<A>>),
 }
 
-/// What a timer hands back.
+/// A timer of either role.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// A replica's.
+    /// A replica's timer.
     Replica(replica::Timer),
-    /// A front end's.
+    /// A front end's timer.
     FrontEnd(front::Timer),
 }
 
 impl<A: Application> Store<A> {
-    /// The peer of this number, as it is before it boots.
+    /// Creates the peer for this seat, in its state before boot.
     #[must_use]
     pub fn new(config: &Config, seat: Seat) -> Self {
         let is_front_end = (config.replicas + 1..=config.replicas + config.front_ends).contains(&seat.peerid);
@@ -136,7 +136,7 @@ impl<A: Application> Protocol for Store<A> {
             (Self::Replica(replica), Message::Dismissed { version }) => replica.on_dismissed(cx, from, version),
             (Self::Replica(replica), Message::Alive { at, is_answer }) => replica.on_alive(cx, from, at, is_answer),
             (Self::Replica(replica), Message::Behind) => replica.on_behind(cx, from),
-            // Whoever would like to be a member asks everybody.
+            // A replica that wants to join sends its request to every peer, including front ends.
             (Self::FrontEnd(_), Message::Council(_)) => {}
             (Self::FrontEnd(front), Message::Told { ticket, result, status }) => {
                 if front.hear_change(cx, (from, ticket), result, &status) {
@@ -179,7 +179,7 @@ impl<A: Application> Protocol for Store<A> {
     }
 }
 
-/// The peer ids of the numbers 1 to `count`: every peer knows all others.
+/// Returns the ids of the peers numbered 1 to `count`. Relies on every peer being a neighbor of all others.
 fn numbers<P: Protocol>(cx: &Context<'_, P>, seat: Seat, count: u32) -> Vec<PeerId> {
     let mut all = cx.neighbors.to_vec();
     let place = (seat.peerid as usize).saturating_sub(1).min(all.len());

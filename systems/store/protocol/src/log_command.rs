@@ -17,17 +17,17 @@ pub struct BarrierId {
     pub number: u64,
 }
 
-/// An update that is ordered among all others of its kind.
+/// A forced or immediate update, which the consensus group orders.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Ordered<A: Application> {
-    /// Its name.
+    /// Id of the call.
     pub call: CallId,
-    /// What it comes after, besides all that was ordered before.
+    /// Its dependencies, in addition to all earlier ordered updates.
     pub prev: Timestamp,
-    /// When it was first sent.
+    /// Time at which the call was first sent.
     pub time: u64,
-    /// What it does.
+    /// The operation.
     pub update: A::Update,
 }
 
@@ -43,7 +43,7 @@ pub enum LogCommand<A: Application> {
     /// Barrier abort: no member stays stopped for this barrier or an earlier one.
     #[doc(alias = "AbortBarrier")]
     Over(BarrierId),
-    /// From now on this peer is a member.
+    /// Adds this peer to the store's members.
     Admit(PeerId),
 }
 
@@ -54,21 +54,22 @@ pub struct BarrierResult<A: Application> {
     /// Barrier that this is the result of.
     #[doc(alias = "barrier")]
     pub round: BarrierId,
-    /// What all members together held: all there was.
+    /// The merged replica timestamps of all members, which cover every existing update.
     pub held: Timestamp,
-    /// The latest stamp's time that any of them had heard of.
+    /// The greatest HLC time that any member had seen.
     pub time: u64,
-    /// Immediate updates: after all that was held, before all that comes.
+    /// Immediate updates, ordered after everything in `held` and before all later updates.
     pub updates: Vec<Ordered<A>>,
     /// Retired incarnations: their update streams no longer grow, and updates of theirs outside `held` are lost.
     #[doc(alias = "retired")]
     pub ended: Vec<Slot>,
-    /// From now on this peer is no member.
+    /// Removed member, if the barrier removes one.
     pub dismissed: Option<PeerId>,
 }
 
 impl<A: Application> LogCommand<A> {
-    /// The least time of the calls in it: a floor must not rise beyond, or copies of them might be taken.
+    /// Returns the earliest time of the command's calls. The low watermark must not pass it, or duplicates of these
+    /// calls could be accepted.
     #[must_use]
     pub fn time(&self) -> Option<u64> {
         match self {

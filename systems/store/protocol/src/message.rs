@@ -11,13 +11,13 @@ use super::{
 };
 use rumormill_raft_protocol as raft;
 
-/// The most bytes of a message: a batch of calls, of records, or a piece of a snapshot.
+/// Maximum size of a message in bytes: a batch of calls or records, or a snapshot chunk.
 pub const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
-/// The most bytes of one operation: what an outer codec may let in.
+/// Maximum size of one operation in bytes. Client-facing codecs must not accept more.
 pub const MAX_OPERATION_BYTES: usize = 1 << 20;
 
-/// What replicas and front ends send each other.
+/// A message between replicas and front ends.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub enum Message<A: Application> {
@@ -25,21 +25,21 @@ pub enum Message<A: Application> {
     Calls(Calls<A>),
     /// Replica to front end: answers.
     Replies(Replies<A>),
-    /// Front end to replica: for a person.
+    /// Admin request, front end to replica.
     Manage {
-        /// Comes back with the answer.
+        /// Request id, echoed in the response.
         ticket: u64,
-        /// What to do.
+        /// The administrative command.
         errand: AdminCommand,
     },
     /// Admin response, replica to front end.
     #[doc(alias = "AdminResponse")]
     Told {
-        /// The one of [`Message::Manage`].
+        /// Request id from [`Message::Manage`].
         ticket: u64,
-        /// Was it done, or begun? Otherwise why not.
+        /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
         result: Result<(), Refusal>,
-        /// How far the replica is.
+        /// The replica's status.
         status: Box<Status>,
     },
     /// Consensus, replica to replica: a Raft message of the group that agrees on [`LogCommand`]s.
@@ -58,42 +58,43 @@ pub enum Message<A: Application> {
         /// Incarnation of the replica.
         #[doc(alias = "incarnation")]
         line: Slot,
-        /// All that it holds: until the round is over it takes in no more.
+        /// Its replica timestamp. It accepts no further updates until the barrier is over.
         held: Timestamp,
-        /// The latest stamp's time that it has heard of.
+        /// The greatest HLC time that it has seen.
         time: u64,
     },
     /// Lease request, replica to primary, or the primary's grant.
     #[doc(alias = "Lease")]
     Alive {
-        /// The time on the replica's clock when it asked.
+        /// Time of the request, on the requesting replica's clock.
         at: Instant,
-        /// Is it the answer?
+        /// Whether this is the grant.
         is_answer: bool,
     },
-    /// Replica to replica: you are no member any more.
+    /// Removal notice, replica to replica: the receiver is no longer a member.
     Dismissed {
-        /// Of this list of members on ([`Replicas::version`]).
+        /// Version of a membership that excludes the receiver ([`Replicas::version`]).
         version: u64,
     },
-    /// Replica to replica: what you lack of the decrees is gone; take a snapshot from me.
+    /// Snapshot offer, replica to replica: the Raft log entries that the receiver lacks have been compacted, so it
+    /// must fetch a snapshot from the sender.
     Behind,
-    /// Replica to replica: news.
+    /// Replica to replica: gossip.
     Gossip(Box<Gossip<A>>),
-    /// Replica to replica: I lack updates that this names; send what you have of them now.
+    /// Replica to replica: requests immediate gossip of the updates that the sender lacks.
     Pull {
-        /// What the sender holds.
+        /// The sender's replica timestamp.
         have: Timestamp,
     },
     /// Snapshot chunk request, replica to replica: the updates that the sender lacks have been truncated from the
     /// receiver's log, so gossip cannot supply them.
     #[doc(alias = "RequestSnapshotChunk")]
     WantPiece {
-        /// The life of the sender.
+        /// The sender's incarnation.
         from: Slot,
-        /// Which snapshot: a number that the sender made up.
+        /// Snapshot id, chosen by the sender.
         snapshot: u64,
-        /// Which piece of it.
+        /// Position of the requested chunk.
         place: Place,
     },
     /// Snapshot chunk, replica to replica.
@@ -102,28 +103,28 @@ pub enum Message<A: Application> {
     /// Client migration, front end to front end: a synthetic client moves to the receiver.
     #[doc(alias = "ClientMigration")]
     Roam(ClientMigration),
-    /// Front end to front end: the client has arrived with this move.
+    /// Front end to front end: acknowledges a client migration.
     Arrived {
-        /// Which client.
+        /// Number of the client.
         client: u32,
-        /// The how manieth move it is.
+        /// Sequence number of the acknowledged migration.
         moves: u32,
     },
 }
 
-/// Calls of several sessions. Their labels stand in a table, for most of them are the same.
+/// A batch of calls from several sessions. Labels are stored in a table, because most calls share the same few.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Calls<A: Application> {
     /// The labels that calls refer to.
     pub labels: Vec<Timestamp>,
-    /// The calls. Those of one session stand together and are a chain: each comes after the ones before it, as though
-    /// its label named their timestamps; when one is refused, so are the rest of its session's. A front end has one
-    /// such chain of a session under way at a time, so that clients may send many commands without waiting.
+    /// The calls. A session's calls are adjacent and form a chain: each depends on the preceding ones, as if its label
+    /// included their timestamps, and if one is refused, so are the following ones. A front end has one chain per
+    /// session in flight, which lets clients pipeline commands.
     pub calls: Vec<Call<A>>,
-    /// Acknowledgements: of these sessions' updates no copy of one with a number up to this is sent any more.
+    /// Acknowledgements: the front end will not resend these sessions' updates up to these call numbers.
     pub finished: Vec<CallId>,
-    /// Which list of replicas the front end knows ([`Replicas::version`]): with a later one, it is told.
+    /// Membership version known to the front end ([`Replicas::version`]). A replica with a later one sends its list.
     pub knows: u64,
 }
 
@@ -131,31 +132,31 @@ pub struct Calls<A: Application> {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Call<A: Application> {
-    /// Its name, the same on every try. Updates and queries of a session are numbered apart.
+    /// Call id, which is the same in every retry. A session numbers its updates and its queries separately.
     pub id: CallId,
-    /// Which of the labels: what it must come after ("prev").
+    /// Index of the label with the call's dependencies (the paper's `prev`).
     pub label: u32,
-    /// The time on the caller's clock when it was first sent (hybrid: greater than all it had heard of).
+    /// HLC time at which the call was first sent, greater than every time that the caller had seen.
     pub time: u64,
-    /// How it is ordered. Immediate queries are linearizable; forced ones are causal.
+    /// Requested order. Immediate queries are linearizable; forced queries are causal.
     pub order: Order,
-    /// Must the answer say what the operation returned? Otherwise an update is answered as soon as it is
-    /// held, though it cannot be executed here yet.
+    /// Whether the reply must include the operation's result. If not, an update is answered as soon as it is logged,
+    /// even if the replica cannot execute it yet.
     pub wait: bool,
-    /// What is asked for.
+    /// The operation.
     pub op: Op<A::Update, A::Query>,
 }
 
 /// A synthetic client that migrates to another front end, with all of its state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientMigration {
-    /// Its number.
+    /// Number of the client.
     pub client: u32,
-    /// The how manieth move it is.
+    /// Sequence number of this migration.
     pub moves: u32,
-    /// Calls that it has made.
+    /// Number of calls that the client has made.
     pub calls: u32,
-    /// What it has seen: a [`Token`](super::Token) as text.
+    /// Its session [`Token`](super::Token), as text.
     pub token: String,
 }
 
@@ -167,9 +168,9 @@ pub struct Replies<A: Application> {
     pub labels: Vec<Timestamp>,
     /// The answers.
     pub replies: Vec<Reply<A>>,
-    /// The latest stamp's time that the replica has heard of, so that a caller's clock does not fall behind.
+    /// The greatest HLC time that the replica has seen, so that the caller's clock does not fall behind.
     pub time: u64,
-    /// The replicas as this one knows them, when it thinks that the front end's list is old.
+    /// The replica's view of the membership, if the front end's is older.
     pub replicas: Option<Replicas>,
     /// Retired incarnations that the calls' labels name but no longer need to: every member that accepts calls has
     /// executed them.
@@ -177,12 +178,12 @@ pub struct Replies<A: Application> {
     pub ended: Vec<RetiredIncarnation>,
 }
 
-/// The replicas of a store.
+/// The membership of a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replicas {
-    /// Counts the changes: the greater one is newer.
+    /// Number of membership changes so far.
     pub version: u64,
-    /// Who they are.
+    /// The members.
     pub members: Vec<PeerId>,
 }
 
@@ -190,63 +191,62 @@ pub struct Replicas {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Reply<A: Application> {
-    /// Whose answer it is.
+    /// Id of the call.
     pub id: CallId,
-    /// Was it an update?
+    /// Whether the call was an update.
     pub update: bool,
-    /// Which of the labels: what the caller has now seen. Of no meaning when it is refused.
+    /// Index of the label that the caller has now seen. Meaningless if the call was refused.
     pub label: u32,
-    /// What it returned, when that is known here and was asked for; or why it was refused.
+    /// The operation's result, if it was requested and the replica knows it, or the reason for the refusal.
     pub result: Result<Option<A::Answer>, Refusal>,
 }
 
-/// Why a replica does not take a call. Only [`Refusal::Late`] says nothing about whether an earlier copy of the
-/// call was taken.
+/// The reason why a replica refuses a call. Only [`Refusal::Late`] leaves open whether an earlier attempt was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
-    /// It was first sent longer than δ ago: whether it was executed may be forgotten.
+    /// The call was first sent more than δ ago, so the replica may have forgotten whether it was executed.
     #[error(
         "the request is older than the deduplication window, so its outcome is unknown: read the key, then retry as \
          a new request"
     )]
     Late,
-    /// Its time is more than δ ahead of the replica's clock.
+    /// The call's time is more than δ ahead of the replica's clock.
     #[error(
         "the timestamp of the request or its session token is ahead of the replicas' clocks; are all clocks \
          synchronized?"
     )]
     Early,
-    /// The replica was told to be offline.
+    /// The replica has been set to offline.
     #[error("the replica is set to offline; try another one")]
     Offline,
-    /// The replica has too much to do.
+    /// The replica is overloaded.
     #[error("the replica is overloaded; try again later")]
     Overloaded,
-    /// The replica has no state yet, or has lost touch with the others so long that it may have been evicted.
+    /// The replica has no state yet, or has been out of contact for so long that it may have been evicted.
     #[error("the replica has lost contact with the others; try again later")]
     Fenced,
-    /// Only the primary orders such a call; this one is, as far as the replica knows.
+    /// Only the primary orders such a call. Holds the current primary, if the replica knows it.
     #[error("only the primary orders this call, and this replica is not the primary; send it to the primary")]
     NotPrimary(Option<PeerId>),
-    /// It depends on updates that are lost for good: of this line, there are only so many.
+    /// The call depends on permanently lost updates. Holds their update stream and its final length.
     #[error(
         "the request depends on updates that are permanently lost: stream {0:?} ends at update {1}; start a new session"
     )]
     Lost(Slot, u64),
-    /// It depends on updates that no replica has ever heard of.
+    /// The call depends on updates that no replica knows.
     #[error("the request depends on updates that no replica knows; is the session token from this store?")]
     Unknown,
-    /// An immediate call was ordered since, at this time, which is not before this update's: it must be given a later
-    /// one.
+    /// Stale timestamp: an immediate call was ordered at this time, which is not before the update's. The caller must
+    /// retry with a later time.
     #[error("the request's timestamp precedes an immediate call that it follows; retry with a new timestamp")]
     Past(u64),
-    /// It needs all replicas, or this one, which does not answer.
+    /// The call needs this replica, or all of them, and this one does not respond.
     #[error("the request needs replica {0}, which does not respond; restart it, or evict it")]
     Missing(PeerId),
-    /// A store has a replica at least.
+    /// The last replica of a store cannot be removed.
     #[error("this is the last replica, and a store needs at least one")]
     LastMember,
-    /// Its answer has more bytes than travel in one message.
+    /// The answer does not fit into one message.
     #[error("the response exceeds 2 MiB; request less at once")]
     Large,
 }
@@ -255,23 +255,23 @@ pub enum Refusal {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Record<A: Application> {
-    /// What it must come after. Of a forced one, all forced ones before it are among that.
+    /// The update's dependencies. Those of a forced update include all earlier forced updates.
     pub prev: Timestamp,
-    /// The line it was put into, and its number there: with `prev`, its timestamp.
+    /// The update stream that the record belongs to. `prev`, `slot` and `number` together give its timestamp.
     pub slot: Slot,
-    /// See `slot`.
+    /// 1-based position in that stream.
     pub number: u64,
     /// HLC timestamp: the update's call id and its position among concurrent updates.
     #[doc(alias = "hlc_timestamp")]
     pub stamp: HlcTimestamp,
-    /// How it is ordered.
+    /// The order that the call requested.
     pub order: Order,
-    /// What it does.
+    /// The operation.
     pub update: A::Update,
 }
 
 impl<A: Application> Record<A> {
-    /// The timestamp that names this update and all before it.
+    /// Returns the record's timestamp, which covers this update and its dependencies.
     #[must_use]
     pub fn ts(&self) -> Timestamp {
         let mut ts = self.prev.clone();
@@ -280,31 +280,31 @@ impl<A: Application> Record<A> {
     }
 }
 
-/// News from one replica to another. Old, duplicate and reordered gossip does no harm: all of it is merged.
+/// A gossip message. Delayed, duplicated or reordered gossip is harmless, because the receiver only merges it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Gossip<A: Application> {
-    /// The life of the sender: its line in timestamps.
+    /// The sender's incarnation, which is its entry in vector clocks.
     pub from: Slot,
-    /// What the receiver will hold once it has taken these records, if it held `since` before.
+    /// The updates that the receiver holds after accepting these records, provided that it held `since`.
     pub upto: Timestamp,
-    /// What the sender thinks that the receiver holds.
+    /// The updates that the sender assumes the receiver to hold.
     pub since: Timestamp,
-    /// All that the sender holds.
+    /// The sender's replica timestamp.
     pub held: Timestamp,
-    /// What the sender's state has executed.
+    /// The sender's value timestamp.
     pub value: Timestamp,
     /// Low watermark: the sender accepts no more updates with an earlier time, and its own entry in `held` covers all
     /// that it accepted.
     #[doc(alias = "low_watermark")]
     pub floor: u64,
-    /// The latest stamp's time that the sender has heard of.
+    /// The greatest HLC time that the sender has seen.
     pub time: u64,
-    /// Does the sender want news in return, now?
+    /// Whether the sender requests gossip in return at once.
     pub answer: bool,
     /// The updates, in an order in which each can be executed.
     pub records: Vec<Arc<Packed<A>>>,
-    /// Sessions' finished updates: see [`Calls::finished`].
+    /// Acknowledgements from front ends: see [`Calls::finished`].
     pub finished: Vec<CallId>,
 }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Application, Record};
 
-/// Most records are not longer when they are encoded.
+/// Most encoded records fit into this many bytes.
 const USUAL_BYTES: usize = 160;
 
 /// A record with its encoding.
@@ -25,7 +25,7 @@ impl<A: Application> Packed<A> {
         Self { bytes: pack(&record), record }
     }
 
-    /// Appends what it is in a message or on a disk: the same as by [`Serialize`], and faster.
+    /// Appends the wire and disk encoding. The result equals that of [`Serialize`], but this is faster.
     pub(super) fn append_to(&self, bytes: &mut Vec<u8>) {
         let mut longest = [0; 10];
         let length = postcard::to_slice(&self.bytes.len(), &mut longest).unwrap_or_default();
@@ -33,7 +33,7 @@ impl<A: Application> Packed<A> {
         bytes.extend_from_slice(&self.bytes);
     }
 
-    /// Its length when it is encoded, in bytes.
+    /// Returns the encoded length in bytes.
     #[must_use]
     pub fn encoded_len(&self) -> usize {
         self.bytes.len()
@@ -44,7 +44,7 @@ fn pack<A: Application>(record: &Record<A>) -> Box<[u8]> {
     let usual = postcard::to_slice(record, &mut [0; USUAL_BYTES]).map(|bytes| Box::from(&*bytes));
     match usual.or_else(|_| postcard::to_stdvec(record).map(Vec::into_boxed_slice)) {
         Ok(bytes) => bytes,
-        // Postcard fails only for types of unknown length, which is a fault of the type: the first test finds it.
+        // Postcard fails only on types of unknown length: a programming error that any test would reveal.
         Err(error) => unreachable!("a record of unknown length: {error}"),
     }
 }
@@ -63,7 +63,7 @@ impl<A: Application> PartialEq for Packed<A> {
     }
 }
 
-/// People are shown the record.
+/// Human-readable formats get the record instead of its bytes.
 impl<A: Application> Serialize for Packed<A> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -8,24 +8,24 @@ use rumormill_core::{Instant, ParameterError, Parameters};
 use super::{Ack, Change, Config, InjectedBug, Load};
 use rumormill_raft_protocol as raft;
 
-/// The most replicas and spares: each is a slot of timestamps, and lives of them are more.
+/// Maximum number of replicas, and of spares. Each needs a vector-clock entry, and restarts need more.
 const MAX_REPLICAS: u64 = 64;
 
 /// The default election timeout of the consensus group.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// So many bytes of updates are little: the states of experiments are written often, so that crashes meet that.
+/// Bytes of updates between checkpoints. It is small so that crashes in experiments often interrupt a checkpoint.
 const CHECKPOINT_AFTER: u64 = 4 << 10;
 
-/// The most calls of all clients together: a front end remembers them for the checkers.
+/// Maximum total number of calls of all clients, because front ends record them for the checkers.
 const MAX_CALLS: u64 = 1 << 20;
 
 impl Config {
-    /// The configuration from `peers`, `replicas` and what else is declared; the peers that are neither replicas
-    /// nor spares are front ends.
+    /// Builds the configuration from `peers`, `replicas` and the other declared parameters. Peers that are neither
+    /// replicas nor spares are front ends.
     ///
     /// # Errors
-    /// When a parameter is of another type, or out of range.
+    /// If a parameter has the wrong type or is out of range.
     pub fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let read = Reader(parameters);
         let peers = u64::from(parameters.peers()?);
@@ -60,11 +60,11 @@ impl Config {
 /// The configuration of a consensus group with this minimum election timeout.
 #[must_use]
 pub fn consensus_config(timeout: Duration) -> raft::Config {
-    // An entry may be the updates of a whole round.
+    // One entry may hold all updates of a barrier.
     raft::Config { batch_bytes: 3 << 19, ..raft::Config::new(timeout) }
 }
 
-/// Parameters with defaults for what an experiment does not declare.
+/// Reads parameters, with defaults for those that an experiment does not declare.
 struct Reader<'a>(&'a Parameters);
 
 impl Reader<'_> {
@@ -106,7 +106,7 @@ impl Reader<'_> {
         if self.has(name) { self.0.text(name) } else { Ok(usual) }
     }
 
-    /// `ack`: when updates are answered; with `f+1`, `f` says how many replicas may be lost.
+    /// Reads the acknowledgement level `ack`. With `f+1`, `f` is the number of replicas that may be lost.
     fn ack(&self, replicas: u64) -> Result<Ack, ParameterError> {
         match self.text("ack", "fsync")? {
             "memory" => Ok(Ack::Memory),
@@ -139,7 +139,7 @@ impl Reader<'_> {
         })
     }
 
-    /// `changes`: members that come and go.
+    /// Reads `changes`, the schedule of membership changes.
     fn changes(&self) -> Result<Vec<Change>, ParameterError> {
         let text = self.text("changes", "")?;
         Change::parse(text).ok_or_else(|| {
@@ -148,7 +148,7 @@ impl Reader<'_> {
         })
     }
 
-    /// `bug`: a mistake by its name, or `none`.
+    /// Reads `bug`: the name of an injected bug, or `none`.
     fn flaw(&self) -> Result<Option<InjectedBug>, ParameterError> {
         let parameter = declared_name(self.0, "bug");
         let name = self.text(parameter, "none")?;

@@ -5,10 +5,9 @@ use rumormill_core::property::{Property, World};
 
 use super::{Store, Workload, client_history};
 
-/// A checker of histories.
 type Check = fn(&History) -> Verdict;
 
-/// The promises, by name.
+/// The name, description and checker of each guarantee.
 const PROMISES: [(&str, &str, Check); 11] = [
     (
         "causal",
@@ -31,8 +30,8 @@ const PROMISES: [(&str, &str, Check); 11] = [
     ("convergence", "all replicas end in the same state", history::convergence),
 ];
 
-/// All of them; they are judged at the end of a run, from the journals of its front ends: times are those of
-/// their clocks, so that `linearizable` is of use only when these are right.
+/// Returns all properties. They are checked at the end of a run against the front ends' histories, whose times come
+/// from the front ends' clocks, so `linearizable` is meaningful only without clock skew.
 pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
     let promised = PROMISES.map(|(name, about, check)| {
         Property::eventually(name, about, move |world: &World<'_, Store<A>>| {

@@ -6,28 +6,28 @@ use rumormill_core::PeerId;
 
 use super::{AdminCommand, Application, Op, Order, Refusal, SessionId, Status, Token};
 
-/// What is asked of a replica or a front end.
+/// A request to a replica or a front end.
 #[derive(Clone, Debug)]
 pub enum Request<A: Application> {
-    /// Of a front end: make these calls.
+    /// To a front end: make these calls.
     Calls(Vec<ClientCall<A>>),
-    /// Of a front end: the session is over.
+    /// To a front end: close this session.
     Close(SessionId),
-    /// Of a replica: answer calls, or do not.
+    /// To a replica: set whether it serves calls.
     Switch(Service),
-    /// Of a replica: tell all others the news now.
+    /// To a replica: gossip to all others at once.
     Gossip,
-    /// Of the primary: take a replica in, or let one go; report [`Indication::Changed`] when that has begun.
+    /// To the primary: add or remove a replica, and report [`Indication::Changed`] once the change has started.
     Change(AdminCommand),
-    /// Of a replica or a front end: report [`Indication::Status`].
+    /// To a replica or a front end: report [`Indication::Status`].
     Status,
-    /// Of a front end: pass this on to a replica, and report [`Indication::Told`] when it has answered.
+    /// To a front end: forward an administrative command to a replica, and report its response as [`Indication::Told`].
     Manage {
-        /// Comes back with the answer.
+        /// Request id, echoed in the response.
         ticket: u64,
-        /// Which replica.
+        /// The replica to forward it to.
         replica: PeerId,
-        /// What it shall do.
+        /// The administrative command.
         errand: AdminCommand,
     },
 }
@@ -35,101 +35,101 @@ pub enum Request<A: Application> {
 /// One call, as a client submits it to a front end.
 #[derive(Clone, Debug)]
 pub struct ClientCall<A: Application> {
-    /// Comes back with the answer.
+    /// Request id, echoed in the answer.
     pub ticket: u64,
-    /// The session; it begins with its first call.
+    /// The session, which is opened by its first call.
     pub session: SessionId,
-    /// What the client has seen elsewhere: the call comes after it. Most have seen nothing there.
+    /// A token from another front end, whose updates the call depends on. Usually `None`.
     pub seen: Option<Box<Token>>,
-    /// How it is ordered.
+    /// Requested order.
     pub order: Order,
-    /// Must the answer of an update say what it returned? Otherwise it is answered as soon as it is held.
+    /// Whether an update's answer must include its result. If not, it is answered as soon as it is logged.
     pub wait: bool,
-    /// What to do.
+    /// The operation.
     pub op: Op<A::Update, A::Query>,
     /// Timeout: the call is retried until it expires. With zero, every replica is tried once.
     #[doc(alias = "timeout")]
     pub patience: Duration,
 }
 
-/// Does a replica answer calls? It gossips in any case.
+/// Whether a replica serves calls. It gossips in every state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Service {
-    /// It does, but in the configured share of cases it is overloaded, drawn anew for every call.
+    /// Serves calls, but refuses each as overloaded with the configured probability.
     #[default]
     Online,
-    /// It does not, until told otherwise.
+    /// Refuses all calls as offline until it is switched back.
     Offline,
-    /// It has too much to do, until told otherwise.
+    /// Refuses all calls as overloaded until it is switched back.
     Overloaded,
 }
 
-/// What a replica or a front end reports.
+/// An indication from a replica or a front end.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Indication<A: Application> {
-    /// Front end: these calls are over.
+    /// From a front end: these calls have completed.
     Answers(Vec<Answered<A>>),
-    /// Replica: it is so now.
+    /// From a replica: its new service state.
     Switched(Service),
-    /// Replica: it has begun to change who is a member, or does not.
+    /// From a replica: a membership change was started or refused.
     Changed {
-        /// Who was to come or go.
+        /// The administrative command that requested the change.
         errand: AdminCommand,
-        /// Why it does not.
+        /// `Ok` if the change has started; otherwise the reason for refusing it.
         result: Result<(), Refusal>,
     },
-    /// How far it is.
+    /// The peer's status.
     Status(Box<Status>),
     /// Admin response, at a front end: a replica's result for an administrative command, and its status.
     #[doc(alias = "AdminResponse")]
     Told {
-        /// [`Request::Manage`]'s.
+        /// Request id from [`Request::Manage`].
         ticket: u64,
-        /// Was it done, or begun? Otherwise why not.
+        /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
         result: Result<(), Refusal>,
-        /// How far it is.
+        /// The replica's status.
         status: Box<Status>,
     },
     /// A peer sent something that no correct peer sends.
     Misbehaved {
-        /// Who sent it.
+        /// The sender.
         peer: PeerId,
-        /// What was wrong.
+        /// The protocol violation.
         why: &'static str,
     },
 }
 
-/// The end of a call.
+/// The outcome of a call.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered<A: Application> {
     /// [`ClientCall::ticket`].
     pub ticket: u64,
-    /// Whose call it was.
+    /// The call's session.
     pub session: SessionId,
-    /// What the operation returned; `None` of an update whose answer is forgotten.
+    /// The operation's result, or `None` for an update whose result is no longer cached.
     pub result: Result<Option<A::Answer>, Failure>,
-    /// What the session has seen now. In traces, which cut long texts, the result comes first.
+    /// The session's token after the call. It is the last field because traces truncate long texts.
     pub token: Token,
 }
 
-/// Why a call failed.
+/// The reason why a call failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
-    /// No replica took it: it was not executed. (Where a network may copy messages, a copy of it may yet be.)
+    /// No replica accepted the call, so it was not executed. If the network duplicates messages, a copy still may be.
     #[error("all servers are busy: try again later")]
     Busy,
-    /// No answer came in time: an update may yet be executed, or may have been.
+    /// The call timed out. An update may have been executed, or may still be.
     #[error("timed out: the outcome is unknown")]
     Unknown,
-    /// No answer came in time, because of a replica that is needed and does not answer: an update may yet be executed.
+    /// The call timed out because this required replica does not respond. An update may still be executed.
     #[error("timed out because replica {0} does not respond: the outcome is unknown")]
     Silent(PeerId),
-    /// It was refused for a reason that another try does not mend.
+    /// The call was refused for a reason that a retry cannot fix.
     #[error("refused: {0}")]
     Refused(Refusal),
-    /// The operation has more than [`MAX_OPERATION_BYTES`](super::MAX_OPERATION_BYTES).
+    /// The operation is larger than [`MAX_OPERATION_BYTES`](super::MAX_OPERATION_BYTES).
     #[error("the operation exceeds the limit of 1 MiB")]
     Large,
     /// Too many calls or sessions at this front end.

@@ -36,39 +36,37 @@ pub(super) struct RetiredIncarnations {
 }
 
 impl RetiredIncarnations {
-    /// Has none ended?
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
 
-    /// How many have ended, those that are forgotten among them.
+    /// Returns the number of retired incarnations, including those that are no longer remembered.
     pub(super) fn count(&self) -> u64 {
         self.order.last_key_value().map_or(0, |(&nth, _)| nth)
     }
 
-    /// What is known of a line's end.
     #[inline]
     pub(super) fn get(&self, slot: Slot) -> Option<RetiredIncarnation> {
         self.lines.get(&slot).copied()
     }
 
-    /// The one that ended as the `nth`.
+    /// Returns the `nth` incarnation to retire, counting from 1.
     pub(super) fn nth(&self, nth: u64) -> Option<RetiredIncarnation> {
         self.get(*self.order.get(&nth)?)
     }
 
-    /// Those after the first `passed`.
+    /// Returns the incarnations that retired after the first `passed`.
     pub(super) fn after(&self, passed: u64) -> impl Iterator<Item = Slot> {
         self.order.range(passed.saturating_add(1)..).map(|(_, &slot)| slot)
     }
 
-    /// All of them, in the order in which they ended.
+    /// Iterates in the order of retirement.
     pub(super) fn iter(&self) -> impl Iterator<Item = RetiredIncarnation> {
         self.order.values().filter_map(|&slot| self.get(slot))
     }
 
-    /// A line has ended. All members say the same of it: who says otherwise, later, is not believed.
+    /// Records a retirement. All members agree on retirements, so a later conflicting report is ignored.
     pub(super) fn learn(&mut self, ended: RetiredIncarnation) {
         if self.lines.contains_key(&ended.slot) || self.order.contains_key(&ended.nth) {
             return;
@@ -82,19 +80,19 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Does a timestamp name so many updates of a line, or all that there are?
+    /// Returns whether a timestamp covers the first `count` updates of a stream, or all of it if it is retired.
     pub(super) fn names(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
         let named = timestamp.get(slot);
         named >= count
             || self.get(slot).is_some_and(|ended| named >= ended.last || timestamp.get(Slot::RETIRED) >= ended.nth)
     }
 
-    /// Does `have` name all that `need` names, in whatever form, and that is not lost?
+    /// Returns whether `have` covers all updates of `need` that are not lost, in any representation.
     pub(super) fn covers(&self, have: &Timestamp, need: &Timestamp) -> bool {
         have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.names(have, slot, count))
     }
 
-    /// Adds the parts of those lines which the timestamp only names by how many have ended.
+    /// Adds explicit entries for those of `slots` that the timestamp covers only by its count of retired incarnations.
     pub(super) fn spell_out(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
@@ -102,13 +100,14 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Removes parts which the timestamp also names by how many have ended.
+    /// Removes the entries that the timestamp's count of retired incarnations already covers.
     pub(super) fn shorten(&self, timestamp: &mut Timestamp) {
         let passed = timestamp.get(Slot::RETIRED);
         self.remove(timestamp, |ended, count| ended.nth <= passed && count <= ended.last);
     }
 
-    /// The same, of what is needed: all of the first `passed` lines is to be had, and may as well be needed.
+    /// Replaces a dependency's entries for the first `passed` retired incarnations with a count. The dependency may
+    /// grow, which is harmless because all of these updates are available.
     pub(super) fn shorten_need(&self, need: &mut Timestamp, passed: u64) {
         if self.is_empty() {
             return;
@@ -117,7 +116,7 @@ impl RetiredIncarnations {
         need.raise(Slot::RETIRED, removed);
     }
 
-    /// Makes a timestamp name nothing that is lost for good, only that it is lost.
+    /// Replaces lost updates in a timestamp with the retirement that declared them lost.
     pub(super) fn without_lost(&self, timestamp: &mut Timestamp) {
         if self.is_empty() {
             return;
@@ -130,7 +129,7 @@ impl RetiredIncarnations {
         }
     }
 
-    /// Removes parts of ended lines; returns the greatest `nth` of those.
+    /// Removes the entries of retired streams that satisfy `which`, and returns the greatest `nth` among them.
     fn remove(&self, timestamp: &mut Timestamp, which: impl Fn(RetiredIncarnation, u64) -> bool) -> u64 {
         if self.is_empty() {
             return 0;
@@ -161,12 +160,12 @@ mod tests {
         Slot { replica: PeerId(number), incarnation: 1 }
     }
 
-    /// Lines 1 to 3 have ended, in this order, with 2 updates each; 4 has not.
+    /// Streams 1 to 3 are retired, in this order, with 2 updates each. Stream 4 is not.
     fn lines() -> RetiredIncarnations {
         (1..=3).map(|nth| RetiredIncarnation { slot: slot(nth), last: 2, nth }).collect()
     }
 
-    /// Timestamps that name nothing which is lost.
+    /// Generates timestamps without lost updates.
     fn timestamps() -> impl Strategy<Value = Timestamp> {
         let parts = prop::collection::vec((1..5_u64, 0..=2_u64), 0..6);
         (parts, 0..=3_u64).prop_map(|(parts, passed)| {
@@ -175,7 +174,7 @@ mod tests {
         })
     }
 
-    /// The updates that a timestamp names.
+    /// Returns the number of updates of each stream that a timestamp covers.
     fn meaning(timestamp: &Timestamp) -> Vec<u64> {
         let passed = timestamp.get(Slot::RETIRED);
         (1..5).map(|number| if number <= passed { 2 } else { timestamp.get(slot(number)) }).collect()

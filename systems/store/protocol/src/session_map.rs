@@ -11,14 +11,14 @@ use serde::ser::{Serialize, SerializeMap as _, Serializer};
 
 use super::SessionId;
 
-/// One thing for each of some sessions.
+/// A map from sessions to values.
 #[derive(Clone, Debug)]
 pub(super) struct BySession<T> {
     things: HashTable<(SessionId, T)>,
     order: BTreeSet<SessionId>,
 }
 
-/// The same in every run. Session ids are random: nobody can choose many with one hash.
+/// Hashes deterministically. Session ids are random, so an attacker cannot choose colliding ones.
 #[inline]
 fn hash(id: SessionId) -> u64 {
     mix(id.0 as u64 ^ (id.0 >> 64) as u64)
@@ -31,24 +31,20 @@ impl<T> Default for BySession<T> {
 }
 
 impl<T> BySession<T> {
-    /// How many there are.
     pub(super) fn len(&self) -> usize {
         self.things.len()
     }
 
-    /// The one of a session.
     #[inline]
     pub(super) fn get(&self, id: SessionId) -> Option<&T> {
         self.things.find(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
     }
 
-    /// The same, to be changed.
     #[inline]
     pub(super) fn get_mut(&mut self, id: SessionId) -> Option<&mut T> {
         self.things.find_mut(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
     }
 
-    /// The same; if there is none, it is made.
     pub(super) fn get_or_insert_with(&mut self, id: SessionId, make: impl FnOnce() -> T) -> &mut T {
         let order = &mut self.order;
         let entry = self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other));
@@ -59,7 +55,6 @@ impl<T> BySession<T> {
         &mut made.into_mut().1
     }
 
-    /// Puts one in the place of the one before.
     pub(super) fn insert(&mut self, id: SessionId, thing: T) {
         match self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other)) {
             Entry::Occupied(mut before) => before.get_mut().1 = thing,
@@ -70,21 +65,20 @@ impl<T> BySession<T> {
         }
     }
 
-    /// Takes one out.
     pub(super) fn remove(&mut self, id: SessionId) -> Option<T> {
         let found = self.things.find_entry(hash(id), |(other, _)| *other == id).ok()?;
         self.order.remove(&id);
         Some(found.remove().0.1)
     }
 
-    /// Those after a session, or all, in order.
+    /// Iterates in order over the sessions after `last`, or over all.
     pub(super) fn after(&self, last: Option<SessionId>) -> impl Iterator<Item = (SessionId, &T)> {
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
         self.order.range((from, Bound::Unbounded)).filter_map(|&id| Some((id, self.get(id)?)))
     }
 }
 
-/// As a map, in order.
+/// Serializes as a map, in key order.
 impl<T: Serialize> Serialize for BySession<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.len()))?;
@@ -106,7 +100,7 @@ mod tests {
         fn it_is_a_map_in_order(steps in prop::collection::vec((0..20_u128, prop::option::of(0..9_u8)), 0..200)) {
             let (mut things, mut model) = (BySession::default(), BTreeMap::new());
             for (number, thing) in steps {
-                // Ids whose halves differ by the same bits have one hash.
+                // Ids whose halves have the same XOR have the same hash.
                 let id = SessionId(number << 64 | number);
                 match thing {
                     Some(thing) => {

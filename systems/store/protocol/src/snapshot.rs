@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 use super::replica::SnapshotMetadata;
 use super::{Application, HlcTimestamp, Packed, RetiredIncarnation, SessionId, Timestamp};
 
-/// A place in a snapshot, from which a piece of it goes on.
+/// The position in a snapshot at which a chunk starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Place {
-    /// What it is of. The snapshot is made when this is asked for.
+    /// The header. Requesting it makes the sender take the snapshot.
     #[default]
     Head,
     /// The application's parts after this key, or from the first.
     Parts(Option<Vec<u8>>),
     /// The call table's rows after this session, or from the first.
     Calls(Option<SessionId>),
-    /// The log's records after so many.
+    /// The log's records, skipping this many.
     Records(u64),
-    /// There is no more.
+    /// The end of the snapshot.
     End,
 }
 
@@ -27,43 +27,43 @@ pub enum Place {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct SnapshotChunk<A: Application> {
-    /// Which snapshot: the number that the asker made up.
+    /// Snapshot id, chosen by the requester.
     pub snapshot: u64,
-    /// Where the piece stands in it.
+    /// Position of this chunk.
     pub place: Place,
-    /// Where the next one does.
+    /// Position of the next chunk.
     pub next: Place,
-    /// What is in it.
+    /// The chunk's contents.
     pub content: Content<A>,
 }
 
-/// What is in a piece of a snapshot.
+/// The contents of a snapshot chunk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub enum Content<A: Application> {
-    /// What the snapshot is of.
+    /// The snapshot's header.
     Head(Box<Head>),
     /// Parts of the application's state, by key.
     Parts(Vec<(Vec<u8>, Vec<u8>)>),
     /// Rows of the call table, encoded.
     Calls(Vec<(SessionId, Vec<u8>)>),
-    /// Records of the log, each line in its order.
+    /// Log records, in order within each update stream.
     Records(Vec<Arc<Packed<A>>>),
 }
 
-/// What a snapshot is of.
+/// The header of a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
-    /// What its state has executed.
+    /// The sender's value timestamp.
     pub value: Timestamp,
-    /// Of each line, all up to this is executed, and is not among the records.
+    /// The executed prefix of each update stream, which the snapshot's records omit.
     pub executed: Timestamp,
-    /// What the replica holds.
+    /// The sender's replica timestamp.
     pub held: Timestamp,
     /// Low watermark: no update before this time will be executed, so such updates may have been compacted.
     #[doc(alias = "low_watermark")]
     pub floor: u64,
-    /// The latest stamp's time that the replica has heard of.
+    /// The greatest HLC time that the sender has seen.
     pub time: u64,
     /// Snapshot metadata: the applied position in the consensus log, and the membership.
     #[doc(alias = "snapshot_metadata")]

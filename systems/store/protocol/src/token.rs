@@ -9,54 +9,53 @@ use serde::{Deserialize, Serialize};
 
 use super::Timestamp;
 
-/// What tokens begin with: what they are, and their version.
+/// Identifies the token format and its version.
 const PREFIX: &str = "rm1.";
 
-/// The most bytes of a token as text: room for a label with [`MAX_SLOTS`](super::MAX_SLOTS) parts, each of
-/// them as long as can be.
+/// Maximum length of a token's text: enough for a label with [`MAX_SLOTS`](super::MAX_SLOTS) entries of maximum size.
 pub const MAX_TOKEN_BYTES: usize = 8 << 10;
 
-/// What a session has seen.
+/// A session token, which records the updates that a session has seen.
 ///
-/// As text it is `rm1.` and then letters, digits, `-` and `_`: fit for a header, an address or a cookie. It is
-/// no secret and proves nothing: who makes one up harms their own session only.
+/// Its text is `rm1.` followed by letters, digits, `-` and `_`, so it is safe in a header, a URL or a cookie. It is
+/// neither a secret nor a credential: a client that forges one harms only its own session.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token {
-    /// The updates that it may have seen.
+    /// The updates that the session may have seen.
     pub label: Timestamp,
-    /// No stamp of these is later than this, in nanoseconds.
+    /// Upper bound on their HLC times, in nanoseconds.
     pub time: u64,
 }
 
 impl Token {
-    /// Boxed, unless it names nothing: for [`ClientCall::seen`](super::ClientCall::seen).
+    /// Converts the token for [`ClientCall::seen`](super::ClientCall::seen): boxed, or `None` if it is empty.
     #[must_use]
     pub fn into_seen(self) -> Option<Box<Self>> {
         (self.time > 0 || !self.label.is_empty()).then(|| Box::new(self))
     }
 }
 
-/// Why a text is no token.
+/// The reason why a text is not a valid token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TokenError {
-    /// It is too long.
+    /// The text is too long.
     #[error("session token: {bytes} bytes exceed the limit of {MAX_TOKEN_BYTES}; send a token unchanged")]
     Long {
         /// Its length.
         bytes: usize,
     },
-    /// It does not begin like one.
+    /// The text lacks the token prefix.
     #[error("session token: it does not begin with \"rm1.\"; send a token unchanged, or none")]
     Prefix,
-    /// It has other letters than a token may have, or some are missing.
+    /// The text has invalid characters, or is incomplete.
     #[error("session token: it is damaged; send a token unchanged, or none")]
     Damaged,
 }
 
 impl fmt::Display for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Numbers and lists of known length are always encoded.
+        // Encoding numbers and lists of known length cannot fail.
         let bytes = postcard::to_stdvec(self).map_err(|_| fmt::Error)?;
         write!(f, "{PREFIX}{}", URL_SAFE_NO_PAD.encode(bytes))
     }

@@ -12,23 +12,23 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use smallvec::SmallVec;
 
-/// The most parts of a timestamp. Lines that have ended do not count, once all members have executed them.
+/// Maximum number of entries in a timestamp. Retired streams do not count once all members have executed them.
 pub const MAX_SLOTS: usize = 128;
 
-/// More parts than this take an allocation: one for each replica of a store of the usual size.
+/// Number of entries stored without allocation: one per replica of a typical store.
 const USUAL_PARTS: usize = 3;
 
 /// The key of a vector-clock entry: the update stream of one incarnation of a replica, or that of all forced updates.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Slot {
-    /// The replica that gives out the numbers.
+    /// The replica that numbers the stream's updates.
     pub replica: PeerId,
-    /// Which life: a replica that lost its memory begins another one, for its old numbers may be in use.
+    /// The replica's incarnation. After losing its memory it begins a new one, because its old numbers may be in use.
     pub incarnation: u32,
 }
 
 impl Slot {
-    /// The forced updates, in their one order. No peer has this id.
+    /// The stream of the totally ordered forced updates. No peer has this id.
     pub const FORCED: Self = Self { replica: PeerId(0), incarnation: 0 };
 
     /// The vector-clock entry that counts retired incarnations, in the order that the consensus group agreed on. A
@@ -48,12 +48,12 @@ impl fmt::Debug for Slot {
     }
 }
 
-/// A vector timestamp. Parts that are zero are absent, the others in order of their slots.
+/// A vector clock. Entries are sorted by slot, and zero entries are omitted.
 #[derive(Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Timestamp(SmallVec<[(Slot, u64); USUAL_PARTS]>);
 
-/// In one piece: a derived one copies part by part, and every call carries a label or two.
+/// Copies all entries at once. The derived implementation copies them one by one, and every call clones a label or two.
 impl Clone for Timestamp {
     #[inline]
     fn clone(&self) -> Self {
@@ -62,28 +62,28 @@ impl Clone for Timestamp {
 }
 
 impl Timestamp {
-    /// No updates at all.
+    /// Returns the empty timestamp.
     #[must_use]
     #[inline]
     pub fn new() -> Self {
         Self(SmallVec::new())
     }
 
-    /// Names no update?
+    /// Returns whether the timestamp covers no updates.
     #[must_use]
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// How many parts are not zero.
+    /// Returns the number of nonzero entries.
     #[must_use]
     #[inline]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// How many updates of a line are meant.
+    /// Returns the number of updates of this stream that the timestamp covers.
     #[must_use]
     #[inline]
     pub fn get(&self, slot: Slot) -> u64 {
@@ -91,7 +91,7 @@ impl Timestamp {
         self.place(slot).map_or(0, |place| parts[place].1)
     }
 
-    /// Sets one part; zero removes it.
+    /// Sets one entry. Zero removes it.
     pub fn set(&mut self, slot: Slot, count: u64) {
         match (self.place(slot), count) {
             (Ok(place), 0) => drop(self.0.remove(place)),
@@ -101,7 +101,7 @@ impl Timestamp {
         }
     }
 
-    /// Raises one part to at least `count`.
+    /// Raises one entry to at least `count`.
     #[inline]
     pub fn raise(&mut self, slot: Slot, count: u64) {
         match self.place(slot) {
@@ -114,7 +114,7 @@ impl Timestamp {
         }
     }
 
-    /// The least timestamp that names all that both name.
+    /// Raises this timestamp to the entrywise maximum of both, their least upper bound.
     #[inline]
     pub fn merge(&mut self, other: &Self) {
         if self.is_empty() {
@@ -126,25 +126,25 @@ impl Timestamp {
         }
     }
 
-    /// The greatest timestamp that names only what both name.
+    /// Returns the entrywise minimum of both timestamps, their greatest lower bound.
     #[must_use]
     pub fn meet(&self, other: &Self) -> Self {
         let both = self.parts().map(|(slot, count)| (slot, count.min(other.get(slot))));
         Self(both.filter(|&(_, count)| count > 0).collect())
     }
 
-    /// Names everything that `other` names?
+    /// Returns whether this timestamp covers every update that `other` does.
     #[must_use]
     #[inline]
     pub fn covers(&self, other: &Self) -> bool {
-        // Both are in order: one walk through both.
+        // Both are sorted, so one pass suffices.
         let mut mine = self.0.iter();
         other.0.iter().all(|&(slot, count)| {
             mine.by_ref().find(|(own, _)| *own >= slot).is_some_and(|&(own, have)| own == slot && have >= count)
         })
     }
 
-    /// The parts that are not zero, in order of their slots.
+    /// Returns the nonzero entries, sorted by slot.
     #[inline]
     pub fn parts(&self) -> impl Iterator<Item = (Slot, u64)> + '_ {
         self.0.iter().copied()
@@ -156,7 +156,7 @@ impl Timestamp {
     }
 }
 
-/// By the lattice: less means that the other names more; neither, that they are concurrent.
+/// The lattice order: the greater timestamp covers the smaller one, and concurrent ones are incomparable.
 impl PartialOrd for Timestamp {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         match (self.covers(other), other.covers(self)) {
@@ -188,7 +188,7 @@ impl fmt::Debug for Timestamp {
     }
 }
 
-/// What comes from outside is held to the form that this module keeps.
+/// Rejects input that is not in canonical form.
 impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = SmallVec::<[(Slot, u64); USUAL_PARTS]>::deserialize(deserializer)?;
@@ -230,7 +230,7 @@ mod tests {
             prop_assert_eq!(&both, &merged(&b, &a));
             prop_assert_eq!(merged(&both, &c), merged(&a, &merged(&b, &c)));
             prop_assert_eq!(&merged(&both, &both), &both);
-            // Least: whatever covers both covers it.
+            // Every upper bound of both covers the merge.
             prop_assert_eq!(c.covers(&both), c.covers(&a) && c.covers(&b));
             let meet = a.meet(&b);
             prop_assert_eq!(meet.covers(&c), a.covers(&c) && b.covers(&c));

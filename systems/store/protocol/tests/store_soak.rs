@@ -15,47 +15,46 @@ use rumormill_store_protocol::{
     Store, Timer, Timestamp,
 };
 
-/// Rounds of updates in each half.
+/// Number of rounds of updates in each half of the test.
 fn rounds() -> u64 {
     rumormill_test_kit::scaled(1_000, 5_000)
 }
 
-/// The time from one to the next.
+/// Interval between rounds.
 const ROUND: Duration = Duration::from_millis(20);
 
-/// Causal updates that each replica gets in a round, each of another session. With the forced one, these are a
-/// hundred a round.
+/// Causal updates per replica and round, each from a different session. With the forced one, a round has 100.
 const UPDATES: u64 = 33;
 
-/// Rounds after which other sessions come.
+/// Number of rounds after which new sessions replace the old ones.
 const GENERATION: u64 = 25;
 
-/// What is written: these keys, over and over.
+/// Number of keys, which are written repeatedly.
 const KEYS: u64 = 5_000;
 
-/// A replica waits so long for copies of a call.
+/// The deduplication window.
 const DELTA: Duration = Duration::from_secs(5);
 
-/// The state is written after so many bytes of records: some 70 rounds.
+/// Bytes of records between checkpoints, which is about 70 rounds.
 const CHECKPOINT_AFTER: u64 = 1 << 20;
 
-/// Entries that a council's log may have: it keeps 1,024, and is shortened when it has twice as many and the state is
-/// written (one entry a round).
+/// Upper bound on the Raft log, which grows by one entry per round. It is compacted to 1,024 entries at a checkpoint
+/// once it has twice as many.
 const MAX_COUNCIL: usize = 3_000;
 
-/// Whoever makes the calls.
+/// The id of the front end that the test plays.
 const FRONT: PeerId = PeerId(9);
 
 type Effects = Vec<EffectOf<Store<KeyValue>>>;
 
-/// Three replicas, their timers, and a network that is never slow.
+/// Three replicas with their timers, on a network without delay.
 struct Cluster {
     now: Instant,
     replicas: Vec<TestPeer<Store<KeyValue>>>,
-    /// What is to run out when, in the order in which it was set.
+    /// Pending timers, by deadline and then in the order in which they were set.
     timers: BTreeMap<(Instant, u64), (usize, Timer)>,
     set: u64,
-    /// What was answered, with its label.
+    /// The answers, with their labels.
     answers: Vec<(Reply<KeyValue>, Timestamp)>,
     primary: Option<PeerId>,
 }
@@ -94,7 +93,7 @@ impl Cluster {
         cluster
     }
 
-    /// Carries messages between the replicas until all are silent.
+    /// Delivers messages between the replicas until none remain.
     fn carry_out(&mut self, place: usize, effects: Effects) {
         let mut open = VecDeque::from([(place, effects)]);
         while let Some((from, effects)) = open.pop_front() {
@@ -119,7 +118,7 @@ impl Cluster {
         }
     }
 
-    /// Time passes.
+    /// Advances time and fires the due timers.
     fn pass(&mut self, span: Duration) {
         let until = self.now + span;
         while let Some(next) = self.timers.first_entry().filter(|next| next.key().0 <= until) {
@@ -136,7 +135,7 @@ impl Cluster {
         self.replicas.iter_mut().for_each(|replica| replica.now = now);
     }
 
-    /// Who orders forced updates.
+    /// Returns the index of the primary.
     fn primary(&mut self) -> Option<usize> {
         let effects = self.replicas[0].request(Request::Status);
         self.carry_out(0, effects);
@@ -155,20 +154,20 @@ impl Cluster {
         }
     }
 
-    /// How many keys that begin like this a replica has on its disk.
+    /// Returns the number of keys with this prefix on a replica's disk.
     fn on_disk(&self, place: usize, prefix: &str) -> usize {
         let disk = self.replicas[place].host.disk.borrow();
         disk.keys().filter(|(_, key)| key.starts_with(prefix.as_bytes())).count()
     }
 
-    /// Bytes of the state and of the records on a replica's disk.
+    /// Returns the size of the checkpoint and the log on a replica's disk.
     fn bytes_on_disk(&self, place: usize) -> u64 {
         let disk = self.replicas[place].host.disk.borrow();
         let own = disk.iter().filter(|((_, key), _)| key.starts_with(b"log/") || key.starts_with(b"state/"));
         own.map(|((_, key), value)| (key.len() + value.len()) as u64).sum()
     }
 
-    /// What is left when all is quiet: in memory nothing but what was written, on disk not much more.
+    /// Asserts that at quiescence only the written values remain in memory, and little more on disk.
     fn assert_settled(&self) {
         let digest = self.inner(0).value().digest();
         for place in 0..3 {
@@ -184,18 +183,18 @@ impl Cluster {
     }
 }
 
-/// Those who call: groups of sessions that go from replica to replica, and one that forces an order.
+/// Three groups of sessions that move between replicas, and one session that makes forced updates.
 struct Callers {
     round: u64,
-    /// What each group has seen; the last one is of who forces.
+    /// Each group's label. The last belongs to the forced updates.
     seen: [Timestamp; 4],
-    /// What was made, and what was answered.
+    /// Numbers of calls made and answered.
     made: u64,
     answered: u64,
 }
 
 impl Callers {
-    /// The sessions of a group in a round; the group's number is in each, so that answers find it.
+    /// Returns a session id that includes the group's number, so that answers can be matched to the group.
     fn session(group: usize, generation: u64, number: u64) -> SessionId {
         SessionId(u128::from(generation << 16 | number << 2 | group as u64) << 64)
     }
@@ -206,7 +205,7 @@ impl Callers {
         Some(CallId { session, number: round % GENERATION + 1 })
     }
 
-    /// What a group asks for in a round, with acknowledgements of what it asked for in the one before.
+    /// Returns a group's calls for this round, with acknowledgements of those of the previous round.
     fn calls(&mut self, now: Instant, group: usize, order: Order, count: u64) -> Calls<KeyValue> {
         let call = |number: u64| {
             let id = self.id(group, number, 0).unwrap();
@@ -221,7 +220,7 @@ impl Callers {
         Calls { labels: vec![self.seen[group].clone()], calls, finished, knows: 0 }
     }
 
-    /// Hears what was answered.
+    /// Merges the answers' labels into their groups.
     fn hear(&mut self, answers: Vec<(Reply<KeyValue>, Timestamp)>) {
         for (reply, label) in answers {
             assert!(reply.result.is_ok(), "{reply:?}");
@@ -233,7 +232,7 @@ impl Callers {
     fn half(&mut self, cluster: &mut Cluster) {
         for _ in 0..rounds() {
             cluster.pass(ROUND);
-            // Another generation asks another replica, and so depends on what the group did at the one before.
+            // Each generation calls a different replica, so it depends on the group's updates at the previous one.
             let shift = (self.round / GENERATION) as usize;
             for group in 0..3 {
                 let calls = self.calls(cluster.now, group, Order::Causal, UPDATES);
@@ -245,14 +244,14 @@ impl Callers {
             self.hear(std::mem::take(&mut cluster.answers));
             self.round += 1;
         }
-        // Long enough for what was asked last to be forgotten.
+        // Wait until the last calls have left the call tables.
         cluster.pass(3 * DELTA + Duration::from_secs(15));
         self.hear(std::mem::take(&mut cluster.answers));
         assert_eq!(self.answered, self.made, "every call is answered, once");
     }
 }
 
-/// How much memory this process has, in KiB, where that can be known.
+/// Returns this process's resident memory in KiB, where available.
 fn resident() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;

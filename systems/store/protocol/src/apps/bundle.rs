@@ -15,7 +15,7 @@ use crate::{Application, Changed, HlcTimestamp, Op, OpOf, Order, PartError, Sess
 pub struct Bundle {
     /// The key-value store.
     pub kv: KeyValue,
-    /// The ratings of movies.
+    /// The movie ratings.
     pub ratings: Ratings,
 }
 
@@ -28,34 +28,34 @@ pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
     rumormill_core::dynamic::Config::new::<crate::Store<Bundle>>(config)
 }
 
-/// What changes one of them.
+/// An update of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {
     /// The key-value store.
     Kv(kv::Update),
-    /// The ratings.
+    /// The movie ratings.
     Ratings(ratings::Update),
 }
 
-/// What is asked of one of them.
+/// A query of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
     /// The key-value store.
     Kv(kv::Query),
-    /// The ratings.
+    /// The movie ratings.
     Ratings(ratings::Query),
 }
 
-/// What one of them answers.
+/// An answer of either application.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     /// The key-value store.
     Kv(kv::Answer),
-    /// The ratings.
+    /// The movie ratings.
     Ratings(ratings::Answer),
 }
 
-/// As the one that answers says it.
+/// Formats the inner answer without the variant's name.
 impl fmt::Debug for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -65,9 +65,9 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// The first byte of the names of the store's parts.
+/// Key prefix of the key-value store's parts.
 const KV: u8 = 0;
-/// The first byte of the names of the ratings' parts.
+/// Key prefix of the ratings' parts.
 const RATINGS: u8 = 1;
 
 impl Application for Bundle {
@@ -167,7 +167,7 @@ impl Application for Bundle {
     }
 }
 
-/// The share of operations on ratings in a made-up load.
+/// The fraction of a synthetic load's operations that go to the ratings.
 const SHARE: f64 = 0.2;
 
 /// A client's first call imports movies; then most calls are on the key-value store.

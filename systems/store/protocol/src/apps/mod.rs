@@ -14,7 +14,7 @@ pub use kv::KeyValue;
 pub use ratings::Ratings;
 pub use rumormill_core::Bytes;
 
-/// The value of a part, all of it.
+/// Decodes a part, rejecting trailing bytes.
 fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> {
     match postcard::take_from_bytes(value) {
         Ok((part, [])) => Ok(part),
@@ -23,8 +23,7 @@ fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> 
     }
 }
 
-/// The least name of a part after bytes that are the name of none. Nobody should ask for it, so it takes the
-/// time of a walk through all of them.
+/// Returns the first part name after bytes that are not a valid name. This should not be needed, so it is a linear scan.
 fn part_after_no_name<A: Application>(state: &A, bytes: &[u8]) -> Option<Vec<u8>> {
     let mut next = state.next_part(None);
     while let Some(key) = next.take_if(|key| key.as_slice() <= bytes) {

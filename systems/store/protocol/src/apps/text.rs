@@ -5,17 +5,17 @@ use super::ratings::{Movie, MovieId, Score, UserId, rows};
 use super::{Bundle, Bytes, KeyValue, Ratings, kv, ratings};
 use crate::{Op, OpOf};
 
-/// Why a text is no operation.
+/// The reason why a text is not a valid operation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TextError {
-    /// There is nothing.
+    /// The text is empty.
     #[error("empty request: type for example \"set x 5\", \"get x\" or \"rate 1 4.5\"")]
     Empty,
     /// No command has this name.
     #[error("unknown command {0:?}; choose one of: {COMMANDS}")]
     Command(String),
-    /// What comes after the command is not what it takes.
+    /// The arguments are invalid. Holds the command's usage.
     #[error("expected: {0}")]
     Usage(&'static str),
 }
@@ -24,10 +24,10 @@ pub enum TextError {
 const COMMANDS: &str = "set, get, del, exists, type, incr, incrby, decr, hset, hget, hdel, hlen, hgetall, hincrby, \
                         sadd, srem, sismember, smembers, scard, dbsize, movie, rate, unrate, view, average, find";
 
-/// The operation that a text means. Words are parted by spaces; the command may be in any case.
+/// Parses an operation. Words are separated by whitespace, and the command is case-insensitive.
 ///
 /// # Errors
-/// When it means none; the error says what was expected.
+/// If the text is not a valid operation. The error says what was expected.
 pub fn parse(text: &str) -> Result<OpOf<Bundle>, TextError> {
     match key_value(text) {
         Ok(Op::Update(update)) => Ok(Op::Update(bundle::Update::Kv(update))),
@@ -40,17 +40,17 @@ pub fn parse(text: &str) -> Result<OpOf<Bundle>, TextError> {
     }
 }
 
-/// The command in lower case, and what comes after it.
+/// Splits a text into the lowercased command and its arguments.
 fn words(text: &str) -> Result<(String, Vec<&str>), TextError> {
     let mut words = text.split_whitespace();
     let command = words.next().ok_or(TextError::Empty)?.to_lowercase();
     Ok((command, words.collect()))
 }
 
-/// The operation on a key-value store that a text means, as in Redis.
+/// Parses an operation of the key-value store, in Redis syntax.
 ///
 /// # Errors
-/// When it means none; the error says what was expected.
+/// If the text is not a valid operation. The error says what was expected.
 pub fn key_value(text: &str) -> Result<OpOf<KeyValue>, TextError> {
     let (command, arguments) = words(text)?;
     let arguments = arguments.as_slice();
@@ -64,7 +64,7 @@ pub fn key_value(text: &str) -> Result<OpOf<KeyValue>, TextError> {
     operation.ok_or(TextError::Usage(usage))
 }
 
-/// How a command is used, and what it means, if it is used so.
+/// A command's usage, and the parsed operation if the arguments are valid.
 type Meaning<A> = (&'static str, Option<OpOf<A>>);
 
 fn strings(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
@@ -145,10 +145,10 @@ fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
     }
 }
 
-/// The operation on ratings that a text means. Where no user is named, it is user 1.
+/// Parses an operation of the movie ratings. The user defaults to 1.
 ///
 /// # Errors
-/// When it means none; the error says what was expected.
+/// If the text is not a valid operation. The error says what was expected.
 pub fn movies(text: &str) -> Result<OpOf<Ratings>, TextError> {
     use ratings::{Query as ClientCall, Update as Do};
     let (command, arguments) = words(text)?;

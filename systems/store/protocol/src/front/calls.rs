@@ -14,11 +14,11 @@ use crate::{
     Timestamp, Token,
 };
 
-/// The first pause after all replicas refused; it doubles each time, up to `retry_after`.
+/// Initial backoff after all replicas have refused. It doubles each time, up to `retry_after`.
 const FIRST_PAUSE: Duration = Duration::from_millis(4);
 
 impl<A: Application> FrontEnd<A> {
-    /// Takes a call in, and says at which place its session is. It is sent when those before it are over.
+    /// Queues a call behind its session's earlier ones. Returns the session's index, or `None` if the call failed.
     pub(super) fn ask(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -56,14 +56,14 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// The place of the session of a call that can be taken in, and the bytes of its operation.
+    /// Checks that a call can be accepted, and returns its session's index and the size of its operation.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, ask: &ClientCall<A>) -> Result<(u32, usize), Failure> {
         let bytes = postcard::experimental::serialized_size(&ask.op).unwrap_or(usize::MAX);
         if bytes > MAX_OPERATION_BYTES {
             return Err(Failure::Large);
         }
-        // No honest stamp is later: replicas refuse what is more than δ ahead of their clocks. A time that was
-        // made up must not carry others away.
+        // No genuine token is this far ahead, because replicas refuse times more than δ ahead of their clocks. A forged
+        // time must not advance other sessions' clocks.
         if ask.seen.as_ref().is_some_and(|seen| seen.time > (cx.now + cx.config.delta * 2).as_nanos()) {
             return Err(Failure::Refused(Refusal::Early));
         }
@@ -77,8 +77,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Goes on with a session after something happened to its calls: hands over what is over, and sends what is
-    /// next.
+    /// Advances a session after a change to its calls: delivers the completed ones and sends the next.
     pub(super) fn proceed(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         loop {
             self.hand_over(cx, out, place);
@@ -103,7 +102,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Hands over the outcomes at the front, in order.
+    /// Delivers the completed calls at the head of the queue, in order.
     fn hand_over(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         let mut finished = 0;
         while let Some(session) = self.sessions.at(place) {
@@ -136,12 +135,12 @@ impl<A: Application> FrontEnd<A> {
         let Some(session) = self.sessions.at(place) else { return };
         session.chain.take_if(|chain| chain.len == 0);
         if session.calls.is_empty() {
-            // The next one takes the place of the first, which is still in the processor's cache.
+            // Reset the ring buffer, so that the next call reuses the first slot, which is still in the CPU cache.
             session.calls.clear();
         }
     }
 
-    /// A call is over: whoever made it hears of it.
+    /// Delivers a call's outcome to its caller.
     #[inline]
     fn tell(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, who: Who) {
         match who {
@@ -150,7 +149,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Makes the next chain of a session, and sends it.
+    /// Builds and sends a session's next chain.
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
@@ -167,11 +166,11 @@ impl<A: Application> FrontEnd<A> {
             Order::Causal => routes.first(),
             Order::Forced | Order::Immediate => routes.ordering(),
         };
-        // There is always one: the founders are known from the start. No peer has this id.
+        // The initial members are always known, so the default, which is no peer's id, is never used.
         to.unwrap_or_default()
     }
 
-    /// Sends what of a chain has no outcome to the replica that is to be asked.
+    /// Sends a chain's unanswered calls to its current target.
     fn send(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         let heard = self.heard;
         let Some(session) = self.sessions.at(place) else { return };
@@ -183,8 +182,8 @@ impl<A: Application> FrontEnd<A> {
         chain.tried += 1;
         chain.is_resting = false;
         let finds_out = cx.config.council.timeout * 3;
-        // A primary may need as long to find out that it cannot hold a round, for it looks when it gossips; asking
-        // others does not help then.
+        // The primary may need this long to detect that a barrier has failed, because it checks only at gossip rounds.
+        // Trying other replicas meanwhile would not help.
         let least = match session.calls.front().map(|first| first.order) {
             Some(Order::Immediate) => finds_out + cx.config.gossip_every * 2,
             Some(Order::Forced) => finds_out,
@@ -196,20 +195,20 @@ impl<A: Application> FrontEnd<A> {
         if let Some(session) = self.sessions.at(place) {
             let label = out.label(message, chain.label(&session.label));
             out.add(message, session.copies(&chain, cx.now.as_nanos(), heard, label));
-            // What other sessions send in the same moment is stamped after it, and need not find its place before it.
+            // Other sessions' calls in this activation get later timestamps, so replicas need not reorder them.
             self.heard = heard.max(session.time);
         }
         self.watch(place, chain);
     }
 
-    /// Looks at a session's chain again when it is time.
+    /// Stores a session's chain and schedules its next deadline.
     fn watch(&mut self, place: u32, chain: Chain) {
         let Some(session) = self.sessions.at(place) else { return };
         let open = session.calls.iter().take(chain.len).filter(|call| call.outcome.is_none());
         let patience = open.filter_map(|call| call.give_up).min();
         let deadline = patience.map_or(chain.retry_at, |patience| patience.min(chain.retry_at));
         session.chain = Some(chain);
-        // An earlier look will do: it finds out when to look next. Most chains are over by then.
+        // An earlier deadline suffices, because it schedules the next. Most chains complete before then.
         if session.look_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.look_at.replace(deadline) {
                 self.deadlines.remove(&(at, place));
@@ -218,7 +217,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// The replica that is asked does not take the chain.
+    /// Handles a refusal from the chain's current target.
     fn refused(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, refusal: Refusal) {
         let members = self.routes.members().len();
         let Some(mut chain) = self.sessions.at(place).and_then(|session| session.chain.take()) else { return };
@@ -228,9 +227,9 @@ impl<A: Application> FrontEnd<A> {
                 self.routes.told_primary(primary);
                 next = Some(primary);
             }
-            // That passes: the next call is tried there again.
+            // These refusals are transient, so later calls still prefer this replica.
             Refusal::Overloaded | Refusal::NotPrimary(_) | Refusal::Missing(_) => {}
-            // Its time was too early; that of the next try is later than what the refusal came with.
+            // The time was stale. The retry gets one after the time that came with the refusal.
             Refusal::Past(_) => next = Some(chain.to),
             _ => self.routes.avoid(chain.to, cx.now),
         }
@@ -259,7 +258,7 @@ impl<A: Application> FrontEnd<A> {
         let Some(first) = session.calls.front() else { return };
         let (order, is_patient, is_update) = (first.order, first.give_up.is_some(), first.is_update());
         if chain.is_late {
-            // Too old for every replica; and one may have taken it when it was not.
+            // Too old for every replica, but one may have accepted an earlier attempt.
             session.end_updates(&chain, Failure::Unknown);
         }
         if !is_patient {
@@ -269,7 +268,7 @@ impl<A: Application> FrontEnd<A> {
         }
         let most = cx.config.retry_after.max(FIRST_PAUSE);
         let pause = FIRST_PAUSE.saturating_mul(1 << chain.rounds.min(20)).min(most);
-        // Every other time somebody else is asked, unless it is known who is in the way.
+        // Every other round tries a peer outside the known membership, unless a known member is the cause.
         let stranger = if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.stranger() } else { None };
         chain.to = stranger.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, is_patient));
         (chain.tried, chain.rounds, chain.is_resting) = (0, chain.rounds + 1, true);
@@ -304,7 +303,7 @@ impl<A: Application> FrontEnd<A> {
         self.proceed(cx, out, place);
     }
 
-    /// The replica that is asked says nothing.
+    /// Handles a timeout of the chain's current target.
     fn silent(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, mut chain: Chain) {
         let members = self.routes.members().len();
         self.routes.avoid(chain.to, cx.now);
@@ -324,7 +323,7 @@ impl<A: Application> FrontEnd<A> {
         self.send(cx, out, place);
     }
 
-    /// The link to a replica went down: what it was asked, others are asked now.
+    /// Fails over all chains in flight to a replica whose link went down.
     pub(super) fn lost(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, peer: PeerId) {
         let places: Vec<u32> = self.deadlines.iter().map(|&(_, place)| place).collect();
         for place in places {
@@ -338,12 +337,12 @@ impl<A: Application> FrontEnd<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Copies of what of a chain has no outcome, with this number of their label.
+    /// Returns a chain's unanswered calls for sending, with this label index.
     fn copies(&mut self, chain: &Chain, now: u64, heard: u64, label: u32) -> impl Iterator<Item = Call<A>> {
         let (id, time, mut is_behind_query) = (self.id, &mut self.time, false);
         self.calls.iter_mut().take(chain.len).filter_map(move |call| {
             let is_update = call.is_update();
-            // A query sees no less than the one before it, which is asked again now: so is this one.
+            // For monotonic reads, an answered query is repeated whenever an earlier one is.
             if is_behind_query && !is_update && matches!(call.outcome, Some(Ok(_))) {
                 call.outcome = None;
             }
@@ -351,7 +350,7 @@ impl<A: Application> Session<A> {
                 return None;
             }
             is_behind_query |= !is_update;
-            // An update keeps its time: with its name, that is its stamp.
+            // An update keeps its time across retries, because time and call id form its HLC timestamp.
             if call.time == 0 || !is_update {
                 let after = heard.max(*time).max(call.seen.as_ref().map_or(0, |seen| seen.time));
                 call.time = now.max(after.saturating_add(1));
@@ -363,23 +362,23 @@ impl<A: Application> Session<A> {
         })
     }
 
-    /// The updates of a chain that have no outcome yet and are of before `fence` get a new time when they are sent
-    /// again. It is certain that none was taken at its old time, and that none will be: all replicas had stopped.
+    /// Clears the times up to `fence` of a chain's unanswered calls, so that they get new ones when resent. This is
+    /// safe: all replicas had stopped, so none has accepted or will accept them with the old times.
     fn forget_times(&mut self, chain: &Chain, fence: u64) {
         let open = self.calls.iter_mut().take(chain.len).filter(|call| call.outcome.is_none());
         open.filter(|call| call.time <= fence).for_each(|call| call.time = 0);
     }
 
-    /// The calls of a chain that have no outcome yet have this one.
+    /// Fails a chain's unanswered calls.
     fn end_chain(&mut self, chain: Chain, failure: Failure) {
         for call in self.calls.iter_mut().take(chain.len) {
             call.outcome.get_or_insert(Err(failure));
         }
-        // Its deadline is gone already; what is left of it is handed over.
+        // Its deadline is already removed. The chain is kept until its calls are delivered.
         self.chain = Some(chain);
     }
 
-    /// The updates of a chain that have no outcome yet have this one.
+    /// Fails a chain's unanswered updates.
     fn end_updates(&mut self, chain: &Chain, failure: Failure) {
         for call in self.calls.iter_mut().take(chain.len).filter(|call| call.is_update()) {
             call.outcome.get_or_insert(Err(failure));
@@ -387,8 +386,8 @@ impl<A: Application> Session<A> {
     }
 }
 
-/// A chain comes after what its session has seen, here and elsewhere. False when a label with so many parts
-/// could not travel: then somebody made one up.
+/// Merges the session's label and the calls' tokens into the chain's dependencies. Returns false if the result has too
+/// many entries to be sent, which means that a token was forged.
 fn name_what_was_seen<A: Application>(
     session: &mut Session<A>,
     chain: &mut Chain,

@@ -8,51 +8,51 @@ use serde::Serialize;
 use super::session::Waiting;
 use crate::{Application, Failure, Order, Refusal, Reply, Timestamp};
 
-/// The most calls of a chain.
+/// Maximum number of calls in a chain.
 const MAX_CHAIN: usize = 256;
 
-/// The most bytes of a chain's operations, unless it is one.
+/// Maximum total size of a chain's operations. A single operation may exceed it.
 const MAX_CHAIN_BYTES: usize = 1 << 20;
 
-/// What is under way of a session: its first calls.
+/// The calls at the head of a session's queue that are in flight.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Chain {
-    /// How many they are.
+    /// Number of calls.
     pub len: usize,
-    /// Bytes of the operations of all that it began with.
+    /// Total size of the operations that the chain started with.
     pub bytes: usize,
-    /// Must any of them come after what its client has seen elsewhere?
+    /// Whether any call carries a token from another front end.
     pub is_told: bool,
-    /// Who is asked.
+    /// The current target replica.
     pub to: PeerId,
-    /// What they come after, if that is more than what their session has seen.
+    /// The calls' dependencies, if they exceed the session's label.
     pub prev: Option<Box<Timestamp>>,
-    /// What the replica that is asked said, if it does not take them.
+    /// The target's refusal, if any.
     pub refused: Option<Refusal>,
-    /// Replicas that were asked in this round.
+    /// Number of replicas tried in this round.
     pub tried: usize,
-    /// Rounds in which nobody took them.
+    /// Number of rounds in which no replica accepted the calls.
     pub rounds: u32,
-    /// A replica was asked that said nothing: it may have taken some.
+    /// Whether a replica did not respond, and so may have accepted some calls.
     pub is_unsure: bool,
-    /// It cannot be ordered because of a replica that does not answer.
+    /// The unresponsive replica that prevents the calls from being ordered.
     pub missing: Option<PeerId>,
-    /// A replica said that they are late.
+    /// Whether a replica refused the calls as late.
     pub is_late: bool,
-    /// All replicas refused: nobody is asked until `retry_at`.
+    /// Whether the chain is backing off until `retry_at`, because all replicas refused.
     pub is_resting: bool,
-    /// When to ask the next one.
+    /// The time at which to try the next replica.
     pub retry_at: Instant,
-    /// Where the next reply's call is expected.
+    /// The index of the call for which the next reply is expected.
     cursor: usize,
 }
 
-/// Calls that may be in one chain.
+/// Determines which calls can share a chain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Lane {
-    /// Causal ones whose callers have patience.
+    /// Causal calls with a timeout.
     Causal,
-    /// What goes to the primary, and what is to be tried only once: one at a time.
+    /// Calls that go to the primary or try each replica only once. These are sent one at a time.
     Single,
 }
 
@@ -63,13 +63,13 @@ impl Lane {
 }
 
 impl Chain {
-    /// A chain of the first calls of a session that has some, and their bytes.
+    /// Builds a chain from the head of a nonempty queue.
     pub fn of<A: Application>(calls: &VecDeque<Waiting<A>>, to: PeerId, now: Instant) -> Self {
         let (mut len, mut bytes, mut is_told, mut is_behind_query) = (0, 0, false, false);
         for call in calls.iter().take(MAX_CHAIN) {
             let lane = Lane::of(call);
-            // An update after a query gets its stamp when the answer is there: the query may see what was
-            // stamped meanwhile, and this must win over that.
+            // An update after a query is timestamped only once the query is answered, because it must win over any
+            // write that the query sees.
             let is_timed = !(is_behind_query && call.is_update());
             let fits = lane == Lane::Causal && bytes + call.bytes <= MAX_CHAIN_BYTES && is_timed;
             if len > 0 && !fits {
@@ -99,8 +99,7 @@ impl Chain {
         }
     }
 
-    /// The place among the session's calls of the one that a reply is for, if it is of the chain and has no
-    /// outcome yet. Replies come in the order of the calls, as a rule.
+    /// Returns the index of the unanswered call in this chain that a reply is for. Replies usually arrive in order.
     pub fn find<A: Application>(&mut self, calls: &VecDeque<Waiting<A>>, reply: &Reply<A>) -> Option<usize> {
         let is_it = |place: &usize| {
             calls.get(*place).is_some_and(|call| {
@@ -112,8 +111,8 @@ impl Chain {
         Some(place)
     }
 
-    /// Why a call of it failed: when all replicas have refused it, or before, when its caller waits no longer. What a
-    /// query did does not matter then, but an update may have been taken.
+    /// Returns the failure of a call that all replicas refused, or that timed out before then. The outcome of a query
+    /// does not matter, but an update may have been accepted.
     pub fn failure(&self, is_update: bool, is_refused: bool) -> Failure {
         let is_certain = is_refused && !self.is_unsure;
         match self.missing {
@@ -124,12 +123,12 @@ impl Chain {
         }
     }
 
-    /// What they come after, if this is what their session has seen.
+    /// Returns the calls' dependencies, given the session's label.
     pub fn label<'a>(&'a self, seen: &'a Timestamp) -> &'a Timestamp {
         self.prev.as_deref().unwrap_or(seen)
     }
 
-    /// So many of its first calls are over.
+    /// Drops the first `by` calls, which have completed.
     pub fn shorten(&mut self, by: usize) {
         self.len -= by;
         self.cursor = self.cursor.saturating_sub(by);

@@ -9,27 +9,27 @@ use super::FrontEnd;
 use super::session::Who;
 use crate::{Application, CallId, Failure, Op, Order, Store, Timestamp};
 
-/// The most entries; calls beyond are not recorded.
+/// Maximum number of entries. Further calls are not recorded.
 const MAX_ENTRIES: usize = 1 << 20;
 
-/// What keys of entries begin with.
+/// Key prefix of the entries on disk.
 const PREFIX: &[u8] = b"journal/";
 
-/// One call, as a checker wants to know it.
+/// The record of one call, for the checkers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Entry<A: Application> {
-    /// Its session and number for checkers: a made-up client's session goes on at other front ends.
+    /// The checkers' id for the call. A synthetic client keeps this session when it migrates.
     pub operation: OperationId,
-    /// Its name for replicas.
+    /// The replicas' id for the call.
     pub call: CallId,
-    /// How it was ordered.
+    /// Its order.
     pub order: Order,
-    /// What it asked for.
+    /// Its operation.
     pub op: Op<A::Update, A::Query>,
-    /// When it was asked, on the front end's clock.
+    /// Invocation time, on the front end's clock.
     pub invoked: Instant,
-    /// How it ended; none when the front end crashed before.
+    /// Its completion, or `None` if the front end crashed first.
     pub end: Option<End<A>>,
 }
 
@@ -39,22 +39,22 @@ impl<A: Application> Entry<A> {
         self.operation.session.wrapping_mul(100_000).wrapping_add(self.operation.number)
     }
 
-    /// Did a made-up client make the call, rather than somebody who typed it?
+    /// Returns whether a synthetic client made the call, as opposed to a user who typed it.
     #[must_use]
     pub fn is_of_client(&self) -> bool {
         self.operation.session <= u64::from(u32::MAX)
     }
 }
 
-/// How a call ended.
+/// The completion of a call.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct End<A: Application> {
-    /// When, on the front end's clock.
+    /// Return time, on the front end's clock.
     pub returned: Instant,
-    /// The label that came with the answer; empty when it failed.
+    /// The answer's label. Empty if the call failed.
     pub label: Timestamp,
-    /// What it returned, if that is known; or why it failed, and then nobody knows whether it was done.
+    /// The result, if known, or the failure. Whether a failed call was executed is unknown.
     pub result: Result<Option<A::Answer>, Failure>,
 }
 
@@ -72,15 +72,15 @@ impl<A: Application> Default for CallHistory<A> {
 }
 
 impl<A: Application> CallHistory<A> {
-    /// The journal that is on disk.
+    /// Reads the history from disk.
     pub fn read(cx: &Context<'_, Store<A>>) -> Self {
         let mut entries = Vec::new();
-        // Written by this front end, in order: what cannot be read is another program's, and ends it.
+        // This front end wrote the entries in order. Undecodable data is not its own and is skipped.
         cx.scan(PREFIX, |_, bytes| entries.extend(postcard::from_bytes(bytes).ok()));
         Self { entries }
     }
 
-    /// How many calls of made-up clients it has.
+    /// Returns the number of calls by synthetic clients.
     pub fn of_clients(&self) -> u64 {
         self.entries.iter().filter(|entry| entry.is_of_client()).count() as u64
     }
@@ -89,7 +89,7 @@ impl<A: Application> CallHistory<A> {
         &self.entries
     }
 
-    /// Adds an entry; where it stands.
+    /// Appends an entry and returns its index.
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, entry: Entry<A>) -> Option<u32> {
         let place = u32::try_from(self.entries.len()).ok().filter(|&place| (place as usize) < MAX_ENTRIES)?;
         self.entries.push(entry);
@@ -97,7 +97,7 @@ impl<A: Application> CallHistory<A> {
         Some(place)
     }
 
-    /// The call ended like this.
+    /// Records the completion of a call.
     fn end(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, end: End<A>) {
         if let Some(entry) = self.entries.get_mut(place as usize) {
             match &end.result {
@@ -111,14 +111,14 @@ impl<A: Application> CallHistory<A> {
     }
 
     fn write(&self, cx: &mut Context<'_, Store<A>>, place: u32) {
-        // Numbers, and operations that travel: always encoded.
+        // Encoding numbers and sendable operations cannot fail.
         let bytes = postcard::to_stdvec(&self.entries[place as usize]).unwrap_or_default();
         cx.persist(&[PREFIX, &place.to_be_bytes()].concat(), &bytes);
     }
 }
 
 impl<A: Application> FrontEnd<A> {
-    /// Writes down that a call is made, if a journal is kept.
+    /// Records the invocation of a call, if a history is kept.
     pub(super) fn record(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -131,7 +131,7 @@ impl<A: Application> FrontEnd<A> {
         let clients = self.clients.as_mut()?;
         let operation = match who {
             Who::Client(client) => OperationId { session: client.into(), number: clients.asked(client).into() },
-            // Calls from above may be made at one time, so each is a session of its own.
+            // Calls from the layer above may be concurrent, so each gets its own session.
             Who::Above(_) => {
                 let session = u64::from(peerid) << 32 | clients.journal.entries.len() as u64;
                 OperationId { session, number: 1 }
@@ -150,7 +150,7 @@ impl<A: Application> FrontEnd<A> {
         clients.journal.begin(cx, entry)
     }
 
-    /// Writes down how a call ended.
+    /// Records the outcome of a call.
     pub(super) fn note_outcome(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

@@ -8,21 +8,21 @@ use serde::Serialize;
 use super::{FrontEnd, Timer, place};
 use crate::{AdminCommand, Application, Message, Refusal, Status, Store, numbers};
 
-/// Between two questions.
+/// Interval between repeated requests.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// A change of membership, asked for by the first front end.
+/// A membership change, which the first front end requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Change {
-    /// When, since it booted.
+    /// Time since that front end booted.
     pub at: Duration,
-    /// What.
+    /// The type of change.
     pub verb: Verb,
-    /// Of which peer: its number.
+    /// Number of the affected peer.
     pub peerid: u32,
 }
 
-/// What is asked for.
+/// The type of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Verb {
     /// See [`AdminCommand::Add`].
@@ -34,7 +34,7 @@ pub enum Verb {
 }
 
 impl Change {
-    /// Reads changes such as `add 6 at 2s, remove 2 at 4500ms`.
+    /// Parses a list such as `add 6 at 2s, remove 2 at 4500ms`.
     #[must_use]
     pub fn parse(text: &str) -> Option<Vec<Self>> {
         text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(Self::parse_one).collect()
@@ -67,24 +67,24 @@ impl Change {
     }
 }
 
-/// How far the changes are.
+/// The progress of the scheduled changes.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Changes {
-    /// How many are done.
+    /// Number of completed changes.
     done: usize,
-    /// Who is asked next; nobody was asked yet.
+    /// The replica to ask next, or `None` before the first request.
     to: Option<PeerId>,
 }
 
 impl<A: Application> FrontEnd<A> {
-    /// Begins with the changes, if this is the front end that asks for them.
+    /// Starts the schedule if this is the first front end.
     pub(super) fn start_changes(&mut self, cx: &mut Context<'_, Store<A>>) {
         if place(cx.config, self.seat) == 0 {
             self.await_change(cx, cx.now.as_nanos());
         }
     }
 
-    /// Waits for the time of the next change; times count from `start`.
+    /// Sets a timer for the next change. Times are relative to `start`.
     fn await_change(&self, cx: &mut Context<'_, Store<A>>, start: u64) {
         let changes = cx.config.load.as_ref().map_or(&[][..], |load| &load.changes);
         if let Some(change) = changes.get(self.changes.done) {
@@ -94,14 +94,14 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Asks for the next change, and again until it is done.
+    /// Requests the next change, and repeats the request until it is complete.
     pub(super) fn ask_for_change(&mut self, cx: &mut Context<'_, Store<A>>, start: u64) {
         let Some((all, errand)) = self.next_change(cx).filter(|_| self.is_due(cx, start)) else { return };
         let to = self.changes.to.or_else(|| self.routes.first()).or(all.first().copied());
         if let Some(to) = to {
             cx.send(to, Message::Manage { ticket: start, errand });
         }
-        // Who does not answer is not asked again.
+        // Unless this replica responds, the next request goes to another.
         self.changes.to = to.and_then(|to| self.routes.after(to));
         cx.set_timer(PAUSE, crate::Timer::FrontEnd(Timer::Change { start }));
     }
@@ -118,7 +118,7 @@ impl<A: Application> FrontEnd<A> {
         Some((all, errand))
     }
 
-    /// A replica answered what was asked of it. True when that was about a change.
+    /// Handles an admin response. Returns whether it belongs to a scheduled change.
     pub(crate) fn hear_change(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -138,7 +138,7 @@ impl<A: Application> FrontEnd<A> {
                 self.await_change(cx, start);
             }
             Err(Refusal::NotPrimary(Some(primary))) => self.changes.to = Some(primary),
-            // It has begun, or will be able to.
+            // The change has started or may start later, so ask the same replica again.
             _ => self.changes.to = Some(from),
         }
         true

@@ -30,7 +30,7 @@ use super::{Application, Config, Indication, Message, Replicas, Replies, Request
 
 pub use history::{End, Entry};
 
-/// The most calls at a front end that are not over; more are refused as [`Failure::Full`](super::Failure).
+/// Maximum number of pending calls at a front end. Further ones fail with [`Failure::Full`](super::Failure).
 const MAX_CALLS: usize = 1 << 16;
 
 /// A front end.
@@ -38,51 +38,49 @@ const MAX_CALLS: usize = 1 << 16;
 #[serde(bound = "")]
 pub struct FrontEnd<A: Application> {
     seat: Seat,
-    /// Whom it asks.
     routes: Routes,
-    /// Lines that need not be named any more.
+    /// Retired incarnations that labels no longer need to name.
     ended: RetiredIncarnations,
-    /// Its sessions, with their calls.
     sessions: Sessions<A>,
-    /// When to look at which session's chain; each session has one.
+    /// Deadlines of the sessions' chains, at most one per session.
     deadlines: BTreeSet<(Instant, u32)>,
-    /// For when the timer is set that counts, and its number.
+    /// The deadline of the current retry timer, followed by that timer's number.
     alarm: Option<Instant>,
     alarms: u32,
-    /// The latest stamp's time that it has heard of.
+    /// The greatest HLC time seen.
     heard: u64,
-    /// Calls that are not over.
+    /// Number of pending calls.
     waiting: usize,
-    /// Updates and queries that were answered.
+    /// Numbers of answered updates and queries.
     answered: [u64; 2],
-    /// Members that come and go, in experiments.
+    /// Scheduled membership changes, in experiments.
     changes: membership_changes::Changes,
-    /// Made-up clients, and a journal of what was done here: only of experiments.
+    /// Synthetic clients and the call history, in experiments.
     clients: Option<Box<Clients<A>>>,
 }
 
-/// What a front end's timer hands back.
+/// A front end's timer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Look for calls that wait too long; only the latest of these timers counts.
+    /// Check for overdue calls. Only the timer with the latest number is valid.
     Retry(u32),
-    /// A made-up client makes its next call, unless it has made more than so many by then.
+    /// A synthetic client makes its next call, unless it has made another one since the timer was set.
     Think {
-        /// Which client.
+        /// Number of the client.
         client: u32,
-        /// Calls that it had made.
+        /// Number of calls that it had made.
         asked: u32,
     },
-    /// Ask for the next change of membership; the times of changes count from this one.
+    /// Request the next membership change.
     Change {
-        /// Nanoseconds on the front end's clock.
+        /// The origin of the schedule, in nanoseconds on the front end's clock.
         start: u64,
     },
-    /// A made-up client that moves has not arrived yet: tell the other front end again.
+    /// Client migration: resend an unacknowledged migration.
     Roam {
-        /// Which client.
+        /// Number of the client.
         client: u32,
-        /// The how manieth move it is.
+        /// Sequence number of the migration.
         moves: u32,
     },
 }
@@ -182,20 +180,20 @@ impl<A: Application> FrontEnd<A> {
             }
             Request::Status => cx.indicate(Indication::Status(Box::new(self.status()))),
             Request::Manage { ticket, replica, errand } => cx.send(replica, Message::Manage { ticket, errand }),
-            // These are for replicas.
+            // These requests are for replicas.
             Request::Switch(_) | Request::Gossip | Request::Change(_) => {}
         }
         self.send_all(cx, out);
     }
 
-    /// A link went down.
+    /// Handles a link going down.
     pub(super) fn on_lost(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         let mut out = Outbox::new();
         self.lost(cx, &mut out, peer);
         self.send_all(cx, out);
     }
 
-    /// The session ends when its calls are over.
+    /// Closes a session once its calls have completed.
     fn end_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         if let Some(session) = self.sessions.at(place) {
             session.closing = true;
@@ -203,14 +201,14 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Looks at the chains whose time has come.
+    /// Processes the chains whose deadlines have passed.
     fn retry(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>) {
-        // A clock that was set back does not make everybody wait: what was due then is due.
+        // If the clock was set back, the calls that this timer was set for are still due.
         let now = self.alarm.take().map_or(cx.now, |alarm| alarm.max(cx.now));
         let due: Vec<(Instant, u32)> = self.deadlines.range(..=(now, u32::MAX)).copied().collect();
         for (at, place) in due {
             self.deadlines.remove(&(at, place));
-            // The place may be another session's by now.
+            // The index may have been reused by another session.
             if let Some(session) = self.sessions.at(place).filter(|session| session.look_at == Some(at)) {
                 session.look_at = None;
                 self.on_deadline(cx, out, place, now);
@@ -218,7 +216,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Ends an activation: what it has for others goes, and the timer is set.
+    /// Ends an activation: flushes the outbox and sets the retry timer.
     fn send_all(&mut self, cx: &mut Context<'_, Store<A>>, out: Outbox<A>) {
         out.send(cx, &mut self.sessions, self.routes.version());
         if let Some(&(first, _)) = self.deadlines.first()
@@ -244,7 +242,7 @@ impl<A: Application> FrontEnd<A> {
     }
 }
 
-/// The how manieth front end this is, from 0.
+/// Returns this front end's 0-based index among the front ends.
 fn place(config: &Config, seat: Seat) -> u32 {
     seat.peerid.saturating_sub(config.replicas + 1)
 }

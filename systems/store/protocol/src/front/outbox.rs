@@ -6,28 +6,28 @@ use super::chain::Chain;
 use super::session::Sessions;
 use crate::{Answered, Application, Call, Calls, Indication, MAX_MESSAGE_BYTES, Message, Store, Timestamp};
 
-/// The most calls of a message.
+/// Maximum number of calls in a message.
 const MAX_CALLS: usize = 4_096;
 
-/// The most acknowledgements of a message.
+/// Maximum number of acknowledgements in a message.
 const MAX_FINISHED: usize = 1_024;
 
-/// Bytes of a call besides its operation, at most: the session's id, numbers, time.
+/// Maximum size of a call without its operation: session id, numbers and time.
 const CALL_BYTES: usize = 64;
 
-/// Bytes of a part of a label, at most.
+/// Maximum encoded size of a vector-clock entry.
 const PART_BYTES: usize = 25;
 
-/// Labels that a new one is compared with: sessions that see the same have equal ones, one after the other.
+/// Number of recent labels that a new one is compared with. Equal labels tend to be consecutive.
 const RECENT: usize = 4;
 
-/// What one activation has for others.
+/// The output of one activation.
 pub(super) struct Outbox<A: Application> {
-    /// The message for each replica, and about how many bytes it has. Replicas are few.
+    /// The message for each replica, with its approximate size. There are few replicas, so a list suffices.
     open: Vec<(PeerId, Calls<A>, usize)>,
-    /// Calls that are over.
+    /// Completed calls.
     pub answers: Vec<Answered<A>>,
-    /// Calls that are expected in a message.
+    /// Expected number of calls per message, for preallocation.
     expected: usize,
 }
 
@@ -36,13 +36,13 @@ impl<A: Application> Outbox<A> {
         Self::expecting(0, 0)
     }
 
-    /// With room for so many calls, and so many answers.
+    /// Creates an outbox with capacity for these numbers of calls and answers.
     pub fn expecting(calls: usize, answers: usize) -> Self {
         Self { open: Vec::new(), answers: Vec::with_capacity(answers), expected: calls.min(MAX_CALLS) }
     }
 
-    /// Makes room for the calls of a chain with a label of so many parts, and says in which message. A chain is never
-    /// divided between messages.
+    /// Reserves room for a chain whose label has `parts` entries, and returns the index of its message. A chain is
+    /// never split across messages.
     pub fn make_room(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -56,7 +56,7 @@ impl<A: Application> Outbox<A> {
             self.open.len() - 1
         });
         let (_, message, filled) = &mut self.open[place];
-        // A quarter is left for acknowledgements, and for what was estimated too low.
+        // A quarter is reserved for acknowledgements and for underestimates.
         if *filled > 0 && (*filled + bytes > MAX_MESSAGE_BYTES / 4 * 3 || message.calls.len() >= MAX_CALLS) {
             let full = std::mem::replace(message, empty(self.expected));
             *filled = 0;
@@ -66,7 +66,7 @@ impl<A: Application> Outbox<A> {
         place
     }
 
-    /// The number of a label in a message.
+    /// Returns the index of a label in a message, adding the label if necessary.
     pub fn label(&mut self, message: usize, label: &Timestamp) -> u32 {
         let labels = &mut self.open[message].1.labels;
         let recent = labels.len().saturating_sub(RECENT);
@@ -83,7 +83,7 @@ impl<A: Application> Outbox<A> {
         self.open[message].1.calls.extend(calls);
     }
 
-    /// Sends everything.
+    /// Sends all messages and indicates the answers.
     pub fn send(self, cx: &mut Context<'_, Store<A>>, sessions: &mut Sessions<A>, knows: u64) {
         for (to, message, _) in self.open {
             send(cx, sessions, to, Calls { knows, ..message });
@@ -95,7 +95,7 @@ impl<A: Application> Outbox<A> {
 }
 
 fn empty<A: Application>(expected: usize) -> Calls<A> {
-    // A message that leaves before the others is of so many calls that the next one can say what is known.
+    // A message that is flushed early asks for no membership update. The last one carries the real version.
     Calls { labels: Vec::new(), calls: Vec::with_capacity(expected), finished: Vec::new(), knows: u64::MAX }
 }
 

@@ -7,25 +7,24 @@ use serde::Serialize;
 
 use crate::Replicas;
 
-/// After so long at another replica, a front end comes back to the one it prefers.
+/// Time after a failover at which a front end returns to its preferred replica.
 const AWAY: Duration = Duration::from_secs(10);
 
-/// The replicas, and which of them to ask.
+/// The known replicas, and the choice among them.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Routes {
-    /// The replicas, as this front end knows them.
     known: Replicas,
-    /// All peers that may be replicas, now or later.
+    /// All peers that are or may become replicas.
     all: Vec<PeerId>,
-    /// How often one was asked that is none, as far as this front end knows.
+    /// Number of attempts at peers outside the known membership.
     strangers: usize,
-    /// The place among them of the one that this front end prefers: another one for each front end.
+    /// Index of the preferred replica, which differs between front ends.
     home: usize,
-    /// The place of the one that is asked.
+    /// Index of the replica in use.
     current: usize,
-    /// When it left the one that it prefers.
+    /// The time of the last failover.
     left_at: Instant,
-    /// Who orders forced calls, as far as it knows.
+    /// The last known primary.
     primary: Option<PeerId>,
 }
 
@@ -35,13 +34,13 @@ impl Routes {
         Self { known, all, strangers: 0, home, current: home, left_at, primary: None }
     }
 
-    /// These may be replicas, now or later.
+    /// Sets the peers that are or may become replicas.
     pub fn meet(&mut self, all: Vec<PeerId>) {
         self.all = all;
     }
 
-    /// Somebody who is no replica as far as is known, another one each time: when none of the known ones takes
-    /// calls, all of them may have been let go, and others know who came instead.
+    /// Returns the next peer outside the known membership, round-robin. If no known member accepts calls, all of them
+    /// may have been removed, and such a peer may know their successors.
     pub fn stranger(&mut self) -> Option<PeerId> {
         let members = &self.known.members;
         let strangers: Vec<PeerId> = self.all.iter().copied().filter(|peer| !members.contains(peer)).collect();
@@ -49,7 +48,7 @@ impl Routes {
         strangers.get(self.strangers.checked_rem(strangers.len())?).copied()
     }
 
-    /// The replicas are these, unless it knows a later list.
+    /// Adopts this membership, unless a later one is known.
     pub fn learn(&mut self, replicas: Replicas) {
         if self.known.members.is_empty() || replicas.version > self.known.version {
             self.known = replicas;
@@ -61,7 +60,7 @@ impl Routes {
         &self.known.members
     }
 
-    /// Which list of them it is.
+    /// Returns the version of the known membership.
     pub fn version(&self) -> u64 {
         self.known.version
     }
@@ -70,19 +69,19 @@ impl Routes {
         self.primary
     }
 
-    /// The first in the fixed order.
+    /// Returns the first member.
     pub fn first(&self) -> Option<PeerId> {
         self.known.members.first().copied()
     }
 
-    /// The one after this in the fixed order, which is a circle.
+    /// Returns the member after this one, wrapping around.
     pub fn after(&self, peer: PeerId) -> Option<PeerId> {
         let place = self.known.members.iter().position(|&member| member == peer);
         let next = place.map_or(0, |place| (place + 1) % self.known.members.len().max(1));
         self.known.members.get(next).copied()
     }
 
-    /// Whom to ask for what any replica can do.
+    /// Returns the replica for causal calls.
     pub fn nearest(&mut self, now: Instant) -> Option<PeerId> {
         let count = self.known.members.len().max(1);
         if self.current != self.home && now.since(self.left_at) >= AWAY {
@@ -91,17 +90,17 @@ impl Routes {
         self.known.members.get(self.current % count).copied()
     }
 
-    /// Whom to ask for what is ordered.
+    /// Returns the replica for forced and immediate calls.
     pub fn ordering(&self) -> Option<PeerId> {
         self.primary.filter(|primary| self.known.members.contains(primary)).or_else(|| self.first())
     }
 
-    /// Somebody said who orders.
+    /// Records the primary that a replica named.
     pub fn told_primary(&mut self, primary: PeerId) {
         self.primary = Some(primary);
     }
 
-    /// This one does not answer, or does not take calls: others are asked.
+    /// Fails over from a replica that is unresponsive or refuses calls.
     pub fn avoid(&mut self, peer: PeerId, now: Instant) {
         if self.primary == Some(peer) {
             self.primary = None;

@@ -9,10 +9,10 @@ use super::chain::Chain;
 use crate::session_map::BySession;
 use crate::{Application, CallId, Failure, MAX_SLOTS, Op, Order, Refusal, Reply, SessionId, Timestamp, Token};
 
-/// The most sessions that a front end keeps. Beyond, one that has no call under way makes room.
+/// Maximum number of sessions at a front end. Beyond it, an idle session is evicted.
 pub(super) const MAX_SESSIONS: usize = 1 << 17;
 
-/// The most calls of one session that are not over; more are refused as [`Failure::Full`].
+/// Maximum number of pending calls per session. Further ones fail with [`Failure::Full`].
 pub(super) const MAX_SESSION_CALLS: usize = 1 << 13;
 
 /// The maximum number of acknowledgements of closed sessions that wait to be piggybacked on a message. Further ones are
@@ -23,79 +23,75 @@ const MAX_CLOSED_ACKS: usize = 1 << 12;
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Session<A: Application> {
-    /// How the client calls it.
+    /// The client's id for the session.
     pub handle: SessionId,
-    /// How replicas know it: new in each life of a front end, so that numbers are never used again. Its low 32
-    /// bits are its place here.
+    /// The replicas' id for the session. It is new after each restart of the front end, so that call ids are never
+    /// reused. Its low 32 bits are the session's index.
     pub id: SessionId,
-    /// What it has seen.
+    /// The updates that the session has seen.
     pub label: Timestamp,
     /// The time of its latest call.
     pub time: u64,
-    /// Updates and queries so far.
+    /// Numbers of updates and queries so far.
     numbers: [u64; 2],
-    /// No copy is sent any more of updates up to this number.
+    /// Updates up to this number are not resent.
     finished: u64,
-    /// Must replicas still be told of `finished`?
+    /// Whether `finished` has yet to be acknowledged to the replicas.
     owes: bool,
-    /// It ends with its last call.
+    /// Whether the session closes after its last call.
     pub closing: bool,
-    /// It was used since somebody last looked for room.
+    /// Reference bit for eviction: whether the session was used since the last sweep.
     pub used: bool,
-    /// Its calls that are not over, in order; the first of them are the chain.
+    /// Pending calls, in order. The first ones form the chain.
     pub calls: VecDeque<Waiting<A>>,
-    /// What is under way.
+    /// The calls in flight.
     pub chain: Option<Chain>,
-    /// When that is looked at, to give up or to ask another replica: then, or earlier.
+    /// The time at which the chain is next checked for a timeout or retry, no later than its actual deadline.
     pub look_at: Option<Instant>,
 }
 
-/// A call that is not over.
+/// A pending call.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Waiting<A: Application> {
-    /// Whose it is.
     pub caller: Caller,
-    /// Its number among the session's updates, or queries.
+    /// Its sequence number among the session's updates or queries.
     pub number: u64,
-    /// When it was first sent; 0 before.
+    /// The time at which it was first sent, or 0 before then.
     pub time: u64,
-    /// How it is ordered.
     pub order: Order,
-    /// Must the answer say what it returned?
+    /// Whether the answer must include the result.
     pub wait: bool,
-    /// What it asks for.
     pub op: Op<A::Update, A::Query>,
-    /// Its encoded length in bytes, without what all calls have.
+    /// Encoded size of the operation.
     pub bytes: usize,
-    /// What it must come after, besides what the session has seen: for most, nothing.
+    /// Dependencies beyond the session's label. Usually `None`.
     pub seen: Option<Box<Token>>,
-    /// When to give up; none: when every replica has been tried once.
+    /// The deadline, or `None` to give up after trying every replica once.
     pub give_up: Option<Instant>,
-    /// How it ended.
     pub outcome: Option<Result<Option<A::Answer>, Failure>>,
-    /// The label that came with the answer, when a journal is kept: checkers compare it with others.
+    /// The answer's label, for the checkers, if a history is kept.
     pub said: Option<Box<Timestamp>>,
 }
 
-/// Who made a call, and where it stands in the journal, if there is one.
+/// The origin of a call, and the index of its history entry if there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Caller {
     pub who: Who,
     pub entry: Option<u32>,
 }
 
-/// Who makes calls.
+/// The origin of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Who {
     /// The layer above, with this ticket.
     Above(u64),
-    /// The made-up client of this number.
+    /// The synthetic client with this number.
     Client(u32),
 }
 
 impl Who {
-    /// By which the layer above knows the call.
+    /// Returns the id by which the layer above knows the call.
     pub fn ticket(self) -> u64 {
         match self {
             Self::Above(ticket) => ticket,
@@ -105,32 +101,31 @@ impl Who {
 }
 
 impl<A: Application> Waiting<A> {
-    /// Is it an update?
     pub fn is_update(&self) -> bool {
         matches!(self.op, Op::Update(_))
     }
 }
 
-/// What a reply did to a session.
+/// The effect of a reply on a session.
 pub(super) enum Heard {
-    /// It had been answered before, or is none of its calls.
+    /// The reply is a duplicate, or matches no pending call.
     Nothing,
-    /// A call of the chain has an outcome now, or is refused.
+    /// A call of the chain has completed or was refused.
     Something,
-    /// No correct replica says that.
+    /// The reply violates the protocol.
     Wrong(&'static str),
 }
 
 impl<A: Application> Session<A> {
-    /// The number of its next update, or query.
+    /// Allocates the number of the next update or query.
     pub fn number(&mut self, is_update: bool) -> u64 {
         let number = &mut self.numbers[usize::from(!is_update)];
         *number += 1;
         *number
     }
 
-    /// Hears an answer or a refusal. What the replica says that the session has seen, it has, also when the
-    /// call is over: its update may have got several timestamps.
+    /// Handles an answer or a refusal. An answer's label is merged even if the call has already completed, because a
+    /// retried update may have several timestamps.
     pub fn hear(&mut self, from: PeerId, reply: Reply<A>, label: Option<&Timestamp>) -> Heard {
         if reply.result.is_ok() {
             let Some(label) = label else { return Heard::Wrong("a reply without its label") };
@@ -144,14 +139,14 @@ impl<A: Application> Session<A> {
         match reply.result {
             Ok(None) if !reply.update => return Heard::Wrong("a query reply without a result"),
             Ok(answer) => {
-                // Its own effect, and what it came after: a copy that was executed elsewhere may say less.
+                // Merge the dependencies too: the label of a duplicate that was executed elsewhere may omit them.
                 if let Some(prev) = &chain.prev {
                     let _ = merge_bounded(&mut self.label, prev);
                 }
                 call.outcome = Some(Ok(answer));
                 call.said = label.filter(|_| call.caller.entry.is_some()).cloned().map(Box::new);
             }
-            // It is about an earlier time that the call had.
+            // The refusal concerns an earlier time of this call.
             Err(Refusal::Past(fence)) if call.time > fence => return Heard::Nothing,
             Err(_) if from != chain.to || chain.is_resting => return Heard::Nothing,
             Err(refusal @ (Refusal::Lost(..) | Refusal::Unknown | Refusal::Large)) => {
@@ -163,9 +158,9 @@ impl<A: Application> Session<A> {
     }
 }
 
-/// Merges labels, unless that makes one that could not travel.
+/// Merges two labels and returns true, unless the result would have too many entries to be sent.
 pub(super) fn merge_bounded(label: &mut Timestamp, other: &Timestamp) -> bool {
-    // Most are short.
+    // Fast path: most labels are short.
     if label.len() + other.len() <= MAX_SLOTS {
         label.merge(other);
         return true;
@@ -179,20 +174,20 @@ pub(super) fn merge_bounded(label: &mut Timestamp, other: &Timestamp) -> bool {
     fits
 }
 
-/// All sessions.
+/// The session table.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Sessions<A: Application> {
     slots: Vec<Option<Box<Session<A>>>>,
     free: Vec<u32>,
     by_handle: BySession<u32>,
-    /// In the order in which they are looked at when there is no room.
+    /// The eviction queue.
     line: VecDeque<u32>,
-    /// What sessions had seen that had to make room: a client that comes back without a token has seen it.
+    /// The merged labels of evicted sessions, which a client that returns without a token may have seen.
     forgotten: Timestamp,
     /// Sessions that owe an acknowledgement.
     owing: Vec<u32>,
-    /// Acknowledgements of sessions that are no more.
+    /// Pending acknowledgements of closed sessions.
     farewells: Vec<CallId>,
 }
 
@@ -209,13 +204,11 @@ impl<A: Application> Sessions<A> {
         }
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.by_handle.len()
     }
 
-    /// The place of the session that a client calls so; it begins now unless it is there. `None` when there is
-    /// no room.
+    /// Returns the index of the client's session, opening it if necessary, or `None` if the table is full.
     pub fn open(&mut self, handle: SessionId, rng: &mut Rng) -> Option<u32> {
         if let Some(&place) = self.by_handle.get(handle) {
             return Some(place);
@@ -248,29 +241,29 @@ impl<A: Application> Sessions<A> {
         Some(place)
     }
 
-    /// The place of a session that is there.
+    /// Returns the index of an open session.
     pub fn place(&self, handle: SessionId) -> Option<u32> {
         self.by_handle.get(handle).copied()
     }
 
-    /// The session at a place.
+    /// Returns the session at an index.
     pub fn at(&mut self, place: u32) -> Option<&mut Session<A>> {
         self.slots.get_mut(place as usize)?.as_deref_mut()
     }
 
-    /// The session that replicas know by this name, and its place.
+    /// Returns the index and the session that replicas know by this id.
     pub fn known_as(&mut self, id: SessionId) -> Option<(u32, &mut Session<A>)> {
         let place = id.0 as u32;
         self.at(place).filter(|session| session.id == id).map(|session| (place, session))
     }
 
-    /// Is there an outcome to hand over?
+    /// Returns whether the session's first call has completed.
     pub fn has_outcome(&mut self, place: u32) -> bool {
         let first = self.at(place).and_then(|session| session.calls.front());
         first.is_some_and(|call| call.outcome.is_some())
     }
 
-    /// Ends a session that has no calls.
+    /// Closes a session that has no pending calls.
     pub fn close(&mut self, place: u32) {
         let Some(session) = self.slots.get_mut(place as usize).and_then(Option::take) else { return };
         if session.owes && self.farewells.len() < MAX_CLOSED_ACKS {
@@ -278,8 +271,7 @@ impl<A: Application> Sessions<A> {
         }
         self.by_handle.remove(session.handle);
         self.free.push(place);
-        // Its place in the line is found to be empty, or another session's, when it comes up; that it does not
-        // grow without end is seen to here.
+        // Stale entries of the eviction queue are normally skipped when they come up. Purge them to bound its length.
         if self.line.len() > 2 * MAX_SESSIONS.min(self.by_handle.len() + 1_024) {
             let mut seen = vec![false; self.slots.len()];
             let slots = &self.slots;
@@ -289,7 +281,7 @@ impl<A: Application> Sessions<A> {
         }
     }
 
-    /// No copy of this update is sent any more.
+    /// Records that updates up to this number will not be resent.
     pub fn finish(&mut self, place: u32, number: u64) {
         let Some(session) = self.slots.get_mut(place as usize).and_then(Option::as_mut) else { return };
         session.finished = session.finished.max(number);
@@ -298,7 +290,7 @@ impl<A: Application> Sessions<A> {
         }
     }
 
-    /// At most so many acknowledgements that are owed; they are not owed any more.
+    /// Removes and returns up to `most` pending acknowledgements.
     pub fn acknowledge(&mut self, most: usize) -> Vec<CallId> {
         let from = self.farewells.len().saturating_sub(most);
         let mut finished = self.farewells.split_off(from);
@@ -314,8 +306,8 @@ impl<A: Application> Sessions<A> {
         finished
     }
 
-    /// Ends a session that has not been used for long and has no calls ("second chance", Corbató 1968). What it
-    /// had seen, all new ones have: no promise to its client is broken.
+    /// Evicts an idle session ("second chance", Corbató 1968). New sessions inherit its label, which preserves the
+    /// session guarantees for its client.
     fn make_room(&mut self) -> bool {
         for _ in 0..2 * self.line.len() {
             let Some(place) = self.line.pop_front() else { return false };

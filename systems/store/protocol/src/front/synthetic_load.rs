@@ -20,63 +20,61 @@ use crate::{
     Token, numbers,
 };
 
-/// The name of the target: calls of made-up clients that are over, of those that there are.
+/// Name of the progress target: the synthetic clients' completed calls, out of all of them.
 pub(crate) const TARGET: &str = "answered";
 
-/// What keys of clients begin with.
+/// Key prefix of the clients on disk.
 const PREFIX: &[u8] = b"client/";
 
-/// Makes up an operation of a client: [`Workload::draw`](crate::Workload::draw).
+/// Generates a client's next operation: [`Workload::draw`](crate::Workload::draw).
 pub(crate) type Draw<A> = fn(&mut Rng, SessionId, u64, f64, Range<u32>) -> OpOf<A>;
 
-/// The made-up clients of a front end, and its journal.
+/// A front end's synthetic clients and its call history.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Clients<A: Application> {
     #[serde(skip)]
     draw: Draw<A>,
-    /// All that have ever been here, by number.
+    /// Every client that has been at this front end, by number.
     all: BTreeMap<u32, Client>,
-    /// Calls that were over here.
+    /// Number of calls completed here.
     over: u64,
     pub journal: CallHistory<A>,
 }
 
-/// A made-up client.
+/// A synthetic client.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Client {
-    /// Where it is.
     place: Place,
-    /// Moves that it has made.
+    /// Number of migrations so far.
     moves: u32,
-    /// Calls that it has made, anywhere.
+    /// Number of calls made, at any front end.
     asked: u32,
-    /// How many of them are over.
+    /// Number of those that have completed.
     over: u32,
-    /// How many were over when it came here.
+    /// The value of `over` when the client arrived here.
     arrived: u32,
-    /// What it has seen.
     token: Token,
 }
 
-/// Where a client is.
+/// The location of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Place {
     /// At this front end.
     Here,
-    /// On its way to another one, which has not said yet that it arrived.
+    /// Migrating to another front end, which has not acknowledged it yet.
     Moving,
-    /// At another one.
+    /// At another front end.
     Gone,
 }
 
 impl<A: Application> Clients<A> {
-    /// Calls that this client has made.
+    /// Returns the number of calls that this client has made.
     pub fn asked(&self, client: u32) -> u32 {
         self.all.get(&client).map_or(0, |client| client.asked)
     }
 
-    /// Calls that are over here, and with those that are still to be made here.
+    /// Returns the number of calls completed here, and the total including those still to be made here.
     fn progress(&self, load: &Load) -> (u64, u64) {
         let here = self.all.values().filter(|client| client.place != Place::Gone);
         let left: u64 = here.map(|client| u64::from(load.calls.saturating_sub(client.over))).sum();
@@ -91,7 +89,7 @@ impl<A: Application> FrontEnd<A> {
         self.clients = Some(Box::new(Clients { draw, all: BTreeMap::new(), over: 0, journal }));
     }
 
-    /// Begins, or goes on where the disk says that the clients are.
+    /// Starts the clients, or resumes them from disk.
     pub(super) fn start_clients(&mut self, cx: &mut Context<'_, Store<A>>) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return cx.done() };
         clients.journal = CallHistory::read(cx);
@@ -110,7 +108,7 @@ impl<A: Application> FrontEnd<A> {
             });
         }
         for (&number, client) in &mut clients.all {
-            // What was under way when the front end crashed has an unknown end.
+            // A call that was in flight when the front end crashed has an unknown outcome.
             if std::mem::replace(&mut client.over, client.asked) < client.asked {
                 // A torn write can keep a call's end in the history and lose the client's token.
                 let last = clients.journal.entries().iter().rfind(|entry| entry.operation.session == u64::from(number));
@@ -136,7 +134,7 @@ impl<A: Application> FrontEnd<A> {
         self.report(cx);
     }
 
-    /// A client pauses before its next call, or moves on.
+    /// Schedules a client's next call, or starts its migration.
     fn think(&mut self, cx: &mut Context<'_, Store<A>>, number: u32) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
@@ -151,7 +149,7 @@ impl<A: Application> FrontEnd<A> {
         cx.set_timer(pause, crate::Timer::FrontEnd(Timer::Think { client: number, asked }));
     }
 
-    /// A client makes its next call.
+    /// Makes a client's next call.
     pub(super) fn client_asks(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, number: u32, asked: u32) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
@@ -176,7 +174,7 @@ impl<A: Application> FrontEnd<A> {
             order,
             wait: order == Order::Immediate || cx.rng.chance(0.5),
             op,
-            // Copies that are older than δ are refused.
+            // Retries older than δ would be refused.
             patience: cx.config.delta,
         };
         self.write_client(cx, number);
@@ -185,7 +183,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// A client's call is over.
+    /// Handles the completion of a client's call.
     pub(super) fn client_answered(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, token: Token) {
         let Some(clients) = &mut self.clients else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
@@ -211,7 +209,7 @@ impl<A: Application> FrontEnd<A> {
         if let Some(place) = self.sessions.place(handle)
             && let Some(session) = self.sessions.at(place)
         {
-            // Its last call is just being handed over: the session is closed when that is done.
+            // Its last call is still being delivered, and the session closes after that.
             session.closing = true;
         }
         self.write_client(cx, number);
@@ -236,7 +234,7 @@ impl<A: Application> FrontEnd<A> {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let ClientMigration { client: number, moves, calls, token } = roam;
         let numbers = 1..=load.clients.saturating_mul(cx.config.front_ends);
-        // A client makes a call at least before it moves.
+        // A client makes at least one call before each migration.
         let is_there = numbers.contains(&number) && moves <= calls && calls <= load.calls;
         let (true, Ok(token)) = (is_there, token.parse::<Token>()) else {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "an unknown client" });
@@ -252,7 +250,7 @@ impl<A: Application> FrontEnd<A> {
         cx.send(from, Message::Arrived { client: number, moves });
     }
 
-    /// A client has arrived where it went.
+    /// Handles the acknowledgement of a migration.
     pub(crate) fn on_arrived(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, moves: u32) {
         let Some(clients) = &mut self.clients else { return };
         let client = clients.all.get_mut(&number);
@@ -265,12 +263,12 @@ impl<A: Application> FrontEnd<A> {
 
     fn write_client(&self, cx: &mut Context<'_, Store<A>>, number: u32) {
         let client = self.clients.as_ref().and_then(|clients| clients.all.get(&number));
-        // Numbers and lists of known length are always encoded.
+        // Encoding numbers and lists of known length cannot fail.
         let bytes = client.and_then(|client| postcard::to_stdvec(client).ok()).unwrap_or_default();
         cx.persist(&[PREFIX, &number.to_be_bytes()].concat(), &bytes);
     }
 
-    /// Says how far the load is.
+    /// Reports the load's progress.
     fn report(&self, cx: &mut Context<'_, Store<A>>) {
         let (Some(clients), Some(load)) = (&self.clients, &cx.config.load) else { return };
         let (over, all) = clients.progress(load);
@@ -282,13 +280,13 @@ impl<A: Application> FrontEnd<A> {
 }
 
 impl Client {
-    /// What it calls its session: another one after each move, which begins with its token.
+    /// Returns the client's session id. Each migration begins a new session, which continues from the token.
     fn session(&self, number: u32) -> SessionId {
         SessionId(u128::from(self.moves) << 32 | u128::from(number))
     }
 }
 
-/// The front end after this one; they stand in a circle.
+/// Returns the next front end, wrapping around.
 fn next_front_end<A: Application>(cx: &Context<'_, Store<A>>, seat: rumormill_core::Seat) -> Option<PeerId> {
     let Config { replicas, front_ends, .. } = cx.config;
     let next = replicas + (place(cx.config, seat) + 1) % (*front_ends).max(1);

@@ -14,10 +14,9 @@ use crate::{
     RetiredIncarnation, SessionId, Slot, Store, Timestamp, Token,
 };
 
-/// How a call ended.
 type Outcome = Result<Option<Vec<u8>>, Failure>;
 
-/// Registers, by number: enough to have something to ask for.
+/// A minimal application: numbered registers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 struct Registers(BTreeMap<u8, Vec<u8>>);
 
@@ -53,11 +52,11 @@ impl Application for Registers {
 
 type Front = Store<Registers>;
 
-/// What a front end asked for in one activation.
+/// The effects of a front end's activations.
 struct Did(Vec<EffectOf<Front>>);
 
 impl Did {
-    /// The calls that it sent, and to whom.
+    /// Returns the batches of calls that were sent, each with its target.
     fn sent(&self) -> Vec<(u64, &Calls<Registers>)> {
         let sent = self.0.iter().filter_map(|effect| match effect {
             Effect::Send { to, message: Message::Calls(calls) } => Some((to.0, calls)),
@@ -66,19 +65,19 @@ impl Did {
         sent.collect()
     }
 
-    /// The only message that it sent.
+    /// Returns the only message that was sent.
     fn only(&self) -> (u64, &Calls<Registers>) {
         let sent = self.sent();
         assert_eq!(sent.len(), 1, "{:?}", self.0);
         sent[0]
     }
 
-    /// To whom the only message went.
+    /// Returns the target of the only message.
     fn to(&self) -> u64 {
         self.only().0
     }
 
-    /// The tickets of calls that are over, and whether they went well.
+    /// Returns the tickets and outcomes of the completed calls.
     fn answered(&self) -> Vec<(u64, Outcome)> {
         self.answers().into_iter().map(|answered| (answered.ticket, answered.result)).collect()
     }
@@ -96,10 +95,10 @@ impl Did {
     }
 }
 
-/// A front end of three replicas, and its timer.
+/// A front end of a store with three replicas, and its timers.
 struct Bench {
     peer: TestPeer<Front>,
-    /// When its timers run out.
+    /// Pending timers, with their deadlines.
     timers: Vec<(Instant, <Front as Protocol>::Timer)>,
 }
 
@@ -156,7 +155,7 @@ impl Bench {
         self.did(effects)
     }
 
-    /// All calls of a message are answered with this label, queries with a value.
+    /// Answers all these calls with this label.
     fn answer(&mut self, from: u64, calls: &[Call<Registers>], label: &Timestamp) -> Did {
         self.reply(from, answers(calls, label))
     }
@@ -167,7 +166,7 @@ impl Bench {
         self.reply(from, replies)
     }
 
-    /// Lets time go by, and the timers that run out in it. What it did, all together.
+    /// Advances time, fires the due timers and returns all their effects.
     fn wait(&mut self, span: Duration) -> Did {
         let until = self.peer.now + span;
         let mut all = Vec::new();
@@ -222,7 +221,7 @@ fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-/// What an answered call returned here.
+/// The result that the scripted replicas give to every call.
 fn old() -> Result<Option<Vec<u8>>, Failure> {
     Ok(Some(b"old".to_vec()))
 }

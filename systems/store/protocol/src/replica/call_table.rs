@@ -8,46 +8,45 @@ use super::range_set::RangeSet;
 use crate::session_map::BySession;
 use crate::{Application, CallId, HlcTimestamp, SessionId, Slot};
 
-/// The most answers that are kept of one session, until its front end has acknowledged them. Of an older call
-/// a copy is answered without what it returned.
+/// Maximum number of unacknowledged answers cached per session. A retry of an older call gets a reply without a result.
 const MAX_ANSWERS: usize = 1024;
 
-/// The most sessions in a call table. Then calls of further ones are refused until δ has passed for some.
+/// Maximum number of sessions in the table. Calls of further sessions are refused until some expire, after δ.
 pub(super) const MAX_SESSIONS: usize = 1 << 20;
 
-/// Finished calls that the next gossip tells of, at most; others tell of later ones.
+/// Maximum number of acknowledgements queued for the next gossip. Further ones are dropped; later ones supersede them.
 const MAX_NEWS: usize = 4096;
 
-/// Which updates of each session are executed here. A session's row goes when no update of it can come any
-/// more: when all members take only later ones, and have told of all that they took before.
+/// The executed updates of each session. A session's row is dropped once no duplicate can arrive: when all members
+/// accept only later updates, and have gossiped all earlier ones that they accepted.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct CallTable<A: Application> {
     sessions: BySession<Session<A>>,
-    /// Calls that are in the log and not executed.
+    /// Calls that are in the log but not yet executed.
     logged: BTreeMap<CallId, (Slot, u64)>,
-    /// When to look whether a session's row can go.
+    /// The time at which to check whether each session's row can be dropped.
     expiry: BTreeSet<(u64, SessionId)>,
-    /// Rows that changed, while somebody wants to know.
+    /// Rows that have changed, while a checkpoint tracks changes.
     changed: BTreeSet<SessionId>,
     is_noted: bool,
-    /// Acknowledgements of front ends that other replicas have not been told.
+    /// Acknowledgements from front ends that have not been gossiped yet.
     news: BySession<u64>,
 }
 
-/// What is known of one session.
+/// A session's row in the call table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(super) struct Session<A: Application> {
-    /// Its executed updates.
+    /// Call numbers of the executed updates.
     executed: RangeSet,
-    /// No copies of updates up to this are sent any more.
+    /// Acknowledged call number: updates up to it are not resent.
     finished: u64,
-    /// The answers of later ones, in the order in which they were executed.
+    /// The answers to later updates, in execution order.
     answers: VecDeque<CachedAnswer<A>>,
-    /// The time of its newest executed update.
+    /// The time of the newest executed update.
     newest: u64,
-    /// A number, and a time that no later number's update is before: for closing gaps.
+    /// A call number, and a lower bound on the times of all updates with greater numbers. Used to close gaps.
     mark: (u64, u64),
 }
 
@@ -56,21 +55,19 @@ pub(super) struct Session<A: Application> {
 #[serde(bound = "")]
 pub(super) struct CachedAnswer<A: Application> {
     number: u64,
-    /// What it returned.
     pub(super) answer: A::Answer,
-    /// Where its record is, or was.
+    /// Position of the update's record in the log, from which it may have been truncated.
     pub(super) at: (Slot, u64),
 }
 
-/// What is known of a call.
+/// The state of a call in the call table.
 pub(super) enum Known<'a, A: Application> {
-    /// Nothing.
     New,
-    /// It is executed; its answer, unless that is forgotten.
+    /// Executed, with its answer if that is still cached.
     Executed(Option<&'a CachedAnswer<A>>),
-    /// It is in the log, here, and not executed.
+    /// In the log at this position, but not executed.
     Logged(Slot, u64),
-    /// The front end said that no copy of it is sent any more: this one is old.
+    /// Acknowledged by the front end, so this is a stale duplicate.
     Finished,
 }
 
@@ -95,7 +92,7 @@ impl<A: Application> Default for Session<A> {
 }
 
 impl<A: Application> Session<A> {
-    /// Keeps the answer of an executed update, until no copy of it is sent any more.
+    /// Caches the answer of an executed update until the front end acknowledges it.
     pub(super) fn keep(&mut self, number: u64, at: (Slot, u64), answer: A::Answer) {
         if number > self.finished {
             if self.answers.len() == MAX_ANSWERS {
@@ -107,12 +104,11 @@ impl<A: Application> Session<A> {
 }
 
 impl<A: Application> CallTable<A> {
-    /// How many sessions there are.
+    /// Returns the number of sessions.
     pub(super) fn len(&self) -> usize {
         self.sessions.len()
     }
 
-    /// What is known of a call.
     pub(super) fn find(&self, id: CallId) -> Known<'_, A> {
         let session = self.sessions.get(id.session);
         if let Some(session) = session.filter(|session| session.executed.contains(id.number)) {
@@ -129,7 +125,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Is there room for another update of this session?
+    /// Returns whether the table has room for another update of this session.
     pub(super) fn has_room(&self, session: SessionId) -> bool {
         match self.sessions.get(session) {
             Some(session) => !session.executed.is_full(),
@@ -137,13 +133,13 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Notes that a call is in the log and waits for its execution.
+    /// Records that a call is in the log and awaits execution.
     pub(super) fn log(&mut self, id: CallId, at: (Slot, u64)) {
         self.logged.entry(id).or_insert(at);
     }
 
-    /// Notes that a call is executed, for which its answer is to be [kept](Session::keep). None when it was before,
-    /// unless it may be `again`.
+    /// Marks a call as executed and returns its session, in which the caller must [cache](Session::keep) the answer.
+    /// Returns `None` for a duplicate, unless `again` is set.
     pub(super) fn execute(&mut self, stamp: HlcTimestamp, again: bool) -> Option<&mut Session<A>> {
         let CallId { session: id, number } = stamp.call;
         let expiry = &mut self.expiry;
@@ -164,15 +160,15 @@ impl<A: Application> CallTable<A> {
         Some(session)
     }
 
-    /// A copy's record is executed, which does nothing.
+    /// Clears the logged entry of a duplicate record, whose execution had no effect.
     pub(super) fn unlog(&mut self, id: CallId, at: (Slot, u64)) {
         if self.logged.get(&id) == Some(&at) {
             self.logged.remove(&id);
         }
     }
 
-    /// A front end acknowledges answers: no copies of these calls are sent any more. `first_hand`: it said so
-    /// to this replica, which tells the others.
+    /// Applies a front end's acknowledgements: these calls will not be resent. If they came directly from the front end
+    /// (`first_hand`), they are also queued for gossip.
     pub(super) fn finish(&mut self, finished: &[CallId], first_hand: bool) {
         for &CallId { session: id, number } in finished {
             let Some(session) = self.sessions.get_mut(id).filter(|session| session.finished < number) else {
@@ -192,7 +188,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// Acknowledgements that the others have not been told of.
+    /// Removes and returns the acknowledgements that are queued for gossip.
     pub(super) fn news(&mut self) -> Vec<CallId> {
         let news = std::mem::take(&mut self.news);
         news.after(None).map(|(session, &number)| CallId { session, number }).collect()
@@ -212,7 +208,7 @@ impl<A: Application> CallTable<A> {
                 continue;
             }
             if session.executed.has_gaps() && session.mark.1 < floor {
-                // A session's numbers and times grow together, so all of these would be earlier than the floor.
+                // A session's call numbers and times increase together, so the missing calls are below the watermark.
                 session.executed.fill(session.mark.0);
                 session.mark = (session.executed.last(), session.newest);
             }
@@ -220,7 +216,7 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// From now on it is noted which rows change, or not.
+    /// Starts or stops tracking changed rows.
     pub(super) fn note(&mut self, is_noted: bool) {
         self.is_noted = is_noted;
         if !is_noted {
@@ -228,26 +224,25 @@ impl<A: Application> CallTable<A> {
         }
     }
 
-    /// A row that has changed, encoded, or none if it is gone. It has not changed any more.
+    /// Removes one row from the set of changed rows and returns its encoding, which is `None` if it was dropped.
     pub(super) fn pop_changed(&mut self) -> Option<(SessionId, Option<Vec<u8>>)> {
         let id = self.changed.pop_first()?;
         Some((id, self.sessions.get(id).map(super::disk::encode)))
     }
 
-    /// Has a row changed?
     pub(super) fn has_changed(&self) -> bool {
         !self.changed.is_empty()
     }
 
-    /// The rows after a session, in order.
+    /// Returns the rows after this session, in order.
     pub(super) fn rows(&self, after: Option<SessionId>) -> impl Iterator<Item = (SessionId, &Session<A>)> {
         self.sessions.after(after)
     }
 
-    /// Takes a row from a disk or a snapshot.
+    /// Restores a row from disk or from a snapshot.
     ///
     /// # Errors
-    /// When it is none.
+    /// If the bytes are not a valid row.
     pub(super) fn restore(&mut self, id: SessionId, row: &[u8]) -> Result<(), &'static str> {
         let session: Session<A> = postcard::from_bytes(row).map_err(|_| "a row of the call table is malformed")?;
         if !session.executed.is_sound() || session.answers.len() > MAX_ANSWERS {

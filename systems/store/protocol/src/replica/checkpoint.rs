@@ -14,13 +14,13 @@ use super::disk::{self, encode};
 use super::{Replica, Timer};
 use crate::{Application, Config, SessionId, Store};
 
-/// The most bytes of a slice, about: a millisecond's work.
+/// Approximate maximum size of a slice, which is about a millisecond of work.
 const SLICE_BYTES: u64 = 64 << 10;
 
-/// A state that has to be written after so many bytes of records is written in about so many slices.
+/// A slice has about `checkpoint_after` bytes divided by this.
 const SLICES: u64 = 1 << 10;
 
-/// Between two slices, others have their turn.
+/// Pause between two slices, in which the replica does other work.
 const PAUSE: Duration = Duration::from_millis(2);
 
 /// The number of slices of changes after which the slice size doubles.
@@ -30,29 +30,29 @@ const SLICES_PER_DOUBLING: u32 = 16;
 /// in memory.
 const LOG_COMMAND_BYTES: u64 = 512;
 
-/// A checkpoint begins when so many incarnations have retired since the last one. A restart replays the records of all of
-/// them, and they should fit into one vector clock.
+/// Number of newly retired incarnations that triggers a checkpoint. A restart replays the records of all of them,
+/// which should fit into one vector clock.
 const RETIRED_MAX: u64 = 32;
 
 /// The progress of a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Checkpoint {
-    /// The application's parts after this key come next, or the first.
+    /// Writing the application's parts after this key, or from the first.
     Parts(Option<Vec<u8>>),
-    /// The rows of the call table after this one, or the first.
+    /// Writing the call table's rows after this session, or from the first.
     Rows(Option<SessionId>),
-    /// What has changed meanwhile; so many slices of that are written.
+    /// Writing the changes made in the meantime. Holds the number of such slices written so far.
     Changes(u32),
 }
 
-/// About how many bytes a slice has.
+/// Returns the approximate size of a slice.
 fn slice_bytes(config: &Config) -> usize {
     (config.checkpoint_after / SLICES).clamp(1, SLICE_BYTES) as usize
 }
 
 impl<A: Application> Replica<A> {
-    /// Begins to write the state when its records take more of the disk than it does itself, and more than a little; or
-    /// when others are members, so that after a reboot nobody counts on those who were.
+    /// Starts a checkpoint if the log on disk exceeds both the state's size and `checkpoint_after`, if many
+    /// incarnations have retired, or if the membership has changed, so that a restart does not rely on former members.
     pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.remove_spent(cx);
         let decrees = self.council.cursor.index.saturating_sub(self.disk.decree);
@@ -75,7 +75,7 @@ impl<A: Application> Replica<A> {
             Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
             Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
             Checkpoint::Changes(count) => {
-                // If much is written meanwhile, slices grow: so it ends.
+                // Slices grow so that the checkpoint finishes even under a heavy write load.
                 self.checkpoint_changes(&mut slice, most << (count / SLICES_PER_DOUBLING).min(30));
                 if self.changed.is_empty() && !self.calls.has_changed() {
                     self.commit_checkpoint(cx, slice);
@@ -146,7 +146,7 @@ impl<A: Application> Replica<A> {
         self.calls.note(false);
     }
 
-    /// Writes all of the state at once, in place of all that is there.
+    /// Writes a whole checkpoint at once, replacing the log and the checkpoint on disk.
     pub(super) fn write_all(&mut self, cx: &mut Context<'_, Store<A>>) {
         cx.forget(disk::DISMISSED);
         disk::wipe(cx);

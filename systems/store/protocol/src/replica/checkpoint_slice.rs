@@ -7,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use crate::apps::Bytes;
 use crate::{Executed, SessionId};
 
-/// Some of a state: parts of the application's, and rows of the call table, by their keys. What is none was removed.
+/// A slice of a checkpoint: parts of the application's state and rows of the call table. `None` marks a deletion.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Slice {
     parts: Vec<(Bytes, Option<Bytes>)>,
     rows: Vec<(SessionId, Option<Bytes>)>,
-    /// What the whole state has executed, where a trail is kept: only in the last slice.
+    /// The execution history of the whole state, if one is recorded. Only the last slice has it.
     pub(super) trail: Vec<Executed>,
-    /// About the bytes of all of them.
+    /// Approximate size of the parts and rows.
     #[serde(skip)]
     pub(super) bytes: usize,
 }
@@ -32,7 +32,7 @@ impl Slice {
         self.rows.push((id, row.map(Bytes::from)));
     }
 
-    /// Puts it in the place of what earlier slices of the state say.
+    /// Applies this slice on top of the checkpoint's earlier slices.
     pub(super) fn lay_over(
         self,
         parts: &mut BTreeMap<Vec<u8>, Vec<u8>>,

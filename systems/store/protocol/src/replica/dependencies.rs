@@ -7,46 +7,43 @@ use smallvec::SmallVec;
 
 use crate::{HlcTimestamp, Slot, Timestamp};
 
-/// What waits until the value timestamp covers a label. Each lies under one part of the label that is not
-/// covered yet, so that it is looked at only when that part is: at most once for each part.
+/// Records and calls that wait for the value timestamp to cover a label. Each is indexed by one uncovered entry of its
+/// label and rechecked only when that entry is covered, so at most once per entry.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Waiting {
     lacking: BTreeMap<(Slot, u64), SmallVec<[Waiter; 2]>>,
 }
 
-/// Something that waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Waiter {
-    /// A record of the log waits to be executed.
+    /// A log record that waits to be executed.
     Record {
-        /// Its line.
         slot: Slot,
-        /// Its number there.
         number: u64,
     },
-    /// A parked chain of calls waits to be answered.
+    /// A parked chain of calls that waits to be answered.
     Chain(u64),
 }
 
-/// What need not wait any longer, or has to wait for something else: looked at in an order that is safe.
+/// Waiters that have been woken and must be rechecked.
 ///
-/// Whoever depends on a record must come after it, also when both become ready at the same time. So records come
-/// in the order of their stamps, and calls when there are no records.
+/// A waiter must be processed after the records that it depends on, even if they become ready together. Records are
+/// therefore processed in HLC timestamp order, and calls only when no records remain.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Ready {
-    /// Records: their lines, and their numbers there.
+    /// Records, by HLC timestamp, update stream and position in it.
     pub(super) records: BTreeSet<(HlcTimestamp, Slot, u64)>,
-    /// Chains of calls.
+    /// Numbers of parked chains.
     pub(super) chains: VecDeque<u64>,
 }
 
 impl Waiting {
-    /// Lets something wait for `number` updates of a line.
+    /// Registers a waiter for the first `number` updates of a stream.
     pub(super) fn wait(&mut self, (slot, number): (Slot, u64), waiter: Waiter) {
         self.lacking.entry((slot, number)).or_default().push(waiter);
     }
 
-    /// A part of the value timestamp rose to `number`: what has waited for it.
+    /// Removes and returns the waiters to wake now that an entry of the value timestamp has reached `number`.
     pub(super) fn rise(&mut self, slot: Slot, number: u64) -> SmallVec<[Waiter; 2]> {
         let mut risen = SmallVec::new();
         while let Some((&key, _)) = self.lacking.range((slot, 0)..=(slot, number)).next() {
@@ -55,7 +52,7 @@ impl Waiting {
         risen
     }
 
-    /// The lines that something waits for, and the most that anything needs of each.
+    /// Returns each awaited stream with the highest update number awaited in it.
     pub(super) fn lacks(&self) -> SmallVec<[(Slot, u64); 4]> {
         let mut lacks = SmallVec::new();
         let mut last = self.lacking.last_key_value();
@@ -66,18 +63,17 @@ impl Waiting {
         lacks
     }
 
-    /// Does nothing wait?
     pub(super) fn is_empty(&self) -> bool {
         self.lacking.is_empty()
     }
 
-    /// Everything that waits; nothing does any more.
+    /// Removes and returns all waiters.
     pub(super) fn take(&mut self) -> Vec<Waiter> {
         std::mem::take(&mut self.lacking).into_values().flatten().collect()
     }
 }
 
-/// The first part of `label` that `value` does not cover.
+/// Returns the first entry of `label` that `value` does not cover.
 #[inline]
 pub(super) fn shortfall(label: &Timestamp, value: &Timestamp) -> Option<(Slot, u64)> {
     if value.covers(label) {

@@ -20,51 +20,49 @@ pub(super) const META: &[u8] = b"meta";
 pub(super) const INCARNATION: &[u8] = b"life";
 /// The key of the low watermark that was gossiped to the other replicas.
 pub(super) const LOW_WATERMARK: &[u8] = b"floor";
-/// This key is there when the replica was let go, and has not been taken in since: then it founds nothing.
+/// This key exists from a replica's removal until it is added again, and keeps it from bootstrapping a store.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
 /// This key exists while the state includes updates that the members have agreed are lost.
 pub(super) const TAINTED: &[u8] = b"tainted";
 
 /// The key of the persistent state of the last barrier.
 pub(super) const BARRIER: &[u8] = b"round";
-/// What the keys of batches of records begin with.
+/// Key prefix of record batches.
 const LOG: &[u8] = b"log/";
-/// What the keys of slices begin with; then comes their generation, and their place in it.
+/// Key prefix of checkpoint slices. The generation and the slice's index follow it.
 const STATE: &[u8] = b"state/";
 
-/// Batches are not longer, as a rule, in bytes.
+/// Usual maximum size of a batch.
 const USUAL_BYTES: usize = 256 << 10;
 
-/// Batches that are removed at once, at most.
+/// Maximum number of batches deleted at once.
 const MAX_REMOVED: usize = 1_024;
 
-/// What the state on disk is of.
+/// The metadata of the checkpoint on disk.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Meta {
-    /// What the state has executed.
+    /// The value timestamp.
     pub(super) value: Timestamp,
-    /// What is no longer in the log.
+    /// The updates that had been truncated from the log.
     pub(super) collected: Timestamp,
-    /// The latest stamp's time that was heard of.
+    /// The greatest HLC time seen.
     pub(super) heard: u64,
-    /// No update before this time is executed any more.
+    /// The store's low watermark: no earlier update will be executed.
     pub(super) settled: u64,
-    /// The decrees that are carried out in it.
+    /// The state produced by the applied log commands.
     pub(super) cursor: AppliedState,
-    /// Lines that have ended, in that order.
+    /// Retired incarnations, in the order of retirement.
     pub(super) ended: Vec<RetiredIncarnation>,
-    /// Which slices are its.
     pub(super) slices: Slices,
 }
 
-/// The slices of one state.
+/// Identifies the slices of one checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Slices {
-    /// The how manieth state it is.
+    /// Sequence number of the checkpoint.
     generation: u64,
-    /// How many there are.
     count: u32,
-    /// Bytes of all of them.
+    /// Total size of the slices.
     pub(super) bytes: u64,
 }
 
@@ -73,39 +71,39 @@ pub(super) struct Slices {
 pub(super) struct Incarnation {
     /// See [`Slot::incarnation`](crate::Slot::incarnation).
     pub(super) incarnation: u32,
-    /// Had the replica lost its disk, and not yet heard from as many others as it takes?
+    /// Whether the replica has lost its disk and not yet caught up with enough other members.
     pub(super) fenced: bool,
 }
 
-/// What is to be written, and what is on disk that can be removed.
+/// Tracks pending writes, and the data on disk that can be deleted.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Disk {
-    /// The records of the batch that is not written yet, encoded one after the other.
+    /// The concatenated encoded records of the open batch, which is not written yet.
     #[serde(skip)]
     open: Vec<u8>,
-    /// The number of that batch.
+    /// Number of the open batch.
     batch: u64,
-    /// Its records that are still in the log.
+    /// Number of its records that are still in the log.
     fresh: u32,
-    /// Those of each batch before.
+    /// The same count for each earlier batch.
     left: BTreeMap<u64, u32>,
-    /// Batches whose records are in the state on disk and in no log: they can be removed.
+    /// Batches that can be deleted, because their records are in the checkpoint and have left the log.
     spent: VecDeque<u64>,
-    /// Bytes of records written since the state was.
+    /// Bytes of records written since the last checkpoint.
     pub(super) bytes: u64,
-    /// The state on disk.
+    /// The last checkpoint.
     pub(super) state: Slices,
-    /// Which list of members it knows ([`Replicas::version`](crate::Replicas::version)).
+    /// Its membership version ([`Replicas::version`](crate::Replicas::version)).
     pub(super) members: u64,
-    /// The last decree that is carried out in it.
+    /// Raft log index of its last applied command.
     pub(super) decree: u64,
     /// The number of incarnations that had retired at the last checkpoint.
     pub(super) retired: u64,
-    /// The state that is being written.
+    /// The checkpoint that is being written.
     next: Slices,
 }
 
-/// What a disk held when the replica booted.
+/// The contents of a disk at boot.
 pub(super) struct Image<A: Application> {
     pub(super) meta: Meta,
     pub(super) life: Incarnation,
@@ -113,18 +111,18 @@ pub(super) struct Image<A: Application> {
     pub(super) parts: BTreeMap<Vec<u8>, Vec<u8>>,
     pub(super) rows: BTreeMap<SessionId, Vec<u8>>,
     pub(super) trail: Vec<Executed>,
-    /// The records, each with its batch.
+    /// The records, each with its batch number.
     pub(super) records: Vec<(Arc<Packed<A>>, u64)>,
     /// The keys of slices of earlier or unfinished checkpoints.
     pub(super) stale: Vec<Vec<u8>>,
     disk: Disk,
 }
 
-/// Encodes what is of known length.
+/// Encodes a value, which must be of known length.
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
-        // Postcard fails only for types of unknown length, which is a fault of the type: the first test finds it.
+        // Postcard fails only on types of unknown length: a programming error that any test would reveal.
         Err(error) => unreachable!("a value of unknown length: {error}"),
     }
 }
@@ -145,14 +143,14 @@ impl Meta {
 }
 
 impl Disk {
-    /// Adds a record to the batch; returns the batch's number.
+    /// Adds a record to the open batch and returns the batch's number.
     pub(super) fn add<A: Application>(&mut self, record: &Packed<A>) -> u64 {
         record.append_to(&mut self.open);
         self.fresh += 1;
         self.batch
     }
 
-    /// A record is no longer in the log.
+    /// Records that one of this batch's records was truncated from the log.
     pub(super) fn collected(&mut self, batch: u64) {
         if batch == self.batch {
             self.fresh = self.fresh.saturating_sub(1);
@@ -161,36 +159,36 @@ impl Disk {
         }
     }
 
-    /// A record of this batch went into the log again.
+    /// Records that one of this batch's records was restored to the log.
     pub(super) fn kept(&mut self, batch: u64) {
         *self.left.entry(batch).or_default() += 1;
     }
 
-    /// Writes the batch, if there is something in it.
+    /// Writes the open batch, unless it is empty.
     pub(super) fn write<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         if let Some((key, batch)) = self.close() {
             cx.write(key, Some(batch));
         }
     }
 
-    /// The same when no answer waits for it.
+    /// Like `write`, but answers do not wait for the write.
     pub(super) fn write_behind<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         if let Some((key, batch)) = self.close() {
             cx.write_behind(key, Some(batch));
         }
     }
 
-    /// Is the batch so long that it should be written, though nobody waits for it?
+    /// Returns whether the open batch is large enough to be written even though no answer waits for it.
     pub(super) fn is_long(&self) -> bool {
         self.open.len() >= USUAL_BYTES
     }
 
-    /// Ends the batch, if there is something in it.
+    /// Closes the open batch and returns its key and contents, unless it is empty.
     fn close(&mut self) -> Option<(Vec<u8>, Vec<u8>)> {
         if self.open.is_empty() {
             return None;
         }
-        // The next one will be about as long, unless this is a great one.
+        // The next batch is likely to be of similar size, unless this one is unusually large.
         let next = Vec::with_capacity(self.open.len().min(USUAL_BYTES));
         let batch = std::mem::replace(&mut self.open, next);
         self.bytes += batch.len() as u64;
@@ -199,20 +197,20 @@ impl Disk {
         Some((key(LOG, &(self.batch - 1).to_be_bytes()), batch))
     }
 
-    /// Removes batches that need not be kept: some of them, for there may be many.
+    /// Deletes a bounded number of obsolete batches.
     pub(super) fn remove_spent<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         for batch in self.spent.drain(..self.spent.len().min(MAX_REMOVED)) {
             cx.write_behind(key(LOG, &batch.to_be_bytes()), None);
         }
     }
 
-    /// Begins to write another state.
+    /// Starts a new checkpoint.
     pub(super) fn begin_state(&mut self) {
         self.next = Slices { generation: self.next.generation.max(self.state.generation) + 1, count: 0, bytes: 0 };
     }
 
-    /// Writes a slice of the next state: where it has a part of an earlier one, this one counts. No answer waits
-    /// for it: it means nothing before `meta` names it, which is written later.
+    /// Writes a slice of the new checkpoint, whose parts override those of earlier slices. Answers do not wait for this
+    /// write, because the slice takes effect only when `meta`, which is written later, refers to it.
     pub(super) fn write_slice<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, slice: &Slice) {
         let bytes = encode(slice);
         self.next.bytes += bytes.len() as u64;
@@ -220,9 +218,9 @@ impl Disk {
         self.next.count += 1;
     }
 
-    /// The next state is written, and takes the place of the one before. Only in the same activation as its last slice.
+    /// Commits the new checkpoint and deletes the old one. Must be called in the activation that wrote the last slice.
     pub(super) fn end_state<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
-        // What comes after it must not be read with the state before.
+        // Close the batch first: later records must not be replayed onto the old checkpoint.
         self.write(cx);
         (self.members, self.decree, self.retired) = (meta.cursor.replicas.version, meta.cursor.index, meta.retired());
         cx.write(META.to_vec(), Some(encode(&Meta { slices: self.next, ..meta })));
@@ -239,14 +237,14 @@ impl Disk {
         self.bytes = 0;
     }
 
-    /// A disk with nothing on it; its batches and states are numbered on, so that no key means two things.
+    /// Returns an empty disk that continues this one's batch and generation numbers, so that no key is reused.
     pub(super) fn emptied(&self) -> Self {
         let generation = self.next.generation.max(self.state.generation);
         Self { batch: self.batch + 1, next: Slices { generation, ..Slices::default() }, ..Self::default() }
     }
 }
 
-/// Removes everything, what the rest means first.
+/// Deletes the log and the checkpoint, starting with the metadata that describes them.
 pub(super) fn wipe<A: Application>(cx: &mut Context<'_, Store<A>>) {
     cx.forget(META);
     cx.forget(TAINTED);
@@ -286,10 +284,10 @@ fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
     keys.iter().for_each(|key| cx.forget(key));
 }
 
-/// What the disk holds; none when it is empty.
+/// Reads the disk. Returns `None` if it is empty.
 ///
 /// # Errors
-/// When it holds something else than what this module writes.
+/// If its contents cannot be decoded.
 pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
     let Some(meta) = cx.stored(META) else { return Ok(None) };
     let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its state metadata is malformed")?;
@@ -312,7 +310,7 @@ pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<
 }
 
 impl<A: Application> Image<A> {
-    /// The disk, for what comes.
+    /// Takes the write-tracking state with which the replica continues.
     pub(super) fn disk(&mut self) -> Disk {
         std::mem::take(&mut self.disk)
     }
@@ -356,7 +354,7 @@ impl<A: Application> Image<A> {
     }
 }
 
-/// The records of a batch.
+/// Decodes the records of a batch.
 fn unpack<A: Application>(mut batch: &[u8]) -> Result<Vec<Packed<A>>, &'static str> {
     let mut records = Vec::new();
     while !batch.is_empty() {

@@ -13,8 +13,8 @@ use super::outbox::Seen;
 use crate::{Application, InjectedBug, Packed, Record, RetiredIncarnation, Slot, Store, Timestamp};
 
 impl<A: Application> Replica<A> {
-    /// Takes the next record of a line into the log, and executes it if it can be. Returns what it returned
-    /// then, if it was no copy.
+    /// Appends the next record of a stream to the log and the disk, and executes it if possible. Returns its answer if
+    /// it was executed and is not a duplicate.
     pub(super) fn take(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -25,7 +25,7 @@ impl<A: Application> Replica<A> {
         Ok(self.put(cx, record, batch))
     }
 
-    /// The same of a record that is on disk.
+    /// Like `take`, for a record that is already on disk.
     pub(super) fn enter(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -40,11 +40,11 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Puts a record that fits into the log, and executes it if it can be.
+    /// Appends a record that fits to the log, and executes it if possible.
     fn put(&mut self, cx: &mut Context<'_, Store<A>>, record: Arc<Packed<A>>, batch: u64) -> Option<A::Answer> {
         let (slot, number) = (record.slot, record.number);
         self.heard = self.heard.max(record.stamp.time);
-        // What a disk or a snapshot brought is in the value already.
+        // The value may already include this record, from a checkpoint or a snapshot.
         let executed = number <= self.adopted.get(slot) && self.members.ended.covers(&self.adopted, &record.ts());
         self.log.append(Entry { record: Arc::clone(&record), executed, batch });
         if executed {
@@ -59,15 +59,15 @@ impl<A: Application> Replica<A> {
         answer
     }
 
-    /// Would this record fit into the log? All of a line that is passed was there once.
+    /// Checks that a record can be appended. All records of a fully executed retired incarnation count as known.
     fn fits(&self, record: &Record<A>) -> Result<(), Misfit> {
         let is_passed = self.members.ended.get(record.slot).is_some_and(|ended| ended.nth <= self.passed());
         if is_passed { Err(Misfit::Known) } else { self.log.fits(record.slot, record.number) }
     }
 
-    /// Executes a record of the log, or lets it wait for the first thing that it lacks.
+    /// Executes a logged record, or registers it as waiting for its first missing dependency.
     pub(super) fn offer(&mut self, cx: &mut Context<'_, Store<A>>, record: &Arc<Packed<A>>) -> Option<A::Answer> {
-        // Flaw: the record does not wait.
+        // Injected bug: the record does not wait for its dependencies.
         if let Some(lacking) = self.lacks(&record.prev).filter(|_| cx.config.flaw != Some(InjectedBug::NoPrev)) {
             let (slot, number) = (record.slot, record.number);
             self.calls.log(record.stamp.call, (slot, number));
@@ -77,14 +77,14 @@ impl<A: Application> Replica<A> {
         self.execute(cx, record)
     }
 
-    /// Executes a record, unless its call is executed already. Either way its timestamp is: another label may
-    /// name the copy.
+    /// Executes a record unless its call is a duplicate. The value timestamp advances either way, because a label may
+    /// refer to the duplicate record.
     fn execute(&mut self, cx: &mut Context<'_, Store<A>>, record: &Arc<Packed<A>>) -> Option<A::Answer> {
         let at = (record.slot, record.number);
         if !self.log.execute(at.0, at.1) {
             return None;
         }
-        // Flaw: copies are executed again.
+        // Injected bug: duplicates are executed again.
         let executes_copies = cx.config.flaw == Some(InjectedBug::NoCallTable);
         let mut answer = None;
         if let Some(session) = self.calls.execute(record.stamp, executes_copies) {
@@ -97,7 +97,7 @@ impl<A: Application> Replica<A> {
             self.calls.unlog(record.stamp.call, at);
         }
         let is_copy = answer.is_none();
-        // Flaw: what waits for a copy's timestamp waits for ever.
+        // Injected bug: a call that depends on a duplicate's timestamp waits forever.
         if !(is_copy && cx.config.flaw == Some(InjectedBug::DuplicateNotMerged)) {
             self.raise_value(record);
         }
@@ -105,7 +105,7 @@ impl<A: Application> Replica<A> {
         answer
     }
 
-    /// The value timestamp names a record that was executed. What this was waited for is ready.
+    /// Adds an executed record to the value timestamp and wakes its waiters.
     fn raise_value(&mut self, record: &Record<A>) {
         self.value_timestamp.raise(record.slot, record.number);
         if !self.waiting.is_empty() {
@@ -116,7 +116,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// What waited for `number` updates of a line need not wait for those.
+    /// Wakes the waiters for up to `number` updates of a stream.
     fn wake(&mut self, slot: Slot, number: u64) {
         for waiter in self.waiting.rise(slot, number) {
             match waiter {
@@ -146,7 +146,7 @@ impl<A: Application> Replica<A> {
         self.execute_ready(cx);
     }
 
-    /// So many of the lines that have ended are executed here, one after the other, with all that there is of them.
+    /// Returns the number of retired incarnations, in order of retirement, whose updates are all executed here.
     pub(super) fn passed(&self) -> u64 {
         self.value_timestamp.get(Slot::RETIRED)
     }
@@ -180,8 +180,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Executes all records that can be, one after the other: what becomes ready by it waits its turn. Nothing else
-    /// may be executed or answered before, or it might overtake what it depends on.
+    /// Executes all ready records, including those that become ready in the process. Nothing else may be executed or
+    /// answered first, or it could overtake its dependencies.
     pub(super) fn execute_ready(&mut self, cx: &mut Context<'_, Store<A>>) {
         while let Some((_, slot, number)) = self.ready.records.pop_first() {
             if let Some(record) = self.log.get(slot, number).map(|entry| Arc::clone(&entry.record)) {
@@ -190,7 +190,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Answers all calls that can be.
+    /// Resumes all ready chains of calls, unless the replica is stopped.
     pub(super) fn answer_ready(&mut self, cx: &mut Context<'_, Store<A>>) {
         while !self.is_stopped()
             && let Some(number) = self.ready.chains.pop_front()
@@ -199,7 +199,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The first part of a label that is not executed here and can be.
+    /// Returns the first entry of a label that is neither executed here nor lost.
     pub(super) fn lacks(&self, label: &Timestamp) -> Option<(Slot, u64)> {
         let lacking = shortfall(label, &self.value_timestamp)?;
         let ended = &self.members.ended;
@@ -207,19 +207,19 @@ impl<A: Application> Replica<A> {
             return Some(lacking);
         }
         let (slot, count) = label.parts().find(|&(slot, count)| !ended.names(&self.value_timestamp, slot, count))?;
-        // What is lost for good need not be waited for.
+        // Do not wait for permanently lost updates.
         Some((slot, ended.get(slot).map_or(count, |ended| count.min(ended.last))))
     }
 
-    /// Is a record on so many disks that it may be executed?
+    /// Returns whether a record is on enough disks to be executed.
     pub(super) fn is_stable(&self, cx: &Context<'_, Store<A>>, slot: Slot, number: u64) -> bool {
         let holders = write_quorum(cx.config.ack);
-        // What the council agreed on is on the disks of more than half of the members.
+        // A committed Raft entry is on the disks of a majority.
         let is_agreed = slot == Slot::FORCED && holders <= self.members.replicas.members.len() / 2 + 1;
         holders == 1 || is_agreed || number <= self.stable.get(slot)
     }
 
-    /// Others hold more than was known: executes what is now on enough disks.
+    /// Executes the records that have become stable according to the timestamp table.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Store<A>>) {
         let holders = write_quorum(cx.config.ack);
         if holders == 1 {
@@ -238,7 +238,7 @@ impl<A: Application> Replica<A> {
             for record in fresh {
                 self.offer(cx, &record);
                 self.execute_ready(cx);
-                // Held by enough, if not executed: that is all that some wait for.
+                // Calls that do not wait for a result are answered once the record is stable, even if not executed.
                 for owed in self.parked.due((slot, record.number), |owed| !owed.wait) {
                     self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(&record.ts()), Ok(None));
                 }

@@ -13,23 +13,23 @@ use super::timestamp_table::{Members, Row};
 use super::{Replica, Timer};
 use crate::{Application, CallId, Gossip, Indication, Message, Packed, Slot, Store, Timestamp};
 
-/// The most bytes of records in a message, about.
+/// Approximate maximum size of the records in one message.
 const BATCH_BYTES: usize = 1 << 20;
 
-/// The most records in a message.
+/// Maximum number of records in one message.
 const BATCH_RECORDS: usize = 8192;
 
-/// A replica is asked to say that it holds what it was sent after so many bytes of records: what all hold leaves the
-/// log, and a short log stays in the processor's cache.
+/// Bytes of records after which an acknowledgement is requested. Records that all members hold are truncated, and a
+/// short log stays in the CPU cache.
 const ASK_AFTER_BYTES: usize = 8 << 10;
 
-/// The most answers to that which may be missing before it is sent more.
+/// Maximum number of outstanding acknowledgements per member.
 const WINDOW: u32 = 4;
 
-/// What was sent and not acknowledged for so long (or in two rounds, if that is longer) is sent again.
+/// Unacknowledged records are resent after this time, or after two gossip rounds if that is longer.
 const RESEND_AFTER: Duration = Duration::from_millis(250);
 
-/// A round without news is left out, but not so many in a row.
+/// Maximum number of consecutive gossip rounds that are skipped because there is nothing new.
 const SILENT_ROUNDS: u32 = 10;
 
 /// A member that has been silent for this long (or for the skipped gossip rounds, if that is longer) is sent no updates
@@ -41,28 +41,28 @@ pub(super) fn unresponsive_after(every: Duration) -> Duration {
     UNRESPONSIVE_AFTER.max(every * SILENT_ROUNDS)
 }
 
-/// Why a replica is told something.
+/// The reason for sending gossip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Why {
-    /// It is time: the others also want to know who holds what.
+    /// A periodic round, which is sent even without updates, to keep the timestamp tables current.
     Round,
-    /// It asked.
+    /// The receiver asked for it.
     Asked,
-    /// There are updates. Without any, nothing is said.
+    /// New updates. Nothing is sent if there are none.
     Updates,
-    /// This replica has just booted, and wants to know what there is.
+    /// This replica has just booted and requests gossip in return.
     Hello,
 }
 
 impl<A: Application> Replica<A> {
-    /// Sets the timer of the next round, at a time of its own: in step, all replicas would talk at once.
+    /// Schedules the next gossip round, with jitter so that the replicas do not all send at once.
     pub(super) fn schedule_gossip(&mut self, cx: &mut Context<'_, Store<A>>) {
         let every = cx.config.gossip_every;
         let after = cx.rng.between(every / 2, every + every / 2);
         cx.set_timer(after, crate::Timer::Replica(Timer::Gossip));
     }
 
-    /// A round: tells all others who lack something, or were told nothing for long.
+    /// Gossips to every member that lacks something or has not been sent anything for a while.
     pub(super) fn gossip_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         let (now, every, floor) = (cx.now, cx.config.gossip_every, self.floors.own());
         self.relay.turn(now, every * 2, self.log.held());
@@ -84,12 +84,12 @@ impl<A: Application> Replica<A> {
         self.told_of = self.counts.taken;
     }
 
-    /// All others are told the news now, because somebody asked for it.
+    /// Gossips to all other members at once, on request.
     pub(super) fn gossip_now(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.tell_all(cx, Why::Round);
     }
 
-    /// All others hear that this replica is there.
+    /// Announces this replica to all other members.
     pub(super) fn greet(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.tell_all(cx, Why::Hello);
     }
@@ -102,8 +102,7 @@ impl<A: Application> Replica<A> {
         self.told_of = self.counts.taken;
     }
 
-    /// Tells the others of updates without waiting for a round, when there are many of them, or when calls wait
-    /// until others hold them.
+    /// Gossips new updates before the next round if there are many, or if calls wait for them to be replicated.
     pub(super) fn spread(&mut self, cx: &mut Context<'_, Store<A>>) {
         let untold = self.counts.taken - self.told_of;
         if untold == 0 || (untold < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
@@ -115,13 +114,13 @@ impl<A: Application> Replica<A> {
         self.told_of = self.counts.taken;
     }
 
-    /// A replica asks for what it lacks.
+    /// Handles a replica's request for the updates that it lacks.
     pub(super) fn hear_pull(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, have: &Timestamp) {
         self.tell(cx, from, Some(have), Why::Asked, Vec::new());
     }
 
-    /// Asks for what calls and records wait for: of each line the replica whose line it is, or all, if that is
-    /// none of the others.
+    /// Requests the updates that calls and records wait for: from each stream's owner, or from all members if the owner
+    /// is not one of the others.
     pub(super) fn pull(&mut self, cx: &mut Context<'_, Store<A>>) {
         let to_go_on = self.needed_to_resume();
         if self.waiting.is_empty() && to_go_on.is_none() {
@@ -129,7 +128,7 @@ impl<A: Application> Replica<A> {
         }
         let held = self.log.held();
         let lacks = self.waiting.lacks().into_iter().chain(to_go_on);
-        // That lines have ended, the council says.
+        // Retirements arrive through the consensus log, not by gossip.
         let short = lacks.filter(|&(slot, count)| slot != Slot::RETIRED && held.get(slot) < count);
         let owners: SmallVec<[Slot; 4]> = short.map(|(slot, _)| slot).collect();
         for slot in owners {
@@ -143,7 +142,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Asks a replica for what this one lacks, unless it was asked a moment ago.
+    /// Requests missing updates from a replica, unless it was asked recently.
     pub(super) fn ask(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         let pause = cx.config.gossip_every / 2;
         let Some(row) = self.members.row(peer) else { return };
@@ -159,8 +158,8 @@ impl<A: Application> Replica<A> {
         self.tell(cx, primary, None, Why::Updates, Vec::new());
     }
 
-    /// Sends a replica what it lacks, in as many messages as may be on their way. `since`: what it said itself
-    /// that it holds.
+    /// Sends a replica the updates that it lacks, in as many messages as the window allows. `since` is the replica
+    /// timestamp from its pull request, if any.
     fn tell(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -210,8 +209,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The first records that whoever holds `since` lacks. All hear of the ordered ones by the council: only who
-    /// asks is told sooner.
+    /// Returns the next batch of records that `since` does not cover. Ordered updates reach all members through Raft,
+    /// so they are included only on request.
     fn batch(&self, since: &Timestamp, why: Why) -> Batch<A> {
         let (mut records, mut upto, mut bytes) = (Vec::new(), self.log.held().meet(since), 0);
         let is_told = |slot: Slot| why == Why::Asked || slot != Slot::FORCED;
@@ -229,7 +228,8 @@ impl<A: Application> Replica<A> {
         Batch { records, bytes, upto: all, complete: true }
     }
 
-    /// All that whoever holds `since` is told of: not what others took a moment ago, for they tell of it themselves.
+    /// Returns the updates to send to a replica that holds `since`. Updates that other replicas accepted recently are
+    /// left out, because those replicas gossip them themselves.
     fn told_to(&self, since: &Timestamp, why: Why) -> Timestamp {
         let held = self.log.held();
         let mut all = held.clone();
@@ -243,20 +243,20 @@ impl<A: Application> Replica<A> {
         all
     }
 
-    /// No records; only who holds what.
+    /// Returns a batch without records, for a message that carries only timestamps.
     fn nothing(&self, since: &Timestamp) -> Batch<A> {
         let complete = self.members.ended.covers(since, self.log.held());
         Batch { records: Vec::new(), bytes: 0, upto: self.log.held().meet(since), complete }
     }
 
-    /// News came.
+    /// Handles a gossip message.
     pub(super) fn hear_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
         if gossip.from.replica != from {
             cx.indicate(Indication::Misbehaved { peer: from, why: "gossip on behalf of another replica" });
             return;
         }
         let Some(row) = self.members.row(from) else {
-            // It does not know yet that it was let go.
+            // The sender does not know yet that it was removed.
             let version = self.members.replicas.version;
             return cx.send(from, Message::Dismissed { version });
         };
@@ -294,7 +294,7 @@ impl<A: Application> Replica<A> {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a record that depends on itself" });
             return;
         }
-        // Nobody adds to this replica's own line but itself.
+        // Only this replica appends to its own stream, and a retired stream does not grow.
         let has_ended = self.members.ended.get(record.slot).is_some_and(|ended| record.number > ended.last);
         if record.slot == self.line || has_ended {
             return;
@@ -307,13 +307,13 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Does this replica still lack something of what it should hold now? Either an earlier message was lost, or
-    /// the sender has removed it from its log, because an earlier life of this replica held it.
+    /// Checks whether this replica now holds everything in `upto`. If not, either an earlier message was lost, or the
+    /// sender has truncated the updates because an earlier incarnation of this replica held them.
     fn compare(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, since: &Timestamp, upto: &Timestamp) {
         let (held, ended) = (self.log.held(), &self.members.ended);
         let mut upto = upto.clone();
         ended.spell_out(&mut upto, ended.after(self.passed()));
-        // Of ordered updates, and of lines that have ended, the council tells.
+        // Ordered updates and retirements arrive through the consensus log.
         let is_told = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::RETIRED;
         let is_lacking = |&(slot, count): &(Slot, u64)| is_told(slot) && !ended.names(held, slot, count);
         let mut short = upto.parts().filter(is_lacking).peekable();
@@ -328,8 +328,8 @@ impl<A: Application> Replica<A> {
     }
 }
 
-/// What a replica passes on of the updates that others took: what it has held for a while. Until then they tell of
-/// them themselves, and whoever hears it says so.
+/// Selects the updates of other replicas that this one relays: those that it has held for a while. Until then their
+/// origin gossips them, and the receivers report that they hold them.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Relay {
     held: Timestamp,
@@ -338,7 +338,7 @@ pub(super) struct Relay {
 }
 
 impl Relay {
-    /// Now it holds this. What it has held for longer than `pause` is passed on.
+    /// Samples the replica timestamp. Updates that have been held for longer than `pause` become eligible for relay.
     fn turn(&mut self, now: Instant, pause: Duration, held: &Timestamp) {
         if now.since(self.next_at) >= pause {
             self.held = std::mem::replace(&mut self.next, held.clone());
@@ -347,19 +347,19 @@ impl Relay {
     }
 }
 
-/// Updates for one message.
+/// The records for one gossip message.
 struct Batch<A: Application> {
     records: Vec<Arc<Packed<A>>>,
-    /// How long those are, about.
+    /// Approximate size of the records.
     bytes: usize,
-    /// What the receiver holds once it has them.
+    /// The updates that the receiver holds after accepting them.
     upto: Timestamp,
-    /// Is that all?
+    /// Whether no further records remain to be sent.
     complete: bool,
 }
 
 impl Row {
-    /// What the member holds, if nothing is lost on the way.
+    /// Returns the updates that the member will hold if no message is lost.
     fn expected(&self) -> Timestamp {
         let mut expected = self.holds.clone();
         expected.merge(&self.sent);
@@ -371,7 +371,7 @@ impl Row {
         now.since(self.heard_at) > unresponsive_after(every)
     }
 
-    /// It was sent a message: then it holds `upto`, and knows that the sender holds `held`.
+    /// Records a sent message, after which the member holds `upto` and knows that this replica holds `held`.
     fn told(
         &mut self,
         now: Instant,
@@ -381,7 +381,7 @@ impl Row {
     ) {
         if updates {
             self.sent.merge(upto);
-            // Of how many lines it has all, only it can say.
+            // Only the member itself can report how many retired incarnations it has fully executed.
             self.sent.set(Slot::RETIRED, 0);
             self.sent_at = now;
         }
@@ -390,7 +390,7 @@ impl Row {
         (self.told_at, self.told_floor) = (now, floor);
     }
 
-    /// It said what it holds and what it has executed.
+    /// Merges the replica and value timestamps that the member reported.
     fn heard_of(&mut self, held: &Timestamp, value: &Timestamp) {
         self.holds.merge(held);
         self.value.merge(value);

@@ -17,26 +17,26 @@ use crate::{
 
 /// The progress of a session's chain of calls.
 enum ChainProgress {
-    /// The next call comes after this.
+    /// The next call depends on these updates.
     Seen(Timestamp),
-    /// The next call waits in the parked chain of this number.
+    /// The next call joins the parked chain with this number.
     Parked(u64),
-    /// One was refused, so the rest is.
+    /// A call was refused, so the remaining ones are too.
     Refused(Refusal),
 }
 
-/// A call on its way through a replica.
+/// A call that the replica is processing.
 struct Arrival<A: Application> {
     front: PeerId,
-    /// The number of its label in its message, if that is all that it comes after.
+    /// Index of the call's label in its message, if that label is its only dependency.
     from: Option<u32>,
-    /// What it comes after.
+    /// All of its dependencies.
     prev: Timestamp,
     call: Call<A>,
 }
 
 impl<A: Application> Replica<A> {
-    /// Calls came from a front end.
+    /// Handles a batch of calls from a front end.
     pub(super) fn take_calls(&mut self, cx: &mut Context<'_, Store<A>>, front: PeerId, calls: Calls<A>) {
         let Calls { labels, calls, finished, knows } = calls;
         if calls.iter().any(|call| call.label as usize >= labels.len()) {
@@ -81,7 +81,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The calls, unless they wait for the end of a round, or cannot even do that.
+    /// Returns the calls if the replica is not stopped. Otherwise queues them, or refuses them if the queue is full.
     fn unless_stopped(&mut self, cx: &mut Context<'_, Store<A>>, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
         if !self.is_stopped() {
             return Some(calls);
@@ -94,7 +94,7 @@ impl<A: Application> Replica<A> {
         None
     }
 
-    /// A parked chain need not wait any longer, as far as is known.
+    /// Resumes a parked chain whose dependencies may now be executed.
     pub(super) fn resume(&mut self, cx: &mut Context<'_, Store<A>>, number: u64) {
         let Some(Chain { front, seen, mut calls }) = self.parked.take(number) else { return };
         let mut course = ChainProgress::Seen(seen);
@@ -110,7 +110,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Gives up parked chains that nobody waits for any more.
+    /// Refuses the parked chains that began before this time, whose front ends have stopped waiting.
     pub(super) fn expire(&mut self, cx: &mut Context<'_, Store<A>>, before: u64) {
         for number in self.parked.older_than(before) {
             let Some(Chain { front, calls, .. }) = self.parked.take(number) else { continue };
@@ -126,7 +126,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Takes the next call of a chain.
+    /// Processes the next call of a chain.
     fn step(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -166,7 +166,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Is there something in a label that will never be executed here?
+    /// Returns a refusal if a label includes updates that will never be executed here.
     fn impossible(&self, prev: &Timestamp) -> Option<Refusal> {
         let ended = &self.members.ended;
         if !ended.is_empty() {
@@ -180,7 +180,7 @@ impl<A: Application> Replica<A> {
 
     fn query(&mut self, cx: &mut Context<'_, Store<A>>, arrival: Arrival<A>) -> ChainProgress {
         let Arrival { front, prev, call, .. } = arrival;
-        // Flaw: the query does not wait.
+        // Injected bug: the query does not wait for its dependencies.
         let lacking = self.lacks(&prev).filter(|_| cx.config.flaw != Some(InjectedBug::NoPrev));
         if let Some(lacking) = lacking {
             if self.parked.is_full() {
@@ -228,7 +228,7 @@ impl<A: Application> Replica<A> {
         ChainProgress::Seen(prev)
     }
 
-    /// A call that only the primary can order.
+    /// Handles a forced update or an immediate call, which only the primary can order.
     fn ordered(&mut self, cx: &mut Context<'_, Store<A>>, arrival: Arrival<A>) -> ChainProgress {
         let Arrival { front, prev, call, .. } = arrival;
         if let Some(seen) = self.answer_duplicate(cx, front, &prev, &call) {
@@ -252,7 +252,7 @@ impl<A: Application> Replica<A> {
             let owed = Owed { front, id: call.id, wait: call.wait };
             self.force(cx, Ordered { call: call.id, prev, time: call.time, update }, owed);
         }
-        // A front end sends nothing after it before it is answered.
+        // A front end sends no further calls of the session until this one is answered.
         ChainProgress::Refused(Refusal::Overloaded)
     }
 
@@ -267,7 +267,7 @@ impl<A: Application> Replica<A> {
         if matches!(call.op, Op::Query(_)) {
             return None;
         }
-        // Flaw: copies are not recognized.
+        // Injected bug: duplicates are not recognized.
         let known =
             if cx.config.flaw == Some(InjectedBug::NoCallTable) { Known::New } else { self.calls.find(call.id) };
         if matches!(known, Known::New) {
@@ -298,22 +298,22 @@ impl<A: Application> Replica<A> {
         Some(prev)
     }
 
-    /// Flaw: the replica timestamp, which with Ladin counts acknowledgements, too. It names what is not executed
-    /// here, and the acknowledgement, which never is.
+    /// Injected bug: returns the replica timestamp as in Ladin et al., where it also counts acknowledgements. It covers
+    /// updates that are not executed here, and the acknowledgement, which never will be.
     fn too_much(&self) -> Timestamp {
         let mut held = self.log.held().clone();
         held.raise(self.line, held.get(self.line) + 1);
         held
     }
 
-    /// A timestamp that names nothing that is lost for good, only that it is: an immediate update comes after all
-    /// that there was, also what nobody was answered for and nobody kept.
+    /// Replaces lost updates in a timestamp with the retirement that declared them lost. An immediate update depends on
+    /// all earlier updates, including those that were never acknowledged and that no replica kept.
     pub(super) fn without_lost(&self, mut ts: Timestamp) -> Timestamp {
         self.members.ended.without_lost(&mut ts);
         ts
     }
 
-    /// Answers the call of a record that is in the log and not executed: now, if it is enough that it is held.
+    /// Answers a call whose record is logged but not executed. Only a stable one that needs no result is answered now.
     pub(super) fn answer_later(&mut self, cx: &mut Context<'_, Store<A>>, at: (Slot, u64), ts: &Timestamp, owed: Owed) {
         if !owed.wait && self.is_stable(cx, at.0, at.1) {
             self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(ts), Ok(None));
@@ -334,18 +334,19 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Is a call's time too far from now?
+    /// Returns a refusal if a call's time is more than δ from the clock, or below this replica's low watermark.
     fn untimely(&self, cx: &Context<'_, Store<A>>, time: u64) -> Option<Refusal> {
         let (now, delta) = (cx.now.as_nanos(), rumormill_core::time::nanos(cx.config.delta));
         if time > now.saturating_add(delta) {
             return Some(Refusal::Early);
         }
-        // Flaw: late ones are taken.
+        // Injected bug: late calls are accepted.
         let late = time.saturating_add(delta) < now || time < self.floors.own();
         (late && cx.config.flaw != Some(InjectedBug::DeltaTooShort)).then_some(Refusal::Late)
     }
 
-    /// Was an immediate call ordered after this time? Then a later update must not look like an earlier one.
+    /// Refuses an update whose time is not after the last barrier's, because it would appear to precede immediate calls
+    /// that it follows.
     fn outdated(&self, time: u64) -> Option<Refusal> {
         let fence = self.council.cursor.fence;
         (time <= fence).then_some(Refusal::Past(fence))
@@ -371,7 +372,7 @@ impl<A: Application> Replica<A> {
         ChainProgress::Refused(refusal)
     }
 
-    /// Adds an answer to those of this activation.
+    /// Adds an answer to the outbox, and flushes the outbox if it is full.
     pub(super) fn reply(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

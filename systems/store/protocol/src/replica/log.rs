@@ -10,23 +10,22 @@ use smallvec::SmallVec;
 
 use crate::{Application, MAX_SLOTS, Packed, Slot, Timestamp};
 
-/// The most updates in a log. Then the replica takes no more, until gossip has brought them to all members, or
-/// those that do not hear it are evicted.
+/// Maximum number of updates in the log. At this size the replica refuses updates until gossip has reached all members
+/// or the unreachable ones are evicted.
 pub(super) const MAX_LOG: usize = 1 << 22;
 
-/// The updates that some replica may still lack. Each line is without gaps: a record joins it when the one
-/// before it is there, or was once.
+/// The updates that some replica may still lack. Streams have no gaps: a record is appended only after its predecessor.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Log<A: Application> {
-    /// What is in the log, or was once.
+    /// The updates that are in the log or have been truncated from it.
     replica_timestamp: Timestamp,
-    /// Of each line, all up to this is executed. The value timestamp may be ahead: it names sets of updates
-    /// with all that these depend on, and a line may have one in it that still waits for something.
+    /// The executed prefix of each stream. The value timestamp may be ahead of it, because a record can be executed
+    /// while an earlier one of its stream still waits for dependencies.
     executed: Timestamp,
-    /// Of each line, all up to this was once in the log, and is gone.
+    /// The truncated prefix of each stream.
     collected: Timestamp,
-    /// The records after those.
+    /// The remaining records of each stream.
     lines: BTreeMap<Slot, VecDeque<Entry<A>>>,
     len: usize,
 }
@@ -37,20 +36,20 @@ pub(super) struct Log<A: Application> {
 pub(super) struct Entry<A: Application> {
     /// The record, shared with messages.
     pub(super) record: Arc<Packed<A>>,
-    /// Is it executed here?
+    /// Whether this replica has executed it.
     pub(super) executed: bool,
-    /// The batch on disk that it is in.
+    /// Number of the disk batch that contains it.
     pub(super) batch: u64,
 }
 
-/// Why a record does not join the log.
+/// The reason why a record cannot be appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Misfit {
-    /// It is in the log, or was once.
+    /// It is already in the log, or has been truncated.
     Known,
-    /// The record before it is missing.
+    /// Its predecessor is missing.
     Gap,
-    /// There are too many lines.
+    /// There are too many update streams.
     Lines,
 }
 
@@ -61,7 +60,7 @@ impl<A: Application> Default for Log<A> {
 }
 
 impl<A: Application> Log<A> {
-    /// An empty log of a state in which all of this is executed.
+    /// Creates an empty log for a state that has executed these updates.
     pub(super) fn after(collected: Timestamp) -> Self {
         Self {
             replica_timestamp: collected.clone(),
@@ -72,41 +71,40 @@ impl<A: Application> Log<A> {
         }
     }
 
-    /// What is in the log, or was once.
+    /// Returns the replica timestamp: the updates that are in the log or have been truncated from it.
     pub(super) fn held(&self) -> &Timestamp {
         &self.replica_timestamp
     }
 
-    /// Of each line, how much is executed without a gap.
+    /// Returns the executed prefix of each stream.
     pub(super) fn executed(&self) -> &Timestamp {
         &self.executed
     }
 
-    /// Of each line, how much is gone from the log.
+    /// Returns the truncated prefix of each stream.
     pub(super) fn collected(&self) -> &Timestamp {
         &self.collected
     }
 
-    /// How many records there are.
     pub(super) fn len(&self) -> usize {
         self.len
     }
 
-    /// Is there a part of timestamps for this line?
+    /// Returns whether the replica timestamp has an entry for this stream, or room for one.
     pub(super) fn has_room(&self, slot: Slot) -> bool {
-        // Two are left for the ordered updates and the ended lines.
+        // Two entries are reserved for the ordered updates and the count of retired incarnations.
         let most = if slot == Slot::FORCED { MAX_SLOTS - 1 } else { MAX_SLOTS - 2 };
         self.replica_timestamp.get(slot) > 0 || self.replica_timestamp.len() < most
     }
 
-    /// All of so many ended lines is executed here.
+    /// Records that the first `ended` retired incarnations are fully executed.
     pub(super) fn pass(&mut self, ended: u64) {
         for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
             timestamp.raise(Slot::RETIRED, ended);
         }
     }
 
-    /// A line that has ended is in nobody's way any more: it is not named. False when some of it is in the log.
+    /// Drops a retired stream's entry from the timestamps. Returns false, and does nothing, if it still has records.
     pub(super) fn drop_line(&mut self, slot: Slot) -> bool {
         let is_empty = !self.lines.contains_key(&slot);
         if is_empty {
@@ -117,12 +115,12 @@ impl<A: Application> Log<A> {
         is_empty
     }
 
-    /// The lines of which there are records.
+    /// Returns the streams that have records in the log.
     pub(super) fn slots(&self) -> impl Iterator<Item = Slot> {
         self.lines.keys().copied()
     }
 
-    /// Would this record fit?
+    /// Checks that a record can be appended.
     pub(super) fn fits(&self, slot: Slot, number: u64) -> Result<(), Misfit> {
         let held = self.replica_timestamp.get(slot);
         if number <= held {
@@ -137,7 +135,7 @@ impl<A: Application> Log<A> {
         Ok(())
     }
 
-    /// Adds a record that [fits](Self::fits) at the end of its line.
+    /// Appends a record that [fits](Self::fits) to its stream.
     pub(super) fn append(&mut self, entry: Entry<A>) {
         let (slot, number) = (entry.record.slot, entry.record.number);
         debug_assert!(matches!(self.fits(slot, number), Ok(()) | Err(Misfit::Lines)));
@@ -149,13 +147,12 @@ impl<A: Application> Log<A> {
         self.len += 1;
     }
 
-    /// A record in the log.
     pub(super) fn get(&self, slot: Slot, number: u64) -> Option<&Entry<A>> {
         let place = number.checked_sub(self.collected.get(slot).saturating_add(1))?;
         self.lines.get(&slot)?.get(usize::try_from(place).ok()?)
     }
 
-    /// Notes that a record is executed. False when it was before, or is not there.
+    /// Marks a record as executed. Returns false if it already was, or is not in the log.
     pub(super) fn execute(&mut self, slot: Slot, number: u64) -> bool {
         let first = self.collected.get(slot).saturating_add(1);
         let place = number.checked_sub(first).and_then(|place| usize::try_from(place).ok());
@@ -165,7 +162,7 @@ impl<A: Application> Log<A> {
         }
         let mut done = self.executed.get(slot);
         if done + 1 == number {
-            // What was executed out of its turn is now in a row with what was before.
+            // Extend the executed prefix over records that were executed out of order.
             while line.get((done + 1 - first) as usize).is_some_and(|entry| entry.executed) {
                 done += 1;
             }
@@ -174,7 +171,7 @@ impl<A: Application> Log<A> {
         true
     }
 
-    /// Removes what is executed and which every member holds, as `known` says of a line. Tells `gone` of each.
+    /// Truncates the executed records that all members hold, as `known` reports per stream. Calls `gone` for each.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
         for (&slot, line) in &mut self.lines {
             let first = self.collected.get(slot).saturating_add(1);
@@ -186,7 +183,7 @@ impl<A: Application> Log<A> {
             line.drain(..count).for_each(|entry| gone(&entry));
             self.len -= count;
             self.collected.raise(slot, first + count as u64 - 1);
-            // A line that once was long gives its memory back.
+            // Release the memory of a stream that has shrunk a lot.
             if line.capacity() > 1024 && line.len() * 8 < line.capacity() {
                 line.shrink_to(line.len() * 2);
             }
@@ -194,8 +191,8 @@ impl<A: Application> Log<A> {
         self.lines.retain(|_, line| !line.is_empty());
     }
 
-    /// The records between two timestamps: of all lines the one with the least stamp first, as far as the lines'
-    /// own order allows. Stamps agree with the causal order, so most can be executed as they come.
+    /// Returns the records between two timestamps, merging the streams by HLC timestamp and preserving the order within
+    /// each. HLC order extends the causal order, so a receiver can execute most of them on arrival.
     pub(super) fn between<'a>(&'a self, since: &Timestamp, upto: &Timestamp) -> Between<'a, A> {
         let heads = self.lines.iter().map(|(&slot, line)| {
             let place = |timestamp: &Timestamp| {
@@ -207,12 +204,12 @@ impl<A: Application> Log<A> {
         Between { heads: heads.map(Iterator::peekable).collect() }
     }
 
-    /// All records, line by line.
+    /// Returns all records, stream by stream.
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry<A>> {
         self.lines.values().flatten()
     }
 
-    /// The records of one line with numbers in a range.
+    /// Returns the records of one stream numbered `from` to `to`, inclusive.
     pub(super) fn range(&self, slot: Slot, from: u64, to: u64) -> impl Iterator<Item = &Entry<A>> {
         (from..=to).map_while(move |number| self.get(slot, number))
     }
@@ -220,7 +217,7 @@ impl<A: Application> Log<A> {
 
 /// See [`Log::between`].
 pub(super) struct Between<'a, A: Application> {
-    /// What is left of each line.
+    /// The remaining records of each stream.
     heads: SmallVec<[Peekable<Iter<'a, Entry<A>>>; 4]>,
 }
 

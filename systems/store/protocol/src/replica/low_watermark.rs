@@ -10,7 +10,7 @@ use super::timestamp_table::Members;
 use super::{Replica, disk};
 use crate::{Application, InjectedBug, Store, Timestamp};
 
-/// A replica's floor rises in steps of this part of δ: each step is a write to its disk.
+/// A replica's low watermark rises in steps of δ divided by this, because each step is a disk write.
 const STEPS: u32 = 16;
 
 /// Low watermarks: the times before which no more updates will arrive.
@@ -21,33 +21,33 @@ const STEPS: u32 = 16;
 /// watermark: no older update will be executed here. Clock skew does not affect this.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct LowWatermarks {
-    /// This replica takes no update before this time.
+    /// This replica accepts no update before this time.
     own: u64,
-    /// The same, and all such that it took are executed here.
+    /// A value of `own` for which all earlier updates that this replica accepted are executed.
     settled: u64,
-    /// The same of a later time, once this is executed here.
+    /// The next value of `settled`, and the updates that must be executed first.
     next: Option<(u64, Timestamp)>,
-    /// No update before this time is executed here any more.
+    /// The store's low watermark: no earlier update will be executed here.
     store: u64,
 }
 
 impl LowWatermarks {
-    /// This replica takes no update before this time.
+    /// Returns the time before which this replica accepts no updates.
     pub(super) fn own(&self) -> u64 {
         self.own
     }
 
-    /// No update before this time is executed here any more.
+    /// Returns the time before which no more updates will be executed here.
     pub(super) fn store(&self) -> u64 {
         self.store
     }
 
-    /// The floors of an earlier life of this replica.
+    /// Restores the watermarks of an earlier incarnation of this replica.
     pub(super) fn restored(own: u64, store: u64) -> Self {
         Self { own: own.max(store), store, ..Self::default() }
     }
 
-    /// The state comes from another replica, in which updates before this time have been forgotten.
+    /// Adopts the watermark of a snapshot, in which earlier updates have been compacted.
     pub(super) fn adopt(&mut self, store: u64) {
         self.store = self.store.max(store);
         self.own = self.own.max(store);
@@ -55,8 +55,8 @@ impl LowWatermarks {
     }
 }
 
-/// Moves `floor` on to `told`, once all that was told with it is executed; keeps it in `next` until then. Returns
-/// how far it is.
+/// Raises `floor` to the reported watermark `told` once the updates reported with it are executed. Until then the
+/// report waits in `next`.
 fn advance(
     floor: &mut u64,
     next: &mut Option<(u64, Timestamp)>,
@@ -91,7 +91,7 @@ impl<A: Application> Replica<A> {
 
     /// Raises this replica's low watermark to δ before its clock, if that is at least one step.
     pub(super) fn raise_low_watermark(&mut self, cx: &mut Context<'_, Store<A>>) {
-        // Flaw: what is older than a moment is forgotten.
+        // Injected bug: calls are forgotten almost at once.
         let short = cx.config.flaw == Some(InjectedBug::DeltaTooShort);
         let delta = if short { Duration::ZERO } else { cx.config.delta };
         let floor = cx.now.as_nanos().saturating_sub(nanos(delta)).min(self.floor_limit.unwrap_or(u64::MAX));
@@ -116,7 +116,7 @@ impl<A: Application> Replica<A> {
         self.value.settle(*store, &mut self.changed);
     }
 
-    /// Removes from the log what is executed here and held by all members.
+    /// Truncates the records that are executed here and held by all members.
     pub(super) fn collect(&mut self) {
         let (members, disk) = (&self.members, &mut self.disk);
         self.log.collect(|slot| members.known(slot), |entry| disk.collected(entry.batch));

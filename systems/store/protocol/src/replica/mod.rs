@@ -50,32 +50,31 @@ pub struct Replica<A: Application> {
     line: Slot,
     members: timestamp_table::Members,
     log: log::Log<A>,
-    /// What is executed.
+    /// The executed updates.
     value_timestamp: Timestamp,
-    /// What has been executed gives this.
+    /// The application state that they produce.
     value: A,
-    /// What of it has changed since it was written, while it is being written.
+    /// The parts that have changed since the checkpoint in progress wrote them.
     changed: Changed,
     calls: call_table::CallTable<A>,
-    /// What is executed in the state that came from a disk or a snapshot.
+    /// The value timestamp of the state that was loaded from a checkpoint or a snapshot.
     adopted: Timestamp,
-    /// What is on so many members' disks that it may be executed.
+    /// The updates that are on enough members' disks to be executed.
     stable: Timestamp,
     waiting: dependencies::Waiting,
-    /// What need not wait any longer; empty between activations.
+    /// Woken waiters. Empty between activations.
     ready: dependencies::Ready,
     parked: parked::Parked<A>,
     #[serde(skip)]
     outbox: outbox::Outbox<A>,
-    /// Which updates of others it passes on.
     relay: gossip::Relay,
     floors: low_watermark::LowWatermarks,
-    /// The floor must not rise beyond this: calls of that time may yet be ordered.
+    /// Upper bound on the low watermark, because calls with this time may still be ordered.
     floor_limit: Option<u64>,
-    /// The latest stamp's time that it has heard of.
+    /// The greatest HLC time seen.
     heard: u64,
     disk: disk::Disk,
-    /// The state that is being written, if one is.
+    /// The progress of the current checkpoint, if one is being written.
     saving: Option<checkpoint::Checkpoint>,
     service: Service,
     /// Whether the disk cannot be decoded. It is left untouched until another replica shows that it has a state.
@@ -85,25 +84,25 @@ pub struct Replica<A: Application> {
     recovery: Option<snapshot_install::Recovery<A>>,
     giving: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
     council: consensus::ConsensusGroup<A>,
-    /// Of the updates that it took, the others were told of so many, or messages to them are on their way.
+    /// The value of `counts.taken` at the last gossip to the other members.
     told_of: u64,
-    /// What it executed, for checkers.
+    /// The execution history, for the checkers.
     trail: ExecutionHistory,
     counts: status::Counts,
     measured: status::Measured,
 }
 
-/// What a replica's timer hands back.
+/// A replica's timer.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// It is time to gossip.
+    /// Run a gossip round and other periodic work.
     Gossip,
-    /// It is time to write what nobody waits for.
+    /// Write the records that no answer waits for.
     Flush,
     /// Checkpoint: write the next slice.
     #[doc(alias = "Checkpoint")]
     Save,
-    /// It is time to ask for a piece of a snapshot again.
+    /// Repeat an unanswered request for a snapshot chunk.
     Recover,
     /// Consensus: a Raft timer.
     #[doc(alias = "Consensus")]
@@ -161,60 +160,60 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// What has been executed gives this.
+    /// Returns the application state.
     #[must_use]
     pub fn value(&self) -> &A {
         &self.value
     }
 
-    /// What is executed.
+    /// Returns the updates that this replica has executed.
     #[must_use]
     pub fn value_timestamp(&self) -> &Timestamp {
         &self.value_timestamp
     }
 
-    /// What is in the log, or was once.
+    /// Returns the updates that are in the log or have been truncated from it.
     #[must_use]
     pub fn replica_timestamp(&self) -> &Timestamp {
         self.log.held()
     }
 
-    /// Lines that have ended, as far as it knows.
+    /// Returns the retired incarnations that this replica knows of.
     pub(super) fn ended(&self) -> &RetiredIncarnations {
         &self.members.ended
     }
 
-    /// How many updates are in the log.
+    /// Returns the number of updates in the log.
     #[must_use]
     pub fn log_len(&self) -> usize {
         self.log.len()
     }
 
-    /// How many sessions are in the call table.
+    /// Returns the number of sessions in the call table.
     #[must_use]
     pub fn sessions(&self) -> usize {
         self.calls.len()
     }
 
-    /// Does it answer calls, as far as it was told?
+    /// Returns the service state that the replica was set to.
     #[must_use]
     pub fn service(&self) -> Service {
         self.service
     }
 
-    /// Is it a member of the store, as far as it knows?
+    /// Returns whether this replica considers itself a member of the store.
     #[must_use]
     pub fn is_member(&self) -> bool {
         self.members.replicas.members.contains(&self.line.replica)
     }
 
-    /// What it executed, as far as the state that it has tells: kept only where clients are made up.
+    /// Returns the execution history of the current state. It is recorded only under a synthetic load.
     #[must_use]
     pub fn executed(&self) -> &[Executed] {
         self.trail.steps()
     }
 
-    /// Has it lost its disk, and not caught up yet?
+    /// Returns whether the replica has lost its disk and not caught up yet.
     #[must_use]
     pub fn is_recovering(&self) -> bool {
         self.is_fenced()
@@ -227,7 +226,7 @@ impl<A: Application> Replica<A> {
             self.greet(cx);
         }
         self.finish(cx);
-        // It has no end of its own: its target says when all is done.
+        // A replica never finishes by itself: its progress target determines when a run is complete.
         cx.done();
     }
 
@@ -291,16 +290,16 @@ impl<A: Application> Replica<A> {
                 let result = self.manage(cx, errand);
                 cx.indicate(Indication::Changed { errand, result });
             }
-            // These are for front ends.
+            // These requests are for front ends.
             Request::Calls(_) | Request::Close(_) | Request::Manage { .. } => {}
         }
         self.finish(cx);
     }
 
-    /// Does what a person asks of it, or begins to.
+    /// Executes or starts an administrative command.
     ///
     /// # Errors
-    /// When it does not, and somebody else may.
+    /// If this replica refuses the command. Another one may accept it.
     pub(super) fn manage(&mut self, cx: &mut Context<'_, Store<A>>, errand: AdminCommand) -> Result<(), Refusal> {
         match errand {
             AdminCommand::Status => {}
@@ -308,7 +307,7 @@ impl<A: Application> Replica<A> {
                 self.measure_service(cx, service);
                 self.service = service;
                 if service == Service::Offline {
-                    // A primary that answers no calls is none.
+                    // An offline replica cannot act as the primary.
                     self.transfer_leadership(cx);
                 }
                 cx.indicate(Indication::Switched(service));
@@ -321,7 +320,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Somebody asks for something through a front end.
+    /// Handles an administrative command that a front end forwards.
     pub(super) fn on_manage(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -335,7 +334,7 @@ impl<A: Application> Replica<A> {
         self.finish(cx);
     }
 
-    /// A round of gossip, and of all that is done now and then.
+    /// Runs a gossip round and all other periodic work.
     fn tick(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.schedule_gossip(cx);
         self.collect();
@@ -350,7 +349,7 @@ impl<A: Application> Replica<A> {
         self.measure_round(cx);
     }
 
-    /// The end of every activation: what became ready is done, what was taken is written, answers and news leave.
+    /// Ends an activation: processes ready work, persists accepted records, and sends answers and gossip.
     fn finish(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.answer_ready(cx);
         while self.advance_barriers(cx) || self.try_resume(cx) || self.leave(cx) {

@@ -8,59 +8,58 @@ use crate::{
     Application, CallId, Message, Refusal, Replicas, Replies, Reply, RetiredIncarnation, Slot, Store, Timestamp,
 };
 
-/// The most bytes of answers in one message, about.
+/// Approximate maximum size of the answers in one message.
 const REPLIES_BYTES: usize = 1 << 20;
 
-/// The most answers in one message.
+/// Maximum number of answers in one message.
 const MAX_REPLIES: usize = 4096;
 
-/// The most bytes of one answer. With the answers and labels before it, and its own label, it fits into a message.
+/// Maximum size of one answer. It still fits into a message with its label and the preceding answers and labels.
 const MAX_ANSWER_BYTES: usize = 2 << 20;
 
-/// Bytes of a part of a label, at most.
+/// Maximum encoded size of a vector-clock entry.
 const PART_BYTES: usize = 25;
 
-/// Answers that one activation gives; empty between activations.
+/// The answers of the current activation. Empty between activations.
 #[derive(Clone, Debug)]
 pub(super) struct Outbox<A: Application> {
     drafts: BTreeMap<PeerId, Draft<A>>,
-    /// Answers that are expected in a message.
+    /// Expected number of answers per message, for preallocation.
     expected: usize,
 }
 
-/// Answers to one front end.
+/// The pending answers to one front end.
 #[derive(Clone, Debug)]
 struct Draft<A: Application> {
     labels: Vec<Timestamp>,
     replies: Vec<Reply<A>>,
     bytes: usize,
-    /// The label that stands for the value timestamp at the end of the activation.
+    /// Index of the label that is set to the value timestamp when the message is sent.
     value: Option<u32>,
-    /// Labels of answers to updates, by the label that the updates came with.
+    /// Indices of shared reply labels, by the index of the label that the updates arrived with.
     shared: Vec<Option<u32>>,
-    /// What it does not know of the members.
+    /// The membership, if the front end's is outdated.
     replicas: Option<Replicas>,
-    /// Lines that it need not name any more.
+    /// Retired incarnations that the front end can drop from its labels.
     ended: BTreeMap<Slot, RetiredIncarnation>,
 }
 
-/// What an answer says that its caller has seen.
+/// The label of an answer.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Seen<'a> {
-    /// What this replica has executed. More of it than was executed when the answer was made does no harm: a
-    /// label may name too much.
+    /// The value timestamp when the message is sent. It may have advanced since the answer was computed, which is
+    /// harmless: a label may over-approximate.
     Value,
-    /// Exactly this.
     Exactly(&'a Timestamp),
-    /// This, which updates of this activation share that came with the same label, the number `from`: their
-    /// numbers differ, and the answers may all name the greatest.
+    /// A label shared by this activation's updates that arrived with the same label. They differ only in their update
+    /// numbers, so all their answers can carry the greatest.
     Shared {
-        /// The number of the label that they came with.
+        /// Index of the label that they arrived with.
         from: u32,
         /// The update's own timestamp.
         ts: &'a Timestamp,
     },
-    /// Nothing: it was refused.
+    /// No label, because the call was refused.
     Nothing,
 }
 
@@ -78,7 +77,7 @@ impl<A: Application> Default for Draft<A> {
 }
 
 impl<A: Application> Outbox<A> {
-    /// Another message of so many calls: the labels that they come with have new numbers from now on.
+    /// Prepares for a new message with `count` calls, whose label indices are unrelated to those of the previous one.
     pub(super) fn next_calls(&mut self, front: PeerId, count: usize) {
         self.expected = count.min(MAX_REPLIES);
         if let Some(draft) = self.drafts.get_mut(&front) {
@@ -86,18 +85,18 @@ impl<A: Application> Outbox<A> {
         }
     }
 
-    /// A front end shall know these as the members.
+    /// Adds the membership to the next message to a front end.
     pub(super) fn tell_members(&mut self, front: PeerId, replicas: &Replicas) {
         self.drafts.entry(front).or_default().replicas.get_or_insert_with(|| replicas.clone());
     }
 
-    /// A front end shall know that it need not name a line.
+    /// Adds a retired incarnation to the next message to a front end, which can then drop it from its labels.
     pub(super) fn tell_ended(&mut self, front: PeerId, ended: RetiredIncarnation) {
         self.drafts.entry(front).or_default().ended.insert(ended.slot, ended);
     }
 
-    /// Adds an answer: one that is too large for a message is refused, or, of an update, left out, for the update
-    /// is done. True when there are so many that they should be sent.
+    /// Adds an answer. If the result is too large for a message, a query is refused, while an update, which has taken
+    /// effect, is answered without it. Returns whether the outbox should be flushed.
     pub(super) fn answer(
         &mut self,
         front: PeerId,
@@ -124,7 +123,7 @@ impl<A: Application> Outbox<A> {
         draft.bytes >= REPLIES_BYTES || draft.replies.len() >= MAX_REPLIES
     }
 
-    /// Sends what there is.
+    /// Sends all pending answers.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Store<A>>, value: &Timestamp, time: u64) {
         while let Some((front, mut draft)) = self.drafts.pop_first() {
             if let Some(place) = draft.value {
@@ -141,7 +140,7 @@ impl<A: Application> Draft<A> {
     fn label(&mut self, seen: Seen<'_>) -> u32 {
         let next = self.labels.len() as u32;
         match seen {
-            // An answer that was refused has no label, but its field must hold one.
+            // A refusal has no label, but its index must still be valid.
             Seen::Nothing | Seen::Value => {
                 if self.value.is_none() {
                     self.labels.push(Timestamp::new());
@@ -164,7 +163,7 @@ impl<A: Application> Draft<A> {
         }
     }
 
-    /// One more label; its place.
+    /// Appends a label and returns its index.
     fn push(&mut self, ts: &Timestamp) -> u32 {
         self.bytes += ts.len() * PART_BYTES;
         self.labels.push(ts.clone());

@@ -9,43 +9,39 @@ use smallvec::SmallVec;
 
 use crate::{Application, Call, CallId, SessionId, Slot, Timestamp};
 
-/// The most calls that wait at a replica; further ones are refused.
+/// Maximum number of waiting calls at a replica. Further ones are refused.
 const MAX_WAITING: usize = 1 << 18;
 
-/// Calls that wait.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Parked<A: Application> {
     chains: BTreeMap<u64, Chain<A>>,
-    /// The chain of each session: it has one, the newest.
+    /// The number of each session's chain. Only the newest is kept.
     sessions: BTreeMap<SessionId, u64>,
     next: u64,
-    /// Calls in the chains.
+    /// Total number of calls in the chains.
     calls: usize,
-    /// Answers that wait for a record.
+    /// Deferred answers, by the record that they wait for.
     owed: BTreeMap<(Slot, u64), SmallVec<[Owed; 1]>>,
 }
 
-/// Calls of one session, the first of them a query that waits.
+/// Calls of one session, the first of which is a query with missing dependencies.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Chain<A: Application> {
-    /// Whom to answer.
     pub(super) front: PeerId,
-    /// What the calls come after, besides their own labels.
+    /// Dependencies of the calls, in addition to their own labels.
     pub(super) seen: Timestamp,
     /// The calls, each with its own label.
     pub(super) calls: VecDeque<(Timestamp, Call<A>)>,
 }
 
-/// An answer that waits for a record.
+/// A deferred answer, which waits for a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Owed {
-    /// Whom to answer.
     pub(super) front: PeerId,
-    /// Which call.
     pub(super) id: CallId,
-    /// Must the answer say what it returned?
+    /// Whether the answer must include the update's result.
     pub(super) wait: bool,
 }
 
@@ -57,17 +53,16 @@ impl<A: Application> Default for Parked<A> {
 }
 
 impl<A: Application> Parked<A> {
-    /// How many calls wait.
+    /// Returns the number of waiting calls.
     pub(super) fn len(&self) -> usize {
         self.calls + self.owed.len()
     }
 
-    /// Do so many wait that no more may?
     pub(super) fn is_full(&self) -> bool {
         self.len() >= MAX_WAITING
     }
 
-    /// Parks a chain, in place of an earlier one of the session. Returns its number.
+    /// Parks a chain, replacing the session's earlier one, and returns its number.
     pub(super) fn park(&mut self, chain: Chain<A>) -> u64 {
         self.next += 1;
         if let Some((_, call)) = chain.calls.front()
@@ -81,7 +76,7 @@ impl<A: Application> Parked<A> {
         self.next
     }
 
-    /// Lets a call wait behind those of its chain.
+    /// Appends a call to a parked chain.
     pub(super) fn follow(&mut self, number: u64, label: Timestamp, call: Call<A>) {
         if let Some(chain) = self.chains.get_mut(&number) {
             chain.calls.push_back((label, call));
@@ -89,7 +84,7 @@ impl<A: Application> Parked<A> {
         }
     }
 
-    /// Takes a chain out; none when a newer one has taken its place.
+    /// Removes and returns a chain, or `None` if a newer one has replaced it.
     pub(super) fn take(&mut self, number: u64) -> Option<Chain<A>> {
         let chain = self.chains.remove(&number)?;
         self.calls -= chain.calls.len();
@@ -99,13 +94,13 @@ impl<A: Application> Parked<A> {
         Some(chain)
     }
 
-    /// The chains whose first call is of before this time: nobody waits for them any more.
+    /// Returns the chains whose first call is older than `time`. Their front ends have stopped waiting.
     pub(super) fn older_than(&self, time: u64) -> Vec<u64> {
         let old = |chain: &Chain<A>| chain.calls.front().is_none_or(|(_, call)| call.time < time);
         self.chains.iter().filter(|(_, chain)| old(chain)).map(|(&number, _)| number).collect()
     }
 
-    /// An answer waits for a record.
+    /// Defers an answer until the record at this position is executed or stable.
     pub(super) fn owe(&mut self, at: (Slot, u64), owed: Owed) {
         let waiting = self.owed.entry(at).or_default();
         if !waiting.contains(&owed) {
@@ -113,12 +108,12 @@ impl<A: Application> Parked<A> {
         }
     }
 
-    /// Nobody waits for a record any more.
+    /// Drops all deferred answers.
     pub(super) fn forget_owed(&mut self) {
         self.owed.clear();
     }
 
-    /// The answers that wait for a record: those that say what it returned, or the others, or all.
+    /// Removes and returns the answers that wait for this record and satisfy `which`.
     pub(super) fn due(&mut self, at: (Slot, u64), which: impl Fn(&Owed) -> bool) -> SmallVec<[Owed; 1]> {
         if self.owed.is_empty() {
             return SmallVec::new();

@@ -12,14 +12,13 @@ const MAX_RANGES: usize = 1024;
 pub(super) struct RangeSet(SmallVec<[(u64, u64); 1]>);
 
 impl RangeSet {
-    /// Is it in the set?
     #[inline]
     pub(super) fn contains(&self, number: u64) -> bool {
         let place = self.0.partition_point(|&(_, last)| last < number);
         self.0.get(place).is_some_and(|&(first, _)| first <= number)
     }
 
-    /// Adds one; was it new?
+    /// Inserts a number and returns whether it was new.
     #[inline]
     pub(super) fn insert(&mut self, number: u64) -> bool {
         if let Some((_, last)) = self.0.last_mut()
@@ -46,7 +45,7 @@ impl RangeSet {
         true
     }
 
-    /// Adds all up to `number`.
+    /// Inserts all numbers from 1 to `number`.
     pub(super) fn fill(&mut self, number: u64) {
         if number == 0 {
             return;
@@ -57,23 +56,22 @@ impl RangeSet {
         self.0.insert(0, (1, last));
     }
 
-    /// The greatest; 0 when there is none.
+    /// Returns the greatest number, or 0 if the set is empty.
     pub(super) fn last(&self) -> u64 {
         self.0.last().map_or(0, |&(_, last)| last)
     }
 
-    /// Are there gaps?
     pub(super) fn has_gaps(&self) -> bool {
         self.0.len() > 1
     }
 
-    /// Are there so many gaps that no more shall come?
+    /// Returns whether the set has reached the limit on ranges.
     #[inline]
     pub(super) fn is_full(&self) -> bool {
         self.0.len() >= MAX_RANGES
     }
 
-    /// Is it what this module makes? What comes from outside may not be.
+    /// Returns whether the ranges are sorted, disjoint and not adjacent, which a deserialized set may violate.
     pub(super) fn is_sound(&self) -> bool {
         let ordered = self.0.windows(2).all(|pair| pair[0].1 < pair[1].0.saturating_sub(1));
         ordered && self.0.iter().all(|&(first, last)| first <= last && last < u64::MAX)

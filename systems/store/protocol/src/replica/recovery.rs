@@ -14,11 +14,11 @@ use super::timestamp_table::Members;
 use super::{Replica, Timer};
 use crate::{Ack, Application, ExecutionHistory, InjectedBug, Slot, Store, numbers};
 
-/// How often records are written when answers do not wait for it ([`Ack::Memory`]).
+/// Interval between disk writes when answers do not wait for them ([`Ack::Memory`]).
 pub(super) const FLUSH_EVERY: Duration = Duration::from_secs(1);
 
 impl<A: Application> Replica<A> {
-    /// Boots: as a founder, with what the disk holds, or with nothing, after the disk was lost.
+    /// Boots the replica: as an initial member, from its disk, or empty after disk loss.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let founders = numbers(cx, self.seat, cx.config.replicas);
         let was_let_go = cx.stored(disk::DISMISSED).is_some();
@@ -48,7 +48,7 @@ impl<A: Application> Replica<A> {
                     birth = BootMode::Founding(founders);
                 }
             }
-            // A store of one replica has nobody to ask. Flaw: it goes on as though it had never been there.
+            // A single replica has no peer to recover from. Injected bug: any replica starts afresh after disk loss.
             Ok(None)
                 if is_founder
                     || self.members.replicas.members == [cx.me]
@@ -113,7 +113,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The disk is lost. Nothing is written before there is a state: a reboot begins here again.
+    /// Restarts empty after disk loss. No state is written until a snapshot arrives, so a reboot returns here.
     pub(super) fn start_over(&mut self, cx: &mut Context<'_, Store<A>>) {
         disk::wipe(cx);
         disk::wipe_consensus(cx);
@@ -128,7 +128,7 @@ impl<A: Application> Replica<A> {
         self.recover(cx);
     }
 
-    /// Takes what the disk holds.
+    /// Restores the replica from the contents of its disk.
     fn restore(&mut self, cx: &mut Context<'_, Store<A>>, mut image: Image<A>) -> Result<(), &'static str> {
         self.disk = image.disk();
         let stale = std::mem::take(&mut image.stale);
@@ -164,7 +164,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Writes what calls and gossip brought, before anybody hears that it is held.
+    /// Writes the records accepted in this activation, before any message reports them as held.
     pub(super) fn write(&mut self, cx: &mut Context<'_, Store<A>>) {
         if cx.config.ack != Ack::Memory {
             self.disk.write(cx);
@@ -173,7 +173,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Time to write what nobody waits for.
+    /// Handles the flush timer: writes the records that no answer waits for.
     pub(super) fn flush(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.write_behind(cx);
         cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
@@ -188,7 +188,7 @@ impl<A: Application> Replica<A> {
         Incarnation { incarnation: self.line.incarnation, fenced: self.is_fenced() }
     }
 
-    /// What the state is of. Only together with the state itself.
+    /// Returns the checkpoint metadata of the current state. It must be written together with that state.
     pub(super) fn meta(&self) -> Meta {
         Meta {
             value: self.value_timestamp.clone(),

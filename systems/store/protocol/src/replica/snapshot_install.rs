@@ -15,7 +15,7 @@ use super::log::Log;
 use super::{Replica, Timer};
 use crate::{Application, Content, Head, Indication, Message, Packed, Place, Slot, SnapshotChunk, Store};
 
-/// How often an unanswered question for a piece is asked again.
+/// Interval at which an unanswered chunk request is repeated.
 const ASK_EVERY: Duration = Duration::from_millis(250);
 
 /// The number of unanswered requests after which another replica is asked.
@@ -25,19 +25,19 @@ const MAX_UNANSWERED: u32 = 4;
 /// one is accepted, because no replica that has more is reachable.
 const MAX_REJECTED_SNAPSHOTS: u32 = 20;
 
-/// A replica that catches up by a snapshot, or has just done so.
+/// The state of a replica that is catching up from a snapshot, or has just installed one.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Recovery<A: Application> {
-    /// Has it lost its disk? Then it takes no calls until it has caught up.
+    /// Whether it lost its disk, and therefore accepts no calls until it has caught up.
     pub(super) fenced: bool,
-    /// The snapshot that it is getting; none when it has one.
+    /// The snapshot being received, if any.
     taking: Option<Box<IncomingSnapshot<A>>>,
-    /// Has it a state?
+    /// Whether the replica has a state.
     installed: bool,
-    /// Whom it has heard all from since.
+    /// The members that it has caught up with since installing that state.
     met: BTreeSet<PeerId>,
-    /// Snapshots asked for.
+    /// Number of snapshots requested.
     attempts: u32,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Recovery<A: Application> {
 struct IncomingSnapshot<A: Application> {
     from: PeerId,
     snapshot: u64,
-    /// What was asked for last, when, and how often.
+    /// The last requested position. The next two fields say when and how often it was requested.
     place: Place,
     asked_at: Instant,
     asked: u32,
@@ -62,7 +62,7 @@ struct IncomingSnapshot<A: Application> {
 
 #[cfg(test)]
 impl<A: Application> Recovery<A> {
-    /// Who is asked for a snapshot.
+    /// Returns the replica from which the snapshot is requested.
     pub(super) fn source(&self) -> Option<PeerId> {
         self.taking.as_ref().map(|taking| taking.from)
     }
@@ -87,12 +87,12 @@ impl<A: Application> Replica<A> {
         self.recovery.as_ref().is_some_and(|recovery| recovery.taking.is_some())
     }
 
-    /// Is this replica without what it should know before it takes calls?
+    /// Returns whether this replica must catch up before it accepts calls.
     pub(super) fn is_fenced(&self) -> bool {
         self.recovery.as_ref().is_some_and(|recovery| recovery.fenced)
     }
 
-    /// This replica's disk was empty though the store is there. One that is no member waits until it is.
+    /// Starts recovery with an empty disk in an existing store. A non-member waits until it is added.
     pub(super) fn recover(&mut self, cx: &mut Context<'_, Store<A>>) {
         let recovery = Recovery { fenced: true, taking: None, installed: false, met: BTreeSet::new(), attempts: 0 };
         self.recovery = Some(recovery);
@@ -102,13 +102,13 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The replica has booted with a state, but had not met as many others as it takes.
+    /// Keeps a replica fenced that has restarted with a state but had not yet caught up with enough members.
     pub(super) fn stay_fenced(&mut self) {
         let (met, attempts) = (BTreeSet::new(), 0);
         self.recovery = Some(Recovery { fenced: true, taking: None, installed: true, met, attempts });
     }
 
-    /// `from` has removed records from its log which this replica lacks.
+    /// Requests a snapshot from `from`, which has truncated records that this replica lacks.
     pub(super) fn fall_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
         let recovery = self.recovery.get_or_insert_with(|| Recovery {
             fenced: false,
@@ -171,11 +171,11 @@ impl<A: Application> Replica<A> {
             return;
         }
         let (held, collected) = (&taking.head.held, self.log.collected());
-        // What the council has ordered it tells once: who goes back behind that never hears it again.
+        // Raft delivers each ordered update once, so one that the snapshot lacks would never arrive again.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
         if is_outdated && taking.place == Place::Head {
-            // Somebody else may have more. The timer asks on.
+            // Another replica may have a newer state. The retry timer picks a new source.
             taking.asked = MAX_UNANSWERED;
             return;
         }
@@ -183,8 +183,8 @@ impl<A: Application> Replica<A> {
         if taking.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
-                // While it came, this replica went on, and removed from its log what the snapshot lacks. If it still
-                // lacks something itself, the next gossip shows it.
+                // During the transfer, this replica truncated records that the snapshot lacks. If it is still behind,
+                // the next gossip shows that.
                 self.recovery.take_if(|recovery| !recovery.fenced);
                 self.recovery.iter_mut().for_each(|recovery| recovery.taking = None);
             } else {
@@ -195,8 +195,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// All pieces are there: this state takes the place of the old one, and what only the old log has is executed
-    /// on it.
+    /// Replaces the state with the complete snapshot, then replays the records that only the old log has.
     fn install(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(recovery) = &mut self.recovery else { return };
         let Some(taking) = recovery.taking.take() else { return };
@@ -228,7 +227,7 @@ impl<A: Application> Replica<A> {
         }
         self.advance_retired();
         if self.log.held().get(self.line) < old.held().get(self.line) {
-            // Numbers of this line are in use that are not known here any more.
+            // Numbers of this replica's stream are in use that its new log does not know.
             self.begin_incarnation(cx);
         }
         self.answer_ready(cx);
@@ -240,8 +239,8 @@ impl<A: Application> Replica<A> {
         self.greet(cx);
     }
 
-    /// Everything that a member holds is held here, too. A replica that lost its disk takes calls again when so
-    /// many have been met that one of them has what it held and had answered for, with those others it takes.
+    /// Records that this replica holds everything that `peer` does. After disk loss, it accepts calls again once these
+    /// members intersect every write quorum that it may have been part of.
     pub(super) fn met(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         if let Some(recovery) = &mut self.recovery {
             recovery.met.insert(peer);
@@ -249,7 +248,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Takes calls again, if it has caught up, and the council knows of its present life.
+    /// Accepts calls again if the replica has caught up and the consensus group includes its current incarnation.
     pub(super) fn lift_fence(&mut self, cx: &mut Context<'_, Store<A>>) {
         let is_heard = self.is_heard();
         let is_one = is_heard && self.is_member();

@@ -15,8 +15,8 @@ use crate::{Application, Content, Head, Message, Packed, Place, Slot, SnapshotCh
 /// The approximate maximum size of a snapshot chunk.
 const CHUNK_BYTES: usize = 512 << 10;
 
-/// A snapshot is kept for so long after its last piece was asked for. There is one at a time: until then others
-/// who ask get no answer, and ask somebody else.
+/// Time for which a snapshot is kept after the last chunk request. There is only one at a time: meanwhile, other
+/// requesters get no answer and try another replica.
 const KEPT_FOR: Duration = Duration::from_secs(5);
 
 /// A snapshot that is being sent: this replica's state at one moment.
@@ -45,8 +45,8 @@ impl<A: Application> Replica<A> {
         place: &Place,
     ) {
         let may_come = self.may_come(to);
-        // From now on it is in its present life, and what it held before does not count: nothing that it lacks
-        // is removed from the log any more. Of who is no member yet, it may be: then it asks again.
+        // Recording the requester's new incarnation resets its row, so nothing that it lacks is truncated from now on.
+        // A peer that is not a member yet has no row; if it falls behind, it asks again.
         let is_heard = self
             .members
             .row(to)
@@ -59,7 +59,7 @@ impl<A: Application> Replica<A> {
             if self.giving.as_deref().is_some_and(is_busy) {
                 return;
             }
-            // A copy of the question must not make another snapshot: its pieces would not fit the first one's.
+            // A duplicate request must not take a new snapshot, whose chunks would not match the first one's.
             if self.giving.as_deref().is_none_or(|giving| (giving.to, giving.snapshot) != (to, snapshot)) {
                 self.giving = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
             }
@@ -107,7 +107,7 @@ impl<A: Application> Replica<A> {
 }
 
 impl<A: Application> OutgoingSnapshot<A> {
-    /// The piece at a place, and where the next one is; none at the end.
+    /// Returns the chunk at this position and the position of the next one, or `None` at the end.
     fn piece(&self, place: &Place) -> Option<(Content<A>, Place)> {
         let mut bytes = 0;
         match place {

@@ -8,10 +8,10 @@ use serde::Serialize;
 use super::Replica;
 use crate::{Application, Role, Service, Slot, Status, Store, Timestamp, numbers};
 
-/// What a replica has done since it booted.
+/// Counters since the replica booted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Counts {
-    /// Updates that it took from front ends.
+    /// Updates accepted from front ends.
     pub(super) taken: u64,
     /// Updates executed.
     pub(super) executed: u64,
@@ -23,29 +23,29 @@ pub(super) struct Counts {
     pub(super) gossip_received: u64,
 }
 
-/// What was last measured, so that only changes are told.
+/// The last reported metrics, so that only changes are reported.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Measured {
     held: Timestamp,
     value: Timestamp,
     log: Option<usize>,
     calls: Option<usize>,
-    /// Whether it was told that this replica is no member.
+    /// Whether the replica was last reported as a non-member.
     outside: bool,
-    /// Activations since the last round of gossip whose changes were told.
+    /// Number of activations since the last gossip round that reported changes.
     told: u32,
-    /// How far its target was, and how far it can be.
+    /// The last reported progress: done and total.
     spread: Option<(u64, u64)>,
 }
 
-/// So many activations between two rounds of gossip have their changes told at once; what others change is told
-/// with the next round. A calm store is seen exactly, and a busy one does not fill its trace with itself.
+/// Number of activations per gossip round that report their changes at once. Later changes are reported with the next
+/// round, so a quiet store is traced exactly and a busy one does not flood its trace.
 const TOLD_AT_ONCE: u32 = 16;
 
-/// The name of the target: updates that this replica has executed and knows that all have, of those it holds.
+/// Name of the progress target: of the updates that this replica holds, those that are executed and known to all.
 const TARGET: &str = "spread";
 
-/// A slot with the number of its replica, where it has one, rather than its id: people know peers by number.
+/// Formats a slot with its replica's peer number, which users know, instead of its id, if it has one.
 fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot) -> String {
     let place = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
     match place {
@@ -54,18 +54,18 @@ fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot)
     }
 }
 
-/// What a timestamp says of lines of updates, one by one.
+/// Returns a timestamp's entries without the count of retired incarnations.
 fn counted(timestamp: &Timestamp) -> impl Iterator<Item = (Slot, u64)> {
     timestamp.parts().filter(|&(slot, _)| slot != Slot::RETIRED)
 }
 
 impl<A: Application> Replica<A> {
-    /// How far it is, at this moment.
+    /// Returns the status, including whether the lease has expired.
     pub(super) fn status_now(&self, cx: &Context<'_, Store<A>>) -> Status {
         Status { out_of_touch: self.has_lost_touch(cx), ..self.status() }
     }
 
-    /// How far it is, as far as that does not depend on the time.
+    /// Returns the part of the status that does not depend on the time.
     pub(super) fn status(&self) -> Status {
         Status {
             role: Role::Replica,
@@ -88,7 +88,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Says how far it is from having nothing left to do: a run may end when all replicas have all.
+    /// Reports progress. A run may end once all replicas hold all updates.
     pub(super) fn report(&mut self, cx: &mut Context<'_, Store<A>>) {
         let held: u64 = counted(self.log.held()).map(|(_, count)| count).sum();
         let catches_up = u64::from(self.recovery.is_some() && self.is_member());
@@ -98,14 +98,14 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Tells the trace what has changed, at the end of an activation.
+    /// Traces changed metrics at the end of an activation, up to the limit per gossip round.
     pub(super) fn measure_change(&mut self, cx: &mut Context<'_, Store<A>>) {
         if self.measured.told < TOLD_AT_ONCE && self.measure(cx) {
             self.measured.told += 1;
         }
     }
 
-    /// Tells the trace that it answers calls from now on, or does not.
+    /// Traces a change of the service state.
     pub(super) fn measure_service(&self, cx: &mut Context<'_, Store<A>>, next: Service) {
         for (name, state) in [("offline", Service::Offline), ("overloaded", Service::Overloaded)] {
             if (self.service == state) != (next == state) {
@@ -114,13 +114,13 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Tells the trace what has changed since the round of gossip before.
+    /// Traces changed metrics at a gossip round, and resets the limit.
     pub(super) fn measure_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.measure(cx);
         self.measured.told = 0;
     }
 
-    /// Tells the trace what has changed. Returns whether anything has.
+    /// Traces changed metrics and returns whether there were any.
     fn measure(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         let held: Timestamp = counted(self.log.held()).collect();
         let value: Timestamp = counted(&self.value_timestamp).collect();
@@ -134,7 +134,7 @@ impl<A: Application> Replica<A> {
         for (name, told, now) in
             [("replica timestamp", &mut measured.held, &held), ("value timestamp", &mut measured.value, &value)]
         {
-            // A line that has ended has no part of its own any more.
+            // A retired stream's entry has been dropped, and is reported as 0.
             let gone = told.parts().filter(|&(slot, _)| now.get(slot) == 0).map(|(slot, _)| (slot, 0));
             for (slot, count) in now.parts().filter(|&(slot, count)| told.get(slot) != count).chain(gone) {
                 cx.measure(&format!("{name} {}", by_number(cx, self.seat, slot)), count);

@@ -16,59 +16,59 @@ const MAX_PAST_INCARNATIONS: usize = 16;
 /// The members of the store, and what this replica knows of the others.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Members {
-    /// All of them, as the last change of membership said.
+    /// The membership as of the last change.
     pub(super) replicas: Replicas,
-    /// What each of the others holds: the timestamp table.
+    /// The timestamp table, with a row for each other member.
     pub(super) rows: BTreeMap<PeerId, Row>,
-    /// Lines that have ended.
+    /// Retired incarnations.
     pub(super) ended: RetiredIncarnations,
 }
 
-/// What this replica knows of another one.
+/// This replica's knowledge of another member.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Row {
-    /// The incarnation of its present life; none when it has not been heard of.
+    /// The member's current incarnation, or `None` before its first message.
     incarnation: Option<u32>,
     past: SmallVec<[u32; 2]>,
-    /// What it holds, as it said itself.
+    /// The replica timestamp that it reported.
     pub(super) holds: Timestamp,
-    /// What it has executed, as it said itself.
+    /// The value timestamp that it reported.
     pub(super) value: Timestamp,
-    /// What it was sent, besides, since.
+    /// The updates sent to it since.
     pub(super) sent: Timestamp,
-    /// When that was sent, if it is more than what it holds.
+    /// When they were sent. Meaningful only if `sent` exceeds `holds`.
     pub(super) sent_at: Instant,
-    /// How often it was asked to say that it holds what it was sent, and has not yet.
+    /// Number of outstanding acknowledgement requests.
     pub(super) in_flight: u32,
-    /// Bytes of records that it was sent since it was last asked.
+    /// Bytes of records sent since the last acknowledgement request.
     pub(super) unasked: usize,
-    /// Did the last message to it leave something out?
+    /// Whether the last message left records unsent.
     pub(super) more: bool,
-    /// What it was last told that this replica holds, when, and with which floor.
+    /// This replica's timestamp in the last message to the member.
     pub(super) told: Timestamp,
-    /// See `told`.
+    /// The time of that message.
     pub(super) told_at: Instant,
-    /// See `told`.
+    /// The low watermark in that message.
     pub(super) told_floor: u64,
-    /// When it was last asked for what it has.
+    /// The time of the last pull request to the member.
     pub(super) pulled_at: Option<Instant>,
-    /// It takes no more updates before this time, and all that it took is executed here.
+    /// The member's low watermark, once all earlier updates that it accepted are executed here.
     pub(super) floor: u64,
-    /// The same of a later time, once all of this is executed here.
+    /// The next value of `floor`, and the updates that must be executed first.
     pub(super) next_floor: Option<(u64, Timestamp)>,
-    /// When it was last heard of.
+    /// The time of its last message.
     pub(super) heard_at: Instant,
 }
 
 impl Members {
-    /// The founders of a store.
+    /// Creates the initial membership of a store.
     pub(super) fn founders(me: PeerId, all: Vec<PeerId>) -> Self {
         let mut members = Self::default();
         members.change(me, Replicas { version: 0, members: all });
         members
     }
 
-    /// From now on these are the members.
+    /// Replaces the membership, adding and dropping rows to match.
     pub(super) fn change(&mut self, me: PeerId, replicas: Replicas) {
         self.rows.retain(|peer, _| replicas.members.contains(peer));
         for &peer in replicas.members.iter().filter(|&&peer| peer != me) {
@@ -77,23 +77,21 @@ impl Members {
         self.replicas = replicas;
     }
 
-    /// Who the others are.
     pub(super) fn others(&self) -> SmallVec<[PeerId; 8]> {
         self.rows.keys().copied().collect()
     }
 
-    /// What is known of another member.
     pub(super) fn row(&mut self, peer: PeerId) -> Option<&mut Row> {
         self.rows.get_mut(&peer)
     }
 
-    /// How much of a line all others hold.
+    /// Returns the length of the stream's prefix that all other members hold.
     pub(super) fn known(&self, slot: Slot) -> u64 {
         let ended = self.ended.get(slot);
         self.rows.values().map(|row| row.held_of(slot, ended)).min().unwrap_or(u64::MAX)
     }
 
-    /// How much of a line so many members hold, when this one holds `own`.
+    /// Returns the length of the stream's prefix that at least `holders` members hold, given that this one holds `own`.
     pub(super) fn held_by(&self, holders: usize, slot: Slot, own: u64) -> u64 {
         let ended = self.ended.get(slot);
         let mut held: SmallVec<[u64; 8]> = self.rows.values().map(|row| row.held_of(slot, ended)).collect();
@@ -102,13 +100,13 @@ impl Members {
         holders.checked_sub(1).and_then(|place| held.get(place)).copied().unwrap_or(0)
     }
 
-    /// The greatest number of a line that any other member was heard to hold.
+    /// Returns the length of the stream's longest prefix that any other member has reported.
     pub(super) fn heard_of(&self, slot: Slot) -> u64 {
         let ended = self.ended.get(slot);
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
 
-    /// The parts of ended lines which others only name by how many have ended need not be remembered.
+    /// Drops the entries of retired streams that a row's count of retired incarnations already covers.
     pub(super) fn shorten(&mut self) {
         for row in self.rows.values_mut() {
             row.sent.raise(Slot::RETIRED, row.holds.get(Slot::RETIRED));
@@ -131,17 +129,17 @@ impl Members {
 }
 
 impl Row {
-    /// How much of a line the member holds.
+    /// Returns the length of the stream's prefix that the member holds.
     fn held_of(&self, slot: Slot, ended: Option<RetiredIncarnation>) -> u64 {
         let is_passed = ended.is_some_and(|ended| self.holds.get(Slot::RETIRED) >= ended.nth);
         if is_passed { u64::MAX } else { self.holds.get(slot) }
     }
 
-    /// A message came from this life of the member: `false` when that life is over. Of a new life nothing is
-    /// known at first: its memory may be lost.
+    /// Records a message from this incarnation of the member, and returns `false` if that incarnation is dead. A new
+    /// incarnation resets the row, because the member may have lost its state.
     ///
-    /// Lives have no order: of two that began soon after each other, the first may be heard of last, because a message
-    /// of it was late. So a life is only over as long as the one after it is heard of, at least every `patience`.
+    /// Incarnations are unordered, and a delayed message can make an old one look like the newest. A past incarnation
+    /// therefore counts as dead only while its successor is heard from at least once per `patience`.
     pub(super) fn hear(&mut self, incarnation: u32, now: Instant, patience: Duration) -> bool {
         if let Some(place) = self.past.iter().position(|past| *past == incarnation) {
             if now.since(self.heard_at) < patience {

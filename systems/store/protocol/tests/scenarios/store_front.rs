@@ -35,7 +35,7 @@ fn config() -> Config {
     }
 }
 
-/// A peer that has booted.
+/// Returns a booted peer.
 fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     let seat = Seat { peerid: number, peers: 4 };
     let others: Vec<PeerId> = (1..=4).filter(|&other| other != number).map(|other| PeerId(other.into())).collect();
@@ -61,8 +61,7 @@ fn answers(effects: &[EffectOf<Peer>]) -> impl Iterator<Item = &Answered<KeyValu
     })
 }
 
-/// Delivers messages between the front end (peer 4) and replicas until there are none; gossip among replicas is
-/// left out. What the front end answered.
+/// Delivers all messages between the front end (peer 4) and the replicas, but no gossip. Returns the answers.
 fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answered<KeyValue>> {
     let mut answered = Vec::new();
     let mut open = VecDeque::from([(4, first)]);
@@ -78,7 +77,7 @@ fn settle(peers: &mut [TestPeer<Peer>], first: Vec<EffectOf<Peer>>) -> Vec<Answe
     answered
 }
 
-/// A client of the students' system tries each of three servers once; each is overloaded one time in five.
+/// A client tries each of three servers once, and each is overloaded one time in five.
 #[test]
 fn all_servers_are_busy_eight_times_in_a_thousand() {
     let config = Config { overload: 0.2, ..config() };
@@ -97,8 +96,7 @@ fn all_servers_are_busy_eight_times_in_a_thousand() {
     assert!((700..=900).contains(&busy), "{busy} of 100,000");
 }
 
-/// What is refused by a replica that is offline reaches another one, and what was written at one is read at it
-/// though it has not told the others.
+/// A call that an offline replica refuses fails over to another, where it can be read before any gossip.
 #[test]
 fn a_server_that_is_offline_is_not_noticed() {
     let config = config();
@@ -131,7 +129,7 @@ impl Typed for Peer {
     }
 }
 
-/// How many answers a front end gives to calls that come, and get their replies, in batches.
+/// Returns the number of answers that a front end gives when calls and replies arrive in batches.
 fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
     let config = config();
     let mut front = peer(&config, 4);

@@ -7,59 +7,57 @@ use super::ops::Ops;
 use crate::apps::Bytes;
 use crate::{HlcTimestamp, SessionId};
 
-/// What a write does to a cell.
+/// The effect of a write on a cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Action {
-    /// Puts a value.
     Put,
-    /// Removes the value.
     Remove,
-    /// Adds to the number.
+    /// Increments the value as an integer.
     Add(i64),
 }
 
-/// A value, and those writes of it that later ones with lesser stamps may still come before.
+/// A value with its uncompacted writes, before which an older write may still have to be ordered.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cell {
-    /// What is seen.
+    /// The visible value.
     pub(super) seen: Option<Bytes>,
-    /// The writes that are not settled.
+    /// The uncompacted writes.
     pub(super) tail: Option<Box<Tail>>,
 }
 
-/// Writes in order of their stamps, after what is settled.
+/// A cell's uncompacted writes, in HLC timestamp order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
-    /// What there was before all of them. Only whether there was something counts once there is a `newest`.
+    /// The value before all of them. Once `newest` is set, only its presence matters.
     pub(super) base: Option<Bytes>,
-    /// The writes. An overwritten value is seen never again, so only the newest one is kept; that one was
-    /// written is, for it decides of what kind the key was at the time.
+    /// The writes, without values. An overwritten value never becomes visible again, but its write is kept because it
+    /// determines the key's kind at that time.
     pub(super) ops: Ops,
-    /// The newest of those that put or remove, and what it put.
+    /// The newest put or removal, with the value that it put.
     newest: Option<(HlcTimestamp, Option<Bytes>)>,
-    /// How many additions come after `newest`, and the sums of those up and of those down.
+    /// The number of increments after `newest`, followed by the sums of the positive and of the negative ones.
     adds: u64,
     plus: i128,
     minus: i128,
 }
 
-/// The least stamp of a time.
+/// Returns the smallest HLC timestamp with this time.
 pub(super) fn beginning(time: u64) -> HlcTimestamp {
     HlcTimestamp { time, call: crate::CallId { session: SessionId(0), number: 0 } }
 }
 
 impl Cell {
-    /// Holds a settled value.
+    /// Creates a cell without uncompacted writes.
     pub(super) fn settled(seen: Option<Bytes>) -> Self {
         Self { seen, tail: None }
     }
 
-    /// What there is before all writes that are not settled.
+    /// Returns the value before all uncompacted writes.
     pub(super) fn base(&self) -> Option<&Bytes> {
         self.tail.as_ref().map_or(self.seen.as_ref(), |tail| tail.base.as_ref())
     }
 
-    /// Changes what there is before all writes that are not settled.
+    /// Sets the value before all uncompacted writes.
     pub(super) fn set_base(&mut self, base: Option<Bytes>) {
         match &mut self.tail {
             Some(tail) => tail.base = base,
@@ -67,12 +65,12 @@ impl Cell {
         }
     }
 
-    /// Neither holds nor knows anything?
+    /// Returns whether the cell has neither a value nor uncompacted writes.
     pub(super) fn is_vacant(&self) -> bool {
         self.seen.is_none() && self.tail.is_none()
     }
 
-    /// Does a write to what is seen, as one that comes after all others.
+    /// Applies a write that follows all others to the visible value.
     pub(super) fn apply(&mut self, action: Action, value: Option<&Bytes>) -> Result<(), Error> {
         self.seen = match action {
             Action::Put => Some(value.cloned().unwrap_or_default()),
@@ -86,19 +84,19 @@ impl Cell {
         Ok(())
     }
 
-    /// Keeps a write in its place; what is seen stays as it is.
+    /// Inserts a write in timestamp order, without changing the visible value.
     pub(super) fn record(&mut self, stamp: HlcTimestamp, action: Action, value: Option<&Bytes>) {
         let base = &self.seen;
         let tail = self.tail.get_or_insert_with(|| Box::new(Tail { base: base.clone(), ..Tail::default() }));
         tail.record(stamp, action, value);
     }
 
-    /// What its own writes give, if all of them count.
+    /// Computes the value that the cell's writes produce if all of them are effective.
     pub(super) fn fold(&self) -> Option<Bytes> {
         self.tail.as_ref().map_or_else(|| self.seen.clone(), |tail| tail.fold())
     }
 
-    /// Drops all writes up to this one and what came before them: the key was set or deleted then.
+    /// Drops the base value and all writes up to and including `upto`, when the key was set or deleted.
     pub(super) fn prune(&mut self, upto: HlcTimestamp) {
         self.tail = self.tail.take().and_then(|mut tail| {
             tail.base = None;
@@ -109,7 +107,7 @@ impl Cell {
         self.seen = None;
     }
 
-    /// Drops the writes in this range of times, as if they had never been; says whether there were any.
+    /// Drops the writes in this time range and returns whether there were any.
     pub(super) fn drop_range(&mut self, from: u64, to: u64) -> bool {
         let Some(tail) = &mut self.tail else { return false };
         let stamps: Vec<HlcTimestamp> = tail.between(from, to).map(|(stamp, _)| stamp).collect();
@@ -123,8 +121,8 @@ impl Cell {
         !stamps.is_empty()
     }
 
-    /// Takes the writes before `floor` away, at most `most` of them, the oldest. The caller says what they came
-    /// to by [`Cell::set_base`], and then calls [`Cell::close`].
+    /// Removes and returns up to `most` of the oldest writes before `floor`. The caller must store their result with
+    /// [`Cell::set_base`] and then call [`Cell::close`].
     pub(super) fn take_before(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let mut old = Vec::new();
         let Some(tail) = &mut self.tail else { return old };
@@ -144,7 +142,7 @@ impl Cell {
         let Some(tail) = &mut self.tail else { return old };
         let mut cell = Self::settled(tail.base.take());
         for (stamp, action) in &old {
-            // What is refused changes nothing, then as now.
+            // A write that fails has no effect, just as when it was first applied.
             let _ = cell.apply(*action, tail.value_at(*stamp));
         }
         tail.base = cell.seen;
@@ -152,7 +150,7 @@ impl Cell {
         old
     }
 
-    /// After writes were taken away, and the base changed: is the tail still needed, and its newest write?
+    /// Drops `newest` and the tail if removing writes has made them obsolete.
     pub(super) fn close(&mut self) {
         let Some(tail) = &mut self.tail else { return };
         tail.newest.take_if(|(newest, _)| !tail.ops.contains(*newest));
@@ -163,12 +161,12 @@ impl Cell {
 }
 
 impl Tail {
-    /// The writes from one time on, and before another.
+    /// Returns the writes with times in `from..to`.
     pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (HlcTimestamp, Action)> {
         self.ops.since(beginning(from)).take_while(move |(stamp, _)| stamp.time < to)
     }
 
-    /// The value that this write put, if it is the newest.
+    /// Returns the value that this write put, if it is the newest put.
     pub(super) fn value_at(&self, stamp: HlcTimestamp) -> Option<&Bytes> {
         self.newest.as_ref().filter(|(newest, _)| *newest == stamp).and_then(|(_, value)| value.as_ref())
     }
@@ -187,12 +185,12 @@ impl Tail {
         }
     }
 
-    /// Finds the newest write again, after some are gone.
+    /// Recomputes `newest` and the sums after writes were removed.
     fn recount(&mut self) {
         if let Some((newest, _)) = &self.newest
             && !self.ops.contains(*newest)
         {
-            // Either all writes up to it are gone, or it is replaced by what is recorded next.
+            // Either all writes up to it were removed, or the next recorded write replaces it.
             let rest = self.ops.iter().rev().find(|(_, action)| !matches!(action, Action::Add(_)));
             self.newest = rest.map(|(stamp, action)| (stamp, (action == Action::Put).then(Bytes::new)));
         }
@@ -233,21 +231,21 @@ impl Tail {
         }
         let Some(from) = start.map_or(Some(0), |text| integer(text)) else { return start.cloned() };
         let (least, most) = (i128::from(from) - self.minus, i128::from(from) + self.plus);
-        // No addition can overflow, in whatever order: the sum is all that counts.
+        // No order of the increments can overflow, so their sum suffices.
         if i64::try_from(least).is_ok() && i64::try_from(most).is_ok() {
             return i64::try_from(most - self.minus).ok().map(Bytes::from);
         }
         let after = self.newest.as_ref().map_or(beginning(0), |(newest, _)| *newest);
         let mut cell = Cell::settled(start.cloned());
         for (_, action) in self.ops.since(after).filter(|(_, action)| matches!(action, Action::Add(_))) {
-            // One that overflows is refused.
+            // An increment that overflows has no effect.
             let _ = cell.apply(action, None);
         }
         cell.seen
     }
 }
 
-/// The number that these digits are; like Redis, no other form than the one that it would be written in.
+/// Parses an integer. Like Redis, it accepts only the canonical decimal form.
 pub(super) fn integer(digits: &[u8]) -> Option<i64> {
     let unsigned = digits.strip_prefix(b"-").unwrap_or(digits);
     let plain = match unsigned {

@@ -15,8 +15,8 @@ pub(super) fn compact(
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
     if entry.born.take_if(|born| born.time < floor).is_some() {
-        // Of a string, that would write all of them twice: a stamp that stays on disk does no harm, for all
-        // that comes is newer.
+        // Skip plain strings, which would all be written twice. A stale timestamp on disk is harmless, because every
+        // future update is newer.
         if entry.later.is_some() || entry.kind != Kind::String {
             changed(&Register::Text, None);
         }
@@ -47,7 +47,7 @@ fn compact_cells(
         let old = if register.kind() == kind {
             cell.compact(floor, most - settled)
         } else {
-            // Void: the key was of another kind then.
+            // These writes had no effect, because the key was of another kind.
             let old = cell.take_before(floor, most - settled);
             cell.close();
             old
@@ -61,7 +61,7 @@ fn compact_cells(
         if has_base {
             later.raise_base(kind);
         }
-        // What was not finished goes on first: otherwise a cell that is always written would keep others waiting.
+        // An unfinished cell continues first. Others go to the back, so that a busy cell cannot starve the rest.
         match next {
             Some(time) if time < floor => later.cells.push_front((time, register.clone())),
             Some(time) => later.cells.push_back((time, register.clone())),
@@ -88,13 +88,13 @@ fn note(register: &Register, writes: &[(HlcTimestamp, Action)], changed: &mut im
     }
 }
 
-/// When the oldest write was made that is not settled.
+/// Returns the time of the oldest uncompacted write.
 pub(super) fn oldest(entry: &Entry) -> Option<u64> {
     let cells = entry.later.iter().filter_map(|later| later.cells.front().map(|(time, _)| *time));
     cells.chain(entry.born.map(|born| born.time)).min()
 }
 
-/// Can this write be one of such a cell?
+/// Returns whether this action is valid for this type of cell.
 pub(super) fn fits(register: &Register, action: Action) -> bool {
     match register {
         Register::Text => matches!(action, Action::Add(_)),

@@ -23,7 +23,7 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// A value, if there is one.
+/// Formats an optional value.
 struct Found<'a>(Option<&'a Bytes>);
 
 impl fmt::Debug for Found<'_> {

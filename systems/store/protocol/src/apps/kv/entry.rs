@@ -11,10 +11,10 @@ use crate::HlcTimestamp;
 use crate::application::fingerprint;
 use crate::apps::Bytes;
 
-/// The kinds of keys that are there.
+/// The kinds of an existing key.
 const KINDS: [Kind; 3] = [Kind::String, Kind::Hash, Kind::Set];
 
-/// Which of a key's cells.
+/// Identifies one of a key's cells.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Register {
     /// The string.
@@ -26,7 +26,7 @@ pub(super) enum Register {
 }
 
 impl Register {
-    /// The kind of a key that has such a cell.
+    /// Returns the kind of key that has such a cell.
     pub(super) fn kind(&self) -> Kind {
         match self {
             Self::Text => Kind::String,
@@ -45,41 +45,41 @@ impl Key for Register {
     }
 }
 
-/// One key.
+/// The value of one key.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Entry {
-    /// What is seen: of what kind the key is,
+    /// The key's visible kind.
     pub(super) kind: Kind,
-    /// and how many fields or members it has.
+    /// Number of visible fields or members.
     pub(super) count: usize,
     pub(super) text: Cell,
     /// Fields and members.
     pub(super) rest: Table<Register, Cell>,
-    /// When it was last set or deleted, if that is not settled: what is older counts no more.
+    /// The last SET or DEL, unless it is compacted. Older writes have no effect.
     pub(super) born: Option<HlcTimestamp>,
-    /// About later writes that are not settled.
+    /// Summary of the uncompacted writes after that.
     pub(super) later: Option<Box<Later>>,
 }
 
-/// What is known of the writes after a key was last set or deleted.
+/// A summary of the writes since a key was last set or deleted.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Later {
-    /// The greatest stamp of one.
+    /// The greatest timestamp.
     last: Option<HlcTimestamp>,
-    /// The least, which may be settled by now, and to what kind of cell it was.
+    /// The smallest timestamp, which may be compacted by now, and the kind of cell that it wrote.
     first: Option<(HlcTimestamp, Kind)>,
-    /// To which of [`KINDS`] of cells there were any.
+    /// Which of [`KINDS`] were written.
     written: [bool; 3],
-    /// Of what kind the key was, or may have been, before all of them.
+    /// The kind that the key had, or may have had, before these writes.
     base: Kind,
-    /// Does any of them remove something?
+    /// Whether any write is a removal.
     removals: bool,
-    /// The cells that were written, each once, with the time of the oldest write in it that was known then.
+    /// The written cells, each once, with the time of its oldest write when it was queued.
     pub(super) cells: VecDeque<(u64, Register)>,
 }
 
 impl Entry {
-    /// Is there nothing to know of this key?
+    /// Returns whether the key has neither a value nor uncompacted writes.
     pub(super) fn is_vacant(&self) -> bool {
         self.kind == Kind::None && self.is_settled() && self.rest.is_empty()
     }
@@ -98,17 +98,17 @@ impl Entry {
         }
     }
 
-    /// What is seen in a cell.
+    /// Returns a cell's visible value.
     pub(super) fn seen(&self, register: &Register) -> Option<&Bytes> {
         self.cell(register)?.seen.as_ref()
     }
 
-    /// Are all of its writes settled?
+    /// Returns whether all writes are compacted.
     pub(super) fn is_settled(&self) -> bool {
         self.born.is_none() && self.later.is_none()
     }
 
-    /// Was the key set or deleted since a write with this stamp?
+    /// Returns whether a SET or DEL supersedes a write with this timestamp.
     pub(super) fn is_void(&self, stamp: HlcTimestamp) -> bool {
         self.born.is_some_and(|born| stamp <= born)
     }
@@ -131,7 +131,7 @@ impl Entry {
         registers.filter_map(|(_, register)| Some((register, self.cell(register)?)))
     }
 
-    /// The registers of all cells but the string's.
+    /// Returns the registers of all fields and members.
     pub(super) fn registers(&self) -> impl Iterator<Item = &Register> {
         self.rest.iter().map(|(register, _)| register)
     }
@@ -160,8 +160,8 @@ impl Entry {
         self.replay();
     }
 
-    /// Writes to a cell. What comes after all that is known is refused as Redis would; what comes in between
-    /// finds its place, and then the seen state tells what it came to.
+    /// Writes to a cell. A write that follows all known ones fails as it would in Redis. An out-of-order write is
+    /// inserted at its position and never fails; its effect shows in the visible state.
     pub(super) fn write(
         &mut self,
         stamp: HlcTimestamp,
@@ -190,7 +190,7 @@ impl Entry {
         Ok(())
     }
 
-    /// Keeps a write in its place.
+    /// Inserts a write in timestamp order.
     fn record(&mut self, stamp: HlcTimestamp, register: &Register, action: Action, value: Option<&Bytes>) {
         self.later_mut();
         let cell = self.cell_mut(register);
@@ -203,7 +203,7 @@ impl Entry {
         later.note(stamp, register, action);
     }
 
-    /// Does a write to what is seen, as one that comes after all others.
+    /// Applies a write that follows all others to the visible state.
     fn apply(&mut self, register: &Register, action: Action, value: Option<&Bytes>) -> Result<(), Error> {
         if self.kind != Kind::None && self.kind != register.kind() {
             return Err(Error::WrongType);
@@ -219,7 +219,7 @@ impl Entry {
         result
     }
 
-    /// Shows this in a cell.
+    /// Sets a cell's visible value.
     pub(super) fn show(&mut self, register: &Register, seen: Option<Bytes>) {
         let after = seen.is_some();
         let before = std::mem::replace(&mut self.cell_mut(register).seen, seen).is_some();
@@ -237,8 +237,8 @@ impl Entry {
         self.kind = if is_there { register.kind() } else { Kind::None };
     }
 
-    /// The one kind of which the key is whenever there is one, if that can be told without looking at its
-    /// writes in order. Then writes to other kinds of cells are void, and cells do not concern each other.
+    /// Returns the only kind that the key has whenever it exists, if that is clear without replaying its writes.
+    /// Writes of other kinds then have no effect, and the cells are independent.
     pub(super) fn sole_kind(&self) -> Option<Kind> {
         let Some(later) = &self.later else {
             return Some(self.kind);
@@ -248,11 +248,11 @@ impl Entry {
             return Some(kind);
         }
         let begins = if later.base == Kind::None { later.first?.1 } else { later.base };
-        // Only deletion ends a string, and what is never removed from stays.
+        // Only DEL ends a string, and a collection without removals never becomes empty.
         (begins == Kind::String || !later.removals).then_some(begins)
     }
 
-    /// Makes what is seen anew from what was before all writes that are not settled, and those.
+    /// Recomputes the visible state from the base values and the uncompacted writes.
     pub(super) fn replay(&mut self) {
         let registers = self.clear();
         if let Some(kind) = self.sole_kind() {
@@ -268,12 +268,12 @@ impl Entry {
         }
     }
 
-    /// Shows nothing; returns all registers.
+    /// Clears the visible values of the written cells, and returns all registers.
     fn clear(&mut self) -> Vec<Register> {
         let registers: Vec<Register> = std::iter::once(Register::Text).chain(self.registers().cloned()).collect();
         for register in &registers {
             let cell = self.cell_mut(register);
-            // Of a cell that was never written after, what is seen is what it begins with.
+            // Without uncompacted writes, the visible value is also the base value and must stay.
             if cell.tail.is_some() {
                 cell.seen = None;
             }
@@ -287,7 +287,7 @@ impl Entry {
         registers
     }
 
-    /// Shows what was before all writes.
+    /// Makes the base values visible.
     fn show_bases(&mut self, registers: &[Register]) {
         for register in registers {
             let cell = self.cell_mut(register);
@@ -299,7 +299,7 @@ impl Entry {
         }
     }
 
-    /// Does the writes of which `which` is true, in order of their stamps.
+    /// Applies the writes that satisfy `which`, in timestamp order.
     fn run(&mut self, registers: &[Register], which: impl Fn(HlcTimestamp) -> bool) {
         let mut ops = Vec::new();
         for register in registers {
@@ -308,10 +308,10 @@ impl Entry {
                 ops.push((stamp, register, action, tail.value_at(stamp).cloned()));
             }
         }
-        // Stable: writes of one update stay in the order of their cells, which do not concern each other.
+        // The sort is stable: one update's writes stay in the order of their cells, which are independent.
         ops.sort_by_key(|(stamp, ..)| *stamp);
         for (_, register, action, value) in ops {
-            // What is refused changes nothing, then as now.
+            // A write that fails has no effect, just as when it was first applied.
             let _ = self.apply(register, action, value.as_ref());
         }
     }
@@ -337,7 +337,7 @@ impl Entry {
         settled
     }
 
-    /// Finds out again what is known of the writes after the key was last set or deleted.
+    /// Recomputes the summary of the writes since the key was last set or deleted.
     pub(super) fn recount(&mut self) {
         if self.is_settled() {
             return;
@@ -370,7 +370,7 @@ impl Later {
         self.removals |= action == Action::Remove;
     }
 
-    /// Takes a base of this kind into account.
+    /// Records that a cell of this kind has a base value.
     pub(super) fn raise_base(&mut self, kind: Kind) {
         self.base = kind;
     }

@@ -1,11 +1,10 @@
 //! Redis-style glob patterns for keys.
 
-/// Does the pattern match all of the text? `*` is any bytes, `?` any one, `[a-z]` one of these, `[^a-z]` one
-/// of all others, and after `\` each stands for itself. Takes at most time in proportion to the product of the
-/// lengths.
+/// Returns whether the pattern matches the whole text. `*` matches any bytes, `?` one byte, `[a-z]` a byte in the class
+/// and `[^a-z]` one outside it; `\` escapes the next byte. Takes at most time proportional to the product of the lengths.
 pub(super) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let (mut rest, mut at) = (pattern, 0);
-    // Behind the last star, and the place in the text where it ends for now.
+    // The backtracking point: the pattern after the last star, and the position in the text where its match ends.
     let mut star: Option<(&[u8], usize)> = None;
     loop {
         if let Some((b'*', after)) = rest.split_first() {
@@ -21,7 +20,7 @@ pub(super) fn matches(pattern: &[u8], text: &[u8]) -> bool {
                 rest = after;
                 at += 1;
             }
-            // Let the last star take one byte more.
+            // Backtrack: the last star matches one more byte.
             None => match star {
                 Some((after, end)) => {
                     rest = after;
@@ -34,7 +33,7 @@ pub(super) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     }
 }
 
-/// What is left of the pattern after its first element has matched this byte.
+/// Matches the pattern's first element against a byte, and returns the rest of the pattern.
 fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     match pattern {
         [] => None,
@@ -52,7 +51,7 @@ fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     }
 }
 
-/// Is the byte in the class, and what comes after it? A class that is not closed goes to the end.
+/// Returns whether the class contains the byte, and the pattern after the class. An unclosed class extends to the end.
 fn is_in(mut class: &[u8], byte: u8) -> (bool, &[u8]) {
     let mut contains = false;
     loop {

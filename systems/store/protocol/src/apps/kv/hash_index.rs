@@ -1,12 +1,12 @@
 //! The hash index of a [`Table`](super::table::Table): a set-associative cache from a key's hash to candidate rows.
 
-/// Hints of a set: a line of the processor's cache. Keys for which there is no room in theirs have none.
+/// Number of entries per set, which fill one CPU cache line. A key whose set is full is not indexed.
 const WAYS: usize = 8;
 
 /// A key's hash and the number of its row.
 type IndexEntry = (u32, u32);
 
-/// No row has this number.
+/// Marks an unused entry. No row has this number.
 const FREE: IndexEntry = (0, u32::MAX);
 
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +16,7 @@ struct Set([IndexEntry; WAYS]);
 /// An index from hashes to rows that covers most keys.
 #[derive(Clone, Debug)]
 pub(super) struct HashIndex {
-    /// A power of two of them.
+    /// The number of sets is a power of two.
     sets: Vec<Set>,
 }
 
@@ -31,14 +31,14 @@ impl HashIndex {
         Self { sets: vec![Set([FREE; WAYS]); count] }
     }
 
-    /// Rows whose keys have this hash; perhaps not all of them.
+    /// Returns the indexed rows whose keys have this hash.
     #[inline]
     pub(super) fn of(&self, tag: u32) -> impl Iterator<Item = u32> {
         let Set(hints) = &self.sets[self.set(tag)];
         hints.iter().filter(move |hint| hint.0 == tag && **hint != FREE).map(|&(_, row)| row)
     }
 
-    /// Notes a row that has no hint, if there is room.
+    /// Indexes a row that is not indexed yet, if its set has room.
     pub(super) fn add(&mut self, tag: u32, row: u32) {
         self.replace(tag, FREE, (tag, row));
     }
@@ -47,7 +47,7 @@ impl HashIndex {
         self.replace(tag, (tag, row), FREE);
     }
 
-    /// Grows or shrinks for so many keys: sets that are half full on average have no room for one key in a hundred.
+    /// Resizes for this number of keys. With sets half full on average, about one key in a hundred does not fit.
     pub(super) fn fit(&mut self, keys: usize) {
         let needed = keys.div_ceil(WAYS / 2).next_power_of_two();
         if (needed..=4 * needed).contains(&self.sets.len()) {

@@ -66,7 +66,7 @@ use crate::{Application, Changed, HlcTimestamp, Order, PartError};
 pub use operation::{Answer, Error, Kind, Pairs, Query, Update};
 pub use options::{Deadline, ExpireIf, Put};
 
-/// The most keys that one [`Query::Scan`] looks at.
+/// Maximum number of keys that one [`Query::Scan`] visits.
 pub const MAX_SCAN: u32 = 10_000;
 
 /// The approximate maximum number of writes that one call of [`Application::settle`] compacts.
@@ -80,14 +80,14 @@ pub struct KeyValue {
     size: usize,
     /// The keys that have a deadline, earliest first.
     deadlines: BTreeSet<(u64, Place)>,
-    /// Keys with writes that are not settled, each once, with the time of the oldest.
+    /// Compaction queue: the keys with uncompacted writes, each once, with the time of the oldest.
     due: VecDeque<(u64, Place)>,
 }
 
-/// A key, in the order of a hash: so comparing is fast, and a number names a place in the order.
+/// A key, ordered by its hash, which makes comparisons fast and lets a number serve as a scan cursor.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
-    /// 53 bits, so that any language's numbers hold a cursor.
+    /// Only 53 bits, so that a cursor fits into the numbers of any client language.
     hash: u64,
     key: Bytes,
 }
@@ -261,7 +261,7 @@ impl KeyValue {
     }
 }
 
-/// The value of a key.
+/// The visible value of a key.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 enum Seen<'a> {
     String(&'a Bytes),
@@ -285,7 +285,7 @@ impl Entry {
     }
 }
 
-/// As a person looks at it: the keys and their values.
+/// Serializes the visible keys and values, for display.
 impl Serialize for KeyValue {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.size))?;

@@ -9,54 +9,54 @@ use super::{Deadline, ExpireIf, Put, flat};
 use crate::Op;
 use crate::apps::Bytes;
 
-/// What changes a key-value store. The names in brackets are those of the Redis commands.
+/// An update of the key-value store. The corresponding Redis commands are in parentheses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Update {
-    /// Sets keys to strings, whatever they were, all at once (SET, MSET). Answer: [`Answer::Ok`].
+    /// Atomically sets keys to strings, replacing values of any kind (SET, MSET). Answer: [`Answer::Ok`].
     Set(Pairs),
-    /// Deletes keys (DEL). Answer: [`Answer::Number`], how many of them there were.
+    /// Deletes keys (DEL). Answer: [`Answer::Number`], the number of keys that existed.
     Delete(Vec<Bytes>),
-    /// Adds to a string that is a number; an absent one counts as 0 (INCR, INCRBY, DECR, DECRBY).
+    /// Increments an integer string; a missing key counts as 0 (INCR, INCRBY, DECR, DECRBY).
     /// Answer: [`Answer::Number`], the sum.
     Add {
         /// The key.
         key: Bytes,
-        /// How much to add.
+        /// The increment.
         by: i64,
     },
-    /// Sets fields of a hash (HSET). Answer: [`Answer::Number`], how many of them are new.
+    /// Sets fields of a hash (HSET). Answer: [`Answer::Number`], the number of new fields.
     HashSet {
         /// The key.
         key: Bytes,
-        /// Fields and their values; of a field that is named twice, the last one.
+        /// Fields and their values. If a field occurs twice, the last value wins.
         fields: Vec<(Bytes, Bytes)>,
     },
-    /// Deletes fields of a hash (HDEL). Answer: [`Answer::Number`], how many of them there were.
+    /// Deletes fields of a hash (HDEL). Answer: [`Answer::Number`], the number of fields that existed.
     HashDelete {
         /// The key.
         key: Bytes,
         /// The fields.
         fields: Vec<Bytes>,
     },
-    /// Adds to a field that is a number; an absent one counts as 0 (HINCRBY).
+    /// Increments an integer field; a missing field counts as 0 (HINCRBY).
     /// Answer: [`Answer::Number`], the sum.
     HashAdd {
         /// The key.
         key: Bytes,
         /// The field.
         field: Bytes,
-        /// How much to add.
+        /// The increment.
         by: i64,
     },
-    /// Adds members to a set (SADD). Answer: [`Answer::Number`], how many of them are new.
+    /// Adds members to a set (SADD). Answer: [`Answer::Number`], the number of new members.
     SetAdd {
         /// The key.
         key: Bytes,
         /// The members.
         members: Vec<Bytes>,
     },
-    /// Removes members from a set (SREM). Answer: [`Answer::Number`], how many of them there were.
+    /// Removes members from a set (SREM). Answer: [`Answer::Number`], the number of members removed.
     SetRemove {
         /// The key.
         key: Bytes,
@@ -84,12 +84,12 @@ pub enum Update {
     Transaction(#[serde(deserialize_with = "flat::steps")] Vec<Op<Self, Query>>),
 }
 
-/// Keys or fields, and their values: a single pair without an allocation.
+/// Keys or fields with their values. A single pair needs no allocation.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Pairs(SmallVec<[(Bytes, Bytes); 1]>);
 
-/// Most are a single pair, which a derived one takes long for.
+/// Has a fast path for the common single pair, on which the derived implementation is slow.
 impl Clone for Pairs {
     fn clone(&self) -> Self {
         match &self.0[..] {
@@ -119,17 +119,17 @@ impl From<Vec<(Bytes, Bytes)>> for Pairs {
     }
 }
 
-/// What is asked of a key-value store.
+/// A query of the key-value store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
     /// A string (GET). Answer: [`Answer::Value`].
     Get(Bytes),
-    /// Several strings; what is no string counts as absent (MGET). Answer: [`Answer::Values`].
+    /// Several strings; a key of another kind counts as missing (MGET). Answer: [`Answer::Values`].
     GetMany(Vec<Bytes>),
-    /// How many of these keys there are; one named twice counts twice (EXISTS). Answer: [`Answer::Number`].
+    /// The number of these keys that exist, counting repeated ones each time (EXISTS). Answer: [`Answer::Number`].
     Exists(Vec<Bytes>),
-    /// What kind of value a key has (TYPE). Answer: [`Answer::Kind`].
+    /// The kind of a key's value (TYPE). Answer: [`Answer::Kind`].
     Kind(Bytes),
     /// A field of a hash (HGET). Answer: [`Answer::Value`].
     HashGet {
@@ -140,35 +140,35 @@ pub enum Query {
     },
     /// All fields of a hash in order of their names (HGETALL). Answer: [`Answer::Fields`].
     HashAll(Bytes),
-    /// How many fields a hash has (HLEN). Answer: [`Answer::Number`].
+    /// The number of fields in a hash (HLEN). Answer: [`Answer::Number`].
     HashLen(Bytes),
     /// All members of a set in order (SMEMBERS). Answer: [`Answer::Members`].
     Members(Bytes),
-    /// Is it a member of the set (SISMEMBER)? Answer: [`Answer::Number`], 1 or 0.
+    /// Whether a set has a member (SISMEMBER). Answer: [`Answer::Number`], 1 or 0.
     IsMember {
         /// The key.
         key: Bytes,
-        /// What may be a member.
+        /// The member to look for.
         member: Bytes,
     },
-    /// How many members a set has (SCARD). Answer: [`Answer::Number`].
+    /// The number of members in a set (SCARD). Answer: [`Answer::Number`].
     MemberCount(Bytes),
-    /// Some keys, from a place in their order on (SCAN). Answer: [`Answer::Page`].
+    /// A page of keys, starting at a cursor (SCAN). Answer: [`Answer::Page`].
     ///
-    /// The order is that of a hash of the keys, so that a place in it is a number. A client that follows the cursors
-    /// from 0 until they are 0 again meets each key once that was there all the time, whatever else comes and
-    /// goes meanwhile, and from whichever replica each page is.
+    /// Keys are ordered by their hash, so a cursor is a number. A client that follows the cursors from 0 until it gets
+    /// 0 again sees each key that existed throughout exactly once, regardless of concurrent writes and of which replica
+    /// serves each page.
     Scan {
-        /// Where to go on: 0, or [`Answer::Page::cursor`] of the page before.
+        /// 0, or the [`Answer::Page::cursor`] of the previous page.
         cursor: u64,
         /// Only keys that match this pattern, with `*`, `?`, `[a-z]`, `[^a]` and `\` as in Redis (MATCH).
         pattern: Option<Bytes>,
-        /// About how many keys to look at, at most [`MAX_SCAN`](super::MAX_SCAN) (COUNT; Redis's default is 10).
+        /// Approximate number of keys to visit, at most [`MAX_SCAN`](super::MAX_SCAN) (COUNT; Redis's default is 10).
         count: u32,
         /// Only keys of this kind (TYPE).
         kind: Option<Kind>,
     },
-    /// How many keys there are (DBSIZE). Answer: [`Answer::Number`].
+    /// The number of keys (DBSIZE). Answer: [`Answer::Number`].
     Size,
     /// Several fields of a hash (HMGET). Answer: [`Answer::Values`].
     HashGetMany {
@@ -199,7 +199,7 @@ pub enum Query {
         cursor: u64,
         /// Only names that match this pattern.
         pattern: Option<Bytes>,
-        /// How many to look at. For a large collection it is more.
+        /// Number of items to visit. A large collection uses larger pages.
         count: u32,
     },
     /// All keys that match a pattern (KEYS). Answer: [`Answer::Values`].
@@ -211,17 +211,17 @@ pub enum Query {
     Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),
 }
 
-/// What a key-value store answers.
+/// An answer of the key-value store.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Answer {
-    /// It is done.
+    /// The update succeeded.
     Ok,
     /// A number.
     Number(i64),
-    /// A string or a field; `None` when there is none.
+    /// A string or a field, or `None` if it does not exist.
     Value(Option<Bytes>),
-    /// Several strings, in the order in which they were asked for.
+    /// Several strings, in the order of the request.
     Values(Vec<Option<Bytes>>),
     /// The fields of a hash, and their values.
     Fields(Vec<(Bytes, Bytes)>),
@@ -229,14 +229,14 @@ pub enum Answer {
     Members(Vec<Bytes>),
     /// The kind of a value.
     Kind(Kind),
-    /// Some of all keys.
+    /// One page of a scan.
     Page {
-        /// Where the next page begins; 0 when there is none.
+        /// The cursor of the next page, or 0 after the last one.
         cursor: u64,
         /// The keys.
         keys: Vec<Bytes>,
     },
-    /// It cannot be done; nothing has changed.
+    /// The operation failed and had no effect.
     Error(Error),
     /// The answers of a transaction's or a batch's operations.
     Each(#[serde(deserialize_with = "flat::answers")] Vec<Self>),
@@ -248,7 +248,7 @@ pub enum Kind {
     /// There is no such key.
     #[default]
     None,
-    /// A string, perhaps a number.
+    /// A string, which may hold a number.
     String,
     /// A hash: fields with values.
     Hash,
@@ -257,7 +257,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Redis's name of it: `none`, `string`, `hash` or `set`.
+    /// Returns the name that Redis uses: `none`, `string`, `hash` or `set`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -269,20 +269,20 @@ impl Kind {
     }
 }
 
-/// Why something cannot be done. Shown as Redis words it, with its code.
+/// The reason why an operation failed. It is displayed with Redis's error code and wording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// The key holds another kind of value.
     #[error("WRONGTYPE Operation against a key holding the wrong kind of value")]
     WrongType,
-    /// The string is no 64-bit number.
+    /// The string is not a 64-bit integer.
     #[error("ERR value is not an integer or out of range")]
     NotAnInteger,
-    /// The field is no 64-bit number.
+    /// The field is not a 64-bit integer.
     #[error("ERR hash value is not an integer")]
     FieldNotAnInteger,
-    /// The sum is no 64-bit number.
+    /// The sum would overflow a 64-bit integer.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
     /// An answer inside a transaction or a batch was left out. The transaction's writes were applied.

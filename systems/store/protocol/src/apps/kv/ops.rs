@@ -10,18 +10,18 @@ use smallvec::SmallVec;
 use super::cell::Action;
 use crate::HlcTimestamp;
 
-/// The most writes in a list.
+/// Maximum number of writes in one list.
 const FEW: usize = 64;
 
-/// Writes in order.
+/// A sorted list of writes.
 type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
 
-/// Writes by their stamps.
+/// An ordered map from HLC timestamps to writes.
 #[derive(Clone, Debug)]
 pub(super) struct Ops<A = Action> {
-    /// Each list has the writes up to its bound and after the bound before it. None is empty.
+    /// Nonempty lists, keyed by an inclusive upper bound. Each holds the writes after the previous bound.
     older: BTreeMap<HlcTimestamp, List<A>>,
-    /// Those after all bounds.
+    /// The writes after all bounds.
     newer: List<A>,
 }
 
@@ -36,7 +36,7 @@ impl<A: Copy> Ops<A> {
         self.newer.is_empty() && self.older.is_empty()
     }
 
-    /// Keeps a write, in place of one with the same stamp.
+    /// Inserts a write, replacing one with the same timestamp.
     pub(super) fn insert(&mut self, stamp: HlcTimestamp, action: A) {
         if let Some(&(last, _)) = self.newer.last()
             && last < stamp
@@ -66,13 +66,13 @@ impl<A: Copy> Ops<A> {
         self.retain_around(stamp, |other| other != stamp);
     }
 
-    /// Removes this one and all before it.
+    /// Removes all writes up to and including `upto`.
     pub(super) fn remove_upto(&mut self, upto: HlcTimestamp) {
         self.older = self.older.split_off(&upto);
         self.retain_around(upto, |other| other > upto);
     }
 
-    /// Takes the oldest one, if it is of before this time.
+    /// Removes and returns the oldest write if it is older than `time`.
     pub(super) fn pop_before(&mut self, time: u64) -> Option<(HlcTimestamp, A)> {
         self.oldest().filter(|oldest| oldest.time < time)?;
         Some(match self.older.first_entry() {
@@ -90,21 +90,21 @@ impl<A: Copy> Ops<A> {
         self.older.values().flatten().chain(&self.newer).copied()
     }
 
-    /// This one, if it is there, and all after it.
+    /// Returns the writes from `first` on, inclusive.
     pub(super) fn since(&self, first: HlcTimestamp) -> impl Iterator<Item = (HlcTimestamp, A)> {
-        // From the end: most often the newest is asked for, and the others need not be fetched.
+        // Search from the end: most lookups are for the newest write, and need not touch the others.
         let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
         let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
         let older = lists.flat_map(|(_, list)| list).skip_while(move |(stamp, _)| *stamp < first);
         older.chain(&self.newer[start..]).copied()
     }
 
-    /// The list in which a write with this stamp belongs.
+    /// Returns the list in which this timestamp belongs.
     fn list_mut(&mut self, stamp: HlcTimestamp) -> &mut List<A> {
         self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
-    /// Keeps only these of the list in which `stamp` belongs.
+    /// Filters the list in which `stamp` belongs, and drops it if it becomes empty.
     fn retain_around(&mut self, stamp: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
         self.list_mut(stamp).retain(|(other, _)| stays(*other));
         if let Some((&bound, _)) = self.older.range(stamp..).next().filter(|(_, list)| list.is_empty()) {

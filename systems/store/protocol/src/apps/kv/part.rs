@@ -14,10 +14,10 @@ use super::{Kind, Place};
 use crate::apps::{Bytes, decode_part};
 use crate::{HlcTimestamp, PartError};
 
-/// A part holds the writes of 2²⁶ ns, 67 ms: at 300,000 a second, half a megabyte.
+/// A time bucket spans 2²⁶ ns, or 67 ms. At 300,000 writes per second, its part has half a megabyte.
 const SPAN_BITS: u32 = 26;
 
-/// Which span of time a write belongs to.
+/// Returns the time bucket of a write.
 pub(super) fn bucket(stamp: HlcTimestamp) -> u64 {
     stamp.time >> SPAN_BITS
 }
@@ -28,21 +28,21 @@ pub(super) struct PartKey {
     pub(super) place: Place,
     /// `None` stands for the deadline, which follows all registers.
     pub(super) register: Option<Register>,
-    /// The span of time of its writes; `None`: what was before all of them.
+    /// The time bucket of its writes, or `None` for the base value.
     pub(super) bucket: Option<u64>,
 }
 
-/// What a key has besides fields and members.
+/// The part with a key's last SET or DEL and its base string.
 #[derive(Serialize, Deserialize)]
 struct Head {
     born: Option<HlcTimestamp>,
     text: Option<Bytes>,
 }
 
-/// A write of a tail, and what it put if that is still of use.
+/// An uncompacted write, with the value that it put if that is still needed.
 type Write = (HlcTimestamp, Action, Option<Bytes>);
 
-/// The bytes of a part's name: the place, the register and the span, so that they sort as these do.
+/// Encodes a part's name so that the bytes sort by key, then register, then bucket.
 pub(super) fn encode(place: &Place, register: Option<&Register>, bucket: Option<u64>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(place.key.len() + 32);
     bytes.extend(place.hash.to_be_bytes());
@@ -64,7 +64,7 @@ pub(super) fn encode(place: &Place, register: Option<&Register>, bucket: Option<
     bytes
 }
 
-/// Zero as zero and one, the end as two zeros: so a name comes before those that it begins.
+/// Encodes a zero byte as `0 1` and the end as `0 0`, so that a name sorts before its extensions.
 fn escape(name: &[u8], bytes: &mut Vec<u8>) {
     for &byte in name {
         bytes.push(byte);
@@ -101,7 +101,7 @@ fn unescape(bytes: &mut &[u8]) -> Option<Bytes> {
 }
 
 impl PartKey {
-    /// The part with this name; `None` when no part has such a name.
+    /// Decodes a part's name. Returns `None` if it is invalid.
     pub(super) fn decode(mut bytes: &[u8]) -> Option<Self> {
         let bytes = &mut bytes;
         let hash = u64::from_be_bytes(take(bytes)?);
@@ -130,7 +130,7 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {
     Some(*first)
 }
 
-/// Where a span begins and the next one does, in nanoseconds.
+/// Returns the start of a bucket and of the next one, in nanoseconds.
 fn span(bucket: u64) -> (u64, u64) {
     let begin = bucket << SPAN_BITS;
     (begin, begin.saturating_add(1 << SPAN_BITS))
@@ -204,7 +204,7 @@ impl KeyState {
 }
 
 impl Entry {
-    /// A part of this key.
+    /// Encodes one part of this key.
     fn part(&self, register: &Register, bucket: Option<u64>) -> Option<Vec<u8>> {
         let cell = self.cell(register)?;
         let bytes = match (bucket, register) {
@@ -228,11 +228,11 @@ impl Entry {
                 postcard::to_stdvec(&writes)
             }
         };
-        // Values of these types always have an encoding.
+        // Encoding these types cannot fail.
         bytes.ok()
     }
 
-    /// The next part after this one of a register, or the first.
+    /// Returns the part after this one, or the first.
     fn next_part(&self, after: Option<(&Register, Option<u64>)>) -> Option<(Register, Option<u64>)> {
         let first = after.map_or(&Register::Text, |(register, _)| register);
         let text = (*first == Register::Text).then_some((&Register::Text, &self.text));
@@ -249,7 +249,7 @@ impl Entry {
         })
     }
 
-    /// Takes a part in place of what was there.
+    /// Replaces a part.
     fn restore(&mut self, register: &Register, bucket: Option<u64>, value: &[u8]) -> Result<(), PartError> {
         match bucket {
             None if *register == Register::Text => self.restore_head(value),
@@ -310,7 +310,7 @@ impl Entry {
             self.replay();
         }
         for (stamp, action, value) in writes {
-            // What was refused is refused again.
+            // A write that failed originally fails again.
             let _ = self.write(stamp, register, action, value.as_ref());
         }
         if self.cell(register).is_some_and(super::cell::Cell::is_vacant) {
@@ -319,7 +319,7 @@ impl Entry {
         Ok(())
     }
 
-    /// Before all writes that are not settled, a key is of one kind.
+    /// Checks that all base values are of one kind.
     fn refuse_other_bases(&self, kind: Kind) -> Result<(), PartError> {
         let rest = self.rest.iter();
         let mut all = std::iter::once((&Register::Text, &self.text)).chain(rest);

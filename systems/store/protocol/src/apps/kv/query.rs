@@ -8,7 +8,7 @@ use super::{Answer, Error, KeyValue, Kind, Place, Query, glob};
 use crate::apps::Bytes;
 
 impl Query {
-    /// Its name in traces.
+    /// Returns the query's name in traces.
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Get(_) | Self::GetMany(_) => "get",

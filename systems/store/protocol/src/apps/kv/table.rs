@@ -9,20 +9,20 @@ use std::ops::RangeBounds;
 
 use super::hash_index::HashIndex;
 
-/// Rows that lie together. A table grows by so many, and never moves all that it has.
+/// Number of rows per chunk. A table grows one chunk at a time, so it never moves all its rows.
 const CHUNK: usize = 1 << 10;
 
-/// What a [`Table`] is asked for.
+/// The key of a [`Table`].
 pub(super) trait Key: Ord + Clone {
-    /// A hash of it, the same in every run.
+    /// Returns a hash that is the same in every run.
     fn tag(&self) -> u32;
 }
 
-/// A map in the order of its keys. An empty one takes a word: most keys of a store have no fields.
+/// An ordered map. An empty one takes one word, because most keys of a store have no fields.
 #[derive(Clone, Debug)]
 pub(super) struct Table<K, V>(Option<Box<Rows<K, V>>>);
 
-/// Keys with their values, numbered without gaps.
+/// Keys with their values, in consecutively numbered rows.
 #[derive(Clone, Debug)]
 struct Rows<K, V> {
     chunks: Vec<Vec<(K, V)>>,
@@ -47,7 +47,7 @@ impl<K: Key, V: Default> Table<K, V> {
         Some(&rows.at(number).1)
     }
 
-    /// The value of a key; if there is none, it is made.
+    /// Returns the value of a key, inserting the default if there is none.
     pub(super) fn or_default(&mut self, key: &K) -> &mut V {
         let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), hints: HashIndex::default() });
         let (rows, tag) = (self.0.get_or_insert_with(empty), key.tag());
@@ -62,20 +62,19 @@ impl<K: Key, V: Default> Table<K, V> {
         });
     }
 
-    /// Changes each value, and keeps those of which `keeps` says so.
+    /// Retains the values for which `keeps`, which may modify them, returns true.
     pub(super) fn retain(&mut self, mut keeps: impl FnMut(&mut V) -> bool) {
         let all = self.0.iter_mut().flat_map(|rows| rows.chunks.iter_mut().flatten());
         let gone: Vec<K> = all.filter_map(|(key, value)| (!keeps(value)).then(|| key.clone())).collect();
         gone.iter().for_each(|key| self.remove(key));
     }
 
-    /// These keys with their values, in order.
+    /// Iterates over this range of keys, in order.
     pub(super) fn range<R: RangeBounds<K>>(&self, keys: R) -> impl Iterator<Item = (&K, &V)> + use<'_, K, V, R> {
         let rows = self.0.as_ref();
         rows.map(|rows| rows.numbers.range(keys).map(|(key, &number)| (key, &rows.at(number).1))).into_iter().flatten()
     }
 
-    /// All of them.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         self.range(..)
     }
@@ -94,7 +93,7 @@ impl<K: Key, V: Default> Rows<K, V> {
         self.hints.of(tag).find(|&number| self.at(number).0 == *key)
     }
 
-    /// The row of a key without a hint: a new one, if it has none.
+    /// Finds or creates the row of a key that is not in the hash index, and indexes it.
     fn seat(&mut self, tag: u32, key: &K) -> u32 {
         assert!(self.numbers.len() < u32::MAX as usize, "a table has fewer than 2³² keys");
         let next = self.numbers.len() as u32;
@@ -111,7 +110,7 @@ impl<K: Key, V: Default> Rows<K, V> {
         number
     }
 
-    /// The last row takes the place of the one that goes.
+    /// Removes a row by moving the last one into its place.
     fn remove(&mut self, key: &K) {
         let Some(number) = self.numbers.remove(key) else { return };
         let last = self.numbers.len() as u32;
@@ -136,7 +135,7 @@ mod tests {
 
     use super::*;
 
-    /// A number, and how many hashes there are.
+    /// A number, and the count of distinct hashes.
     impl Key for (u64, u64) {
         fn tag(&self) -> u32 {
             (mix(self.0) % self.1) as u32

@@ -7,7 +7,7 @@ use crate::apps::Bytes;
 use crate::{Changed, HlcTimestamp, Op};
 
 impl Update {
-    /// Its name in traces.
+    /// Returns the update's name in traces.
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Set(_) | Self::Put(_) => "set",
@@ -39,7 +39,7 @@ impl Update {
     }
 }
 
-/// One of the writes that an update of a hash or a set consists of.
+/// One write within an update of a hash or a set.
 type Write<'a> = (Register, Action, Option<&'a Bytes>);
 
 impl KeyValue {
@@ -133,7 +133,7 @@ impl KeyValue {
         Answer::Number(is_set.into())
     }
 
-    /// Sets a key to a string, or deletes it; says whether it was there and is no more.
+    /// Sets a key to a string, or deletes it. Returns whether an existing key was removed.
     fn reset(&mut self, stamp: HlcTimestamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
         let place = Place::of(key.clone());
         self.with(&place, |state| {
@@ -157,7 +157,7 @@ impl KeyValue {
         result.map_or_else(Answer::Error, Answer::Number)
     }
 
-    /// Writes to a hash or a set; the answer is how many more, or fewer, of its cells are seen to hold something.
+    /// Writes to a hash or a set. The answer is the number of cells that became visible, or invisible for removals.
     fn write<'a>(
         &mut self,
         stamp: HlcTimestamp,
@@ -176,7 +176,7 @@ impl KeyValue {
                     continue;
                 }
                 let before = entry.cell_mut(&register).seen.is_some();
-                // Whether it was refused is told by the kind of the key below.
+                // The check of the key's kind below detects a failure.
                 let _ = entry.write(stamp, &register, action, value);
                 let after = entry.seen(&register).is_some();
                 let expected = (action == Action::Remove, action != Action::Remove);

@@ -9,19 +9,19 @@ use super::{Answer, KeyValue, Query, Update};
 use crate::apps::{Bytes, text};
 use crate::{Op, OpOf, SessionId, Workload};
 
-/// The share of removals among the updates of sets.
+/// Fraction of set updates that are removals.
 const REMOVALS: f64 = 0.4;
 
-/// Members that all clients put into sets and take out.
+/// Number of set members that all clients add and remove.
 const COMMON: u64 = 3;
 
-/// So many operations of a client in a row have the same member of its own.
+/// Number of consecutive operations in which a client uses the same private member.
 const SAME: u64 = 16;
 
-/// Of five keys, three are strings, one is a counter, one a set. Their names say what they are, for checkers
-/// must know: `text:0`, `counter:3`, `set:4`. What is written is the session and `nth`; counters count ones. No key is
-/// deleted, for a reader of nothing could not say whose deletion it saw. But members are taken out of sets and put
-/// there again: some that all clients use, and some of each client's own.
+/// Of every five keys, three are strings, one is a counter and one is a set. Their names give the type, which the
+/// checkers need: `text:0`, `counter:3`, `set:4`. Written values consist of the session and `nth`, and increments are 1.
+/// Keys are never deleted, because a read of a missing key could not be matched to one deletion. Set members are
+/// removed and added again; some are shared by all clients, and some are private to one.
 impl Workload for KeyValue {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         let number = keys.start + rng.below(u64::from((keys.end - keys.start).max(1))) as u32;
@@ -61,7 +61,7 @@ impl Workload for KeyValue {
     }
 }
 
-/// A member of a set: one of a few that all have, or the one that is a client's own for some of its operations.
+/// Draws a set member: either a shared one or the client's current private one.
 fn member(rng: &mut Rng, session: SessionId, nth: u64) -> Bytes {
     if rng.chance(0.5) {
         return Bytes::from(format!("all.{}", rng.below(COMMON)));
@@ -69,7 +69,7 @@ fn member(rng: &mut Rng, session: SessionId, nth: u64) -> Bytes {
     Bytes::from(format!("{}.{}", { session.0 }, nth / SAME))
 }
 
-/// The name of the key with this number.
+/// Returns the name of the key with this number.
 fn name(number: u32) -> Bytes {
     let kind = match number % 5 {
         3 => "counter",
@@ -79,7 +79,7 @@ fn name(number: u32) -> Bytes {
     Bytes::from(format!("{kind}:{number}"))
 }
 
-/// The query that sees all of a key.
+/// Returns the query that reads a key's whole value.
 fn look(number: u32) -> Query {
     if number % 5 == 4 { Query::Members(name(number)) } else { Query::Get(name(number)) }
 }
@@ -88,12 +88,12 @@ fn is_counter(key: &[u8]) -> bool {
     key.starts_with(b"counter:")
 }
 
-/// An update that was refused changed nothing that anybody reads; but it was a call, and was executed.
+/// Records a failed update as a write to an unread key: it changed nothing, but it was still executed.
 fn refused() -> Deed {
     Deed::Write { key: "refused".into(), value: None }
 }
 
-/// A field of a hash is a key of its own.
+/// Returns the checkers' key for a field of a hash.
 fn field(key: &Bytes, field: &Bytes) -> String {
     format!("{key}/{field}")
 }
@@ -102,7 +102,7 @@ fn value(bytes: &Bytes) -> Value {
     Value(bytes.to_string())
 }
 
-/// What an update wrote.
+/// Translates an update into writes for the checkers.
 fn written(update: &Update) -> Vec<Deed> {
     match update {
         Update::Set(pairs) => {
@@ -133,7 +133,7 @@ fn written(update: &Update) -> Vec<Deed> {
     }
 }
 
-/// What a query saw.
+/// Translates a query and its answer into reads for the checkers.
 fn seen(query: &Query, answer: &Answer) -> Vec<Deed> {
     let read = |key: String, bytes: &Option<Bytes>| Deed::Read { key, value: bytes.as_ref().map(value), from: None };
     match (query, answer) {

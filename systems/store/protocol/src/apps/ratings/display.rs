@@ -29,7 +29,7 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// An average, with how many ratings it is of.
+/// Formats an average with its number of ratings.
 struct Of(Average);
 
 impl fmt::Display for Of {
@@ -42,7 +42,7 @@ impl fmt::Display for Of {
     }
 }
 
-/// A movie, and what people think of it.
+/// Formats a movie with its average rating.
 struct Rated<'a>(&'a Movie, Average);
 
 impl fmt::Display for Rated<'_> {

@@ -33,24 +33,24 @@ use crate::{Application, Changed, HlcTimestamp, PartError};
 
 pub use operation::{Answer, Average, Counts, Movie, MovieId, Query, Row, Score, ScoreError, Update, UserId};
 
-/// The most movies that one [`Query::Find`] returns.
+/// Maximum number of movies that one [`Query::Find`] returns.
 pub const MAX_FOUND: usize = 50;
 
-/// The most titles that one [`Query::Titles`] returns.
+/// Maximum number of titles that one [`Query::Titles`] returns.
 pub const MAX_TITLES: usize = 100;
 
 /// The maximum number of movies and ratings that one call of [`Application::settle`] examines.
 const MAX_COMPACTED: usize = 10_000;
 
-/// The ratings of movies.
+/// The movie ratings application.
 #[derive(Clone, Debug, Default)]
 pub struct Ratings {
     movies: BTreeMap<MovieId, Known>,
     ratings: BTreeMap<(MovieId, UserId), Rating>,
     titles: Titles,
-    /// Of what is seen.
+    /// Counts of the visible movies and ratings.
     counts: Counts,
-    /// What has a stamp that is not settled, each once, with the time of one that it had.
+    /// Compaction queue: the movies and ratings with uncompacted timestamps, each once, with the time of one of them.
     due: VecDeque<(u64, Due)>,
 }
 
@@ -61,35 +61,35 @@ struct Known {
     average: Average,
 }
 
-/// What a movie's part holds.
+/// A catalogue row, which is the content of a movie's part.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Listed {
     movie: Movie,
-    /// The newest import of it; `None`: settled.
+    /// The timestamp of its newest import, or `None` once compacted.
     newest: Option<HlcTimestamp>,
-    /// The oldest import of it: since when it is known; `None`: settled.
+    /// The timestamp of its first import, or `None` once compacted.
     since: Option<HlcTimestamp>,
 }
 
 /// A user's rating of a movie.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Rating {
-    /// As imported: its time in the data, and the stars. Of rows of one time, the better one counts.
+    /// The imported rating, with its time in the data. Between rows with equal times, the higher score wins.
     imported: Option<(u64, Score)>,
-    /// As the user did here.
+    /// The user's latest change in this store.
     own: Option<Own>,
 }
 
-/// What a user did.
+/// A rating or deletion that a user made in this store.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Own {
-    /// When; `None`: settled.
+    /// `None` once compacted.
     stamp: Option<Box<HlcTimestamp>>,
-    /// Rated so; `None`: deleted.
+    /// `None` for a deletion.
     score: Option<Score>,
 }
 
-/// What has a stamp that is not settled.
+/// An item in the compaction queue.
 #[derive(Clone, Copy, Debug)]
 enum Due {
     Movie(MovieId),
@@ -97,7 +97,7 @@ enum Due {
 }
 
 impl Rating {
-    /// What is seen of it, of a movie known since then (`None`: it is not known).
+    /// Returns the visible score, given the movie's first import. `since` is `None` if the movie is unknown.
     fn seen(&self, since: Option<Option<HlcTimestamp>>) -> Option<Score> {
         let since = since?;
         match &self.own {
@@ -108,7 +108,7 @@ impl Rating {
 }
 
 impl Own {
-    /// Was the movie known when the user did it?
+    /// Returns whether the movie was in the catalogue at the time of this change.
     fn counts(&self, since: Option<HlcTimestamp>) -> bool {
         self.stamp.as_ref().is_none_or(|stamp| since.is_none_or(|since| since < **stamp))
     }
@@ -188,7 +188,7 @@ impl Application for Ratings {
         }
     }
 
-    /// A hash of what is seen: replicas that see the same have the same, whatever each has settled.
+    /// Hashes only the visible state, so that the digest does not depend on compaction.
     fn digest(&self) -> u64 {
         let hash = |digest: u64, bytes: Result<Vec<u8>, _>| {
             let bytes: Result<Vec<u8>, postcard::Error> = bytes;
@@ -202,12 +202,12 @@ impl Application for Ratings {
 }
 
 impl Ratings {
-    /// Since when a movie is known; `None`: it is not.
+    /// Returns the timestamp of a movie's first import, or `None` if the movie is unknown.
     fn since(&self, movie: MovieId) -> Option<Option<HlcTimestamp>> {
         self.movies.get(&movie).map(|known| known.row.since)
     }
 
-    /// Takes in a row of the catalogue; says whether the movie is new.
+    /// Imports a catalogue row and returns whether the movie is new.
     fn import_movie(&mut self, stamp: HlcTimestamp, movie: &Movie, changed: &mut Changed) -> bool {
         let mut row = Listed { movie: movie.clone(), newest: Some(stamp), since: Some(stamp) };
         if let Some(Known { row: old, .. }) = self.movies.get(&movie.id) {
@@ -220,7 +220,7 @@ impl Ratings {
         self.put_movie(row)
     }
 
-    /// Puts a movie into the catalogue in place of its row; says whether it is new.
+    /// Inserts or replaces a catalogue row, and returns whether the movie is new.
     fn put_movie(&mut self, row: Listed) -> bool {
         let id = row.movie.id;
         let old = self.movies.remove(&id);
@@ -232,7 +232,7 @@ impl Ratings {
             old.iter().for_each(|old| self.titles.remove(&old.row.movie));
             self.titles.insert(&row.movie);
         }
-        // Which ratings count depends on since when the movie is known.
+        // The time of the first import determines which ratings are effective.
         let mut average = old.as_ref().map_or_else(Average::default, |old| old.average);
         if old.as_ref().is_none_or(|old| old.row.since != row.since) {
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
@@ -259,7 +259,7 @@ impl Ratings {
         before.is_none() && after.is_some()
     }
 
-    /// Rates or deletes; returns what was seen before, or `None` when the movie was not known.
+    /// Applies a user's rating or deletion. Returns the previous score, or `None` if the movie was unknown.
     fn own(
         &mut self,
         stamp: HlcTimestamp,
@@ -279,7 +279,7 @@ impl Ratings {
         is_known.then_some(before)
     }
 
-    /// Changes a rating, and keeps the books; returns what was seen before and is seen now.
+    /// Changes a rating and updates the aggregates. Returns the visible scores before and after.
     fn change(
         &mut self,
         movie: MovieId,
@@ -311,7 +311,7 @@ impl Ratings {
         (before, after)
     }
 
-    /// A movie's average changed.
+    /// Updates the counts after a movie's average has changed.
     fn count(&mut self, before: Average, after: Average) {
         self.counts.ratings = self.counts.ratings + after.count - before.count;
         self.counts.rated = self.counts.rated + u64::from(after.count > 0) - u64::from(before.count > 0);
@@ -323,7 +323,7 @@ impl Ratings {
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
-            // Without this stamp it could not be told any more that these came before it.
+            // Drop the changes that preceded the first import, which cannot be recognized without its timestamp.
             let (first, last) = ((id, UserId(0)), (id, UserId(u64::MAX)));
             let mut vacant = Vec::new();
             for (&(_, user), rating) in self.ratings.range_mut(first..=last) {
@@ -358,7 +358,7 @@ impl Ratings {
         changed.part(&part::rating_key(movie, user));
         match (&mut rating.own, since) {
             (Some(own), Some(since)) if own.counts(since) => own.stamp = None,
-            // Refused for good: nothing older will make the movie known.
+            // Permanently refused: no older import of the movie can arrive.
             _ => rating.own = None,
         }
         if *rating == Rating::default() {
@@ -368,7 +368,7 @@ impl Ratings {
     }
 }
 
-/// As a person looks at it: movies with their averages.
+/// Serializes the movies with their averages, for display.
 impl Serialize for Ratings {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.movies.iter().map(|(id, known)| {

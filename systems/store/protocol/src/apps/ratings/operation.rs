@@ -5,43 +5,43 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A movie, whatever its title: titles repeat.
+/// Identifies a movie. Titles are not unique.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MovieId(pub u32);
 
-/// Who rates.
+/// Identifies a user.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct UserId(pub u64);
 
-/// A rating, 0 to 5 stars, in hundredths of a star: so that sums are exact.
+/// A rating of 0 to 5 stars, stored in hundredths of a star so that sums are exact.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u16", into = "u16")]
 pub struct Score(u16);
 
 impl Score {
-    /// The best.
+    /// Five stars.
     pub const MAX: Self = Self(500);
 
-    /// So many stars, rounded to hundredths; `None` when they are not from 0 to 5.
+    /// Rounds a number of stars to hundredths. Returns `None` unless it is between 0 and 5.
     #[must_use]
     pub fn new(stars: f64) -> Option<Self> {
         (0.0..=5.0).contains(&stars).then(|| Self((stars * 100.0).round() as u16))
     }
 
-    /// Hundredths of a star, 0 to 500.
+    /// Returns the score in hundredths of a star, from 0 to 500.
     #[must_use]
     pub fn hundredths(self) -> u16 {
         self.0
     }
 
-    /// Stars, 0 to 5.
+    /// Returns the score in stars, from 0 to 5.
     #[must_use]
     pub fn stars(self) -> f64 {
         f64::from(self.0) / 100.0
     }
 }
 
-/// No number of stars that can be given.
+/// The error for an invalid number of stars.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a rating is a number from 0 to 5, for example 4.5")]
 pub struct ScoreError;
@@ -68,14 +68,14 @@ impl From<Score> for u16 {
     }
 }
 
-/// In stars: answers are read in traces.
+/// Formats the score in stars, for readable traces.
 impl fmt::Debug for Score {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
 }
 
-/// With one decimal place, or two if it needs them: `4.5`, `3.25`.
+/// Uses one decimal place, or two if needed: `4.5`, `3.25`.
 impl fmt::Display for Score {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (stars, rest) = (self.0 / 100, self.0 % 100);
@@ -83,20 +83,20 @@ impl fmt::Display for Score {
     }
 }
 
-/// What the catalogue says of a movie.
+/// A movie's entry in the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Movie {
-    /// Which it is.
+    /// Its id.
     pub id: MovieId,
     /// Its title, without the year.
     pub title: String,
-    /// The year in which it came out, if known.
+    /// Its release year, if known.
     pub year: Option<u16>,
     /// Its genres; may be empty.
     pub genres: Vec<String>,
 }
 
-/// The title, and the year in brackets if known: `Toy Story (1995)`.
+/// Formats the title, followed by the year if it is known: `Toy Story (1995)`.
 impl fmt::Display for Movie {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.year {
@@ -106,56 +106,55 @@ impl fmt::Display for Movie {
     }
 }
 
-/// A rating of imported data.
+/// A rating from imported data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// Whose it is.
+    /// The user.
     pub user: UserId,
-    /// Of which movie.
+    /// The movie.
     pub movie: MovieId,
-    /// How many stars.
+    /// The rating.
     pub score: Score,
-    /// When it was given, as the data says: seconds since 1970. Of two rows of one user and movie, the later
-    /// one counts.
+    /// Its Unix time in the data, in seconds. Of two rows for the same user and movie, the later one wins.
     pub time: u64,
 }
 
-/// What changes the ratings.
+/// An update of the movie ratings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Update {
-    /// Takes in data; once or several times comes to the same. What users did here themselves counts more than
-    /// any import, before or after. Answer: [`Answer::Imported`].
+    /// Imports data, idempotently. Users' own changes in this store take precedence over earlier and later imports.
+    /// Answer: [`Answer::Imported`].
     Import {
         /// Rows of the catalogue.
         movies: Vec<Movie>,
         /// Rows of ratings.
         ratings: Vec<Row>,
     },
-    /// Rates a movie, in place of an earlier rating. Answer: [`Answer::Rated`] or [`Answer::UnknownMovie`].
+    /// Rates a movie, replacing any earlier rating. Answer: [`Answer::Rated`] or [`Answer::UnknownMovie`].
     Rate {
-        /// Who rates.
+        /// The user.
         user: UserId,
-        /// Which movie.
+        /// The movie.
         movie: MovieId,
-        /// How many stars.
+        /// The rating.
         score: Score,
     },
     /// Deletes a rating. Answer: [`Answer::Deleted`] or [`Answer::UnknownMovie`].
     Delete {
-        /// Whose rating.
+        /// The user.
         user: UserId,
-        /// Of which movie.
+        /// The movie.
         movie: MovieId,
     },
 }
 
-/// What is asked of the ratings.
+/// A query of the movie ratings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
-    /// Movies by their title: those with exactly this one, with or without its year; or else, those that differ
-    /// in case alone; or else, those in whose titles all these words occur. Answer: [`Answer::Movies`].
+    /// Finds movies by title, with or without the year: exact matches, or else case-insensitive matches, or else titles
+    /// that contain all these words. Answer: [`Answer::Movies`].
     Find(String),
     /// One movie. Answer: [`Answer::Movies`] with it alone, or [`Answer::UnknownMovie`].
     Movie(MovieId),
@@ -168,34 +167,34 @@ pub enum Query {
     },
     /// The average of all ratings of a movie. Answer: [`Answer::Average`] or [`Answer::UnknownMovie`].
     Average(MovieId),
-    /// Titles that begin so, in whatever case. Answer: [`Answer::Titles`].
+    /// Titles with this prefix, ignoring case. Answer: [`Answer::Titles`].
     Titles {
-        /// How they begin.
+        /// The prefix.
         prefix: String,
-        /// How many at most; never more than [`MAX_TITLES`](super::MAX_TITLES).
+        /// Maximum number of titles, capped at [`MAX_TITLES`](super::MAX_TITLES).
         most: u32,
     },
-    /// How much there is. Answer: [`Answer::Counts`].
+    /// The numbers of movies and ratings. Answer: [`Answer::Counts`].
     Counts,
 }
 
-/// What the ratings answer.
+/// An answer of the movie ratings.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Answer {
-    /// The rows are taken in; so many ratings are counted that were not before.
+    /// The rows were imported.
     Imported {
-        /// Movies of which nothing was known.
+        /// Number of new movies.
         movies: u32,
-        /// Ratings where there was none.
+        /// Number of new ratings.
         ratings: u32,
     },
-    /// The rating is seen; it is in place of this one.
+    /// The rating was stored.
     Rated {
         /// The user's earlier rating.
         before: Option<Score>,
     },
-    /// The user's rating of the movie is gone: this one, or there was none.
+    /// The user's rating, if there was one, was deleted.
     Deleted {
         /// The rating that was deleted.
         before: Option<Score>,
@@ -204,58 +203,58 @@ pub enum Answer {
     UnknownMovie,
     /// Movies that were found.
     Movies {
-        /// The first of them, at most [`MAX_FOUND`](super::MAX_FOUND), each with its ratings.
+        /// The first matches, at most [`MAX_FOUND`](super::MAX_FOUND), each with its average rating.
         found: Vec<(Movie, Average)>,
-        /// How many there are.
+        /// Total number of matches.
         total: u32,
     },
-    /// A user's rating; `None`: not rated.
+    /// A user's rating, or `None` if the user has not rated the movie.
     Rating(Option<Score>),
     /// The average of a movie's ratings.
     Average(Average),
     /// Titles with their years, in order.
     Titles(Vec<String>),
-    /// How much there is.
+    /// The numbers of movies and ratings.
     Counts(Counts),
 }
 
-/// How much there is.
+/// The numbers of movies and ratings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// Movies in the catalogue.
     pub movies: u64,
     /// Movies with at least one rating.
     pub rated: u64,
-    /// Ratings.
+    /// Ratings of all movies.
     pub ratings: u64,
 }
 
-/// The sum and the number of a movie's ratings, exact. Without ratings there is no mean.
+/// The exact sum and number of a movie's ratings. Without ratings there is no mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Average {
-    /// Of all ratings, in hundredths of a star.
+    /// Sum of all ratings, in hundredths of a star.
     pub sum: u64,
-    /// How many ratings there are.
+    /// Number of ratings.
     pub count: u64,
 }
 
 impl Average {
-    /// The mean in hundredths of a star, rounded (half up); `None`: not rated.
+    /// Returns the mean in hundredths of a star, rounded half up, or `None` without ratings.
     #[must_use]
     pub fn hundredths(self) -> Option<u64> {
-        // What somebody else counted may be any number.
+        // The values may come from a peer, so they must not be able to overflow.
         let (sum, count) = (u128::from(self.sum), u128::from(self.count));
         (2 * sum + count).checked_div(2 * count).map(|mean| u64::try_from(mean).unwrap_or(u64::MAX))
     }
 
-    /// The mean in stars; `None`: not rated.
+    /// Returns the mean in stars, or `None` without ratings.
     #[must_use]
     pub fn stars(self) -> Option<f64> {
         (self.count > 0).then(|| self.sum as f64 / self.count as f64 / 100.0)
     }
 }
 
-/// With two decimal places, or `not rated`.
+/// Formats the mean with two decimal places, or as `not rated`.
 impl fmt::Display for Average {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.hundredths() {

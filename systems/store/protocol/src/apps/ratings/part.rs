@@ -4,17 +4,15 @@ use super::{Listed, MovieId, Rating, Ratings, UserId};
 use crate::PartError;
 use crate::apps::decode_part;
 
-/// The name of a movie's part.
 pub(super) fn movie_key(id: MovieId) -> Vec<u8> {
     [&[0][..], &id.0.to_be_bytes()].concat()
 }
 
-/// The name of a rating's part.
 pub(super) fn rating_key(movie: MovieId, user: UserId) -> Vec<u8> {
     [&[1][..], &movie.0.to_be_bytes(), &user.0.to_be_bytes()].concat()
 }
 
-/// What a part is about.
+/// A decoded part name.
 enum Key {
     Movie(MovieId),
     Rating(MovieId, UserId),
@@ -33,7 +31,7 @@ fn parse(key: &[u8]) -> Option<Key> {
 
 impl Ratings {
     pub(super) fn encoded_part(&self, key: &[u8]) -> Option<Vec<u8>> {
-        // Values of these types always have an encoding.
+        // Encoding these types cannot fail.
         match parse(key)? {
             Key::Movie(id) => postcard::to_stdvec(&self.movies.get(&id)?.row).ok(),
             Key::Rating(movie, user) => postcard::to_stdvec(self.ratings.get(&(movie, user))?).ok(),

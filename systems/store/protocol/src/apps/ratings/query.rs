@@ -55,7 +55,7 @@ impl Ratings {
             if titles.len() >= most {
                 break;
             }
-            // Under its title alone, a movie that has a year is passed over; two with the same one count once.
+            // Skip a movie's index entry without its year, and list identical titles once.
             let mut whole: Vec<String> =
                 ids.iter().filter_map(|id| self.movies.get(id)).map(|known| known.row.movie.to_string()).collect();
             whole.retain(|title| super::titles::folded(title) == *key);

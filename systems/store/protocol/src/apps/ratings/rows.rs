@@ -2,14 +2,14 @@
 
 use super::{Movie, Row, Update};
 
-/// The most bytes of one update, about: rows are counted at what they take at most.
+/// Approximate maximum size of one import update. Rows are counted at their maximum encoded size.
 pub const MAX_IMPORT_BYTES: usize = 64 << 10;
 
-/// The bytes of a row of ratings: four numbers of at most 10, 5, 3 and 10 bytes.
+/// Maximum encoded size of a rating row: four numbers of at most 10, 5, 3 and 10 bytes.
 const ROW_BYTES: usize = 28;
 
-/// The updates that take in a catalogue and its ratings, in an order in which every movie comes before its
-/// ratings. None is longer than [`MAX_IMPORT_BYTES`], unless a single movie's row is.
+/// Splits a catalogue and its ratings into import updates, with every movie before its ratings. No update exceeds
+/// [`MAX_IMPORT_BYTES`], unless a single movie does.
 pub fn imports(movies: Vec<Movie>, ratings: Vec<Row>) -> impl Iterator<Item = Update> {
     let (mut movies, mut ratings) = (movies.into_iter().peekable(), ratings.into_iter().peekable());
     std::iter::from_fn(move || {
@@ -21,7 +21,7 @@ pub fn imports(movies: Vec<Movie>, ratings: Vec<Row>) -> impl Iterator<Item = Up
     })
 }
 
-/// As many rows as fit into what is left; the first in any case, when nothing is used yet.
+/// Takes as many rows as fit into `left` bytes, and at least one if the update is still empty.
 fn take<T>(
     rows: &mut std::iter::Peekable<impl Iterator<Item = T>>,
     left: &mut usize,
@@ -34,7 +34,7 @@ fn take<T>(
         taken.push(row);
     }
     if rows.peek().is_some() {
-        // What comes after these rows must not overtake them.
+        // Rows of the next type must not overtake the remaining ones.
         *left = 0;
     }
     taken
@@ -45,8 +45,8 @@ fn movie_bytes(movie: &Movie) -> usize {
     16 + texts.map(|text| text.len() + 5).sum::<usize>()
 }
 
-/// A title and its year, as catalogues write them: `Toy Story (1995)`. Without four digits in brackets at the
-/// end, all of it is the title, and the year is not known.
+/// Splits a catalogue title such as `Toy Story (1995)` into title and year. Unless it ends with four digits in
+/// parentheses, the whole text is the title and the year is unknown.
 #[must_use]
 pub fn title_and_year(text: &str) -> (&str, Option<u16>) {
     let text = text.trim();

@@ -39,10 +39,10 @@ fn average(sum: u64, count: u64) -> Answer {
     Answer::Average(Average { sum, count })
 }
 
-/// What is seen: the catalogue, and the ratings of what is in it.
+/// The visible state: the catalogue and the ratings of its movies.
 type Seen = (BTreeMap<MovieId, Movie>, BTreeMap<(MovieId, UserId), Score>);
 
-/// Executes updates in the order of their stamps.
+/// A reference model that executes updates in timestamp order.
 #[derive(Default)]
 struct Model {
     movies: BTreeMap<MovieId, Movie>,
@@ -83,7 +83,7 @@ impl Model {
     }
 }
 
-/// What queries say; the averages and counts are held against it.
+/// Reads the visible state through queries, and checks the averages and counts against it.
 fn seen(state: &Ratings) -> Seen {
     let (mut movies, mut ratings, mut counts) = (BTreeMap::new(), BTreeMap::new(), Counts::default());
     for id in (0..4).map(MovieId) {
@@ -125,7 +125,7 @@ fn parts(state: &Ratings) -> BTreeMap<Vec<u8>, Vec<u8>> {
 
 fn restored(parts: &BTreeMap<Vec<u8>, Vec<u8>>) -> Ratings {
     let mut state = Ratings::default();
-    // The other way round than they usually come.
+    // Restore in reverse of the usual order.
     parts.iter().rev().for_each(|(key, value)| state.restore(key, value).unwrap());
     state
 }

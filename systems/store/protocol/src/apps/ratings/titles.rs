@@ -9,9 +9,9 @@ use super::{Movie, MovieId};
 /// Movies by their [folded] titles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Titles {
-    /// By the whole title, with its year and without.
+    /// By the whole title, both with and without the year.
     whole: BTreeMap<String, BTreeSet<MovieId>>,
-    /// By each word of it.
+    /// By each word of the title.
     words: BTreeMap<String, BTreeSet<MovieId>>,
 }
 
@@ -30,12 +30,12 @@ impl Titles {
         words(&movie.to_string()).iter().for_each(|word| remove(&mut self.words, word, movie.id));
     }
 
-    /// The movies with this title, in whatever case, with or without the year.
+    /// Returns the movies with this title, ignoring case, with or without the year.
     pub(super) fn titled(&self, text: &str) -> impl Iterator<Item = MovieId> {
         self.whole.get(&folded(text.trim())).into_iter().flatten().copied()
     }
 
-    /// The movies in whose titles all these words occur; none when there are no words.
+    /// Returns the movies whose titles contain all these words, or none if there are no words.
     pub(super) fn with_words(&self, text: &str) -> Vec<MovieId> {
         let nobody = BTreeSet::new();
         let words = words(text);
@@ -45,19 +45,19 @@ impl Titles {
         fewest.iter().filter(|id| others.iter().all(|set| set.contains(id))).copied().collect()
     }
 
-    /// The titles that begin so, in order: in lower case, with and without years.
+    /// Returns the folded titles with this prefix, in order, both with and without years.
     pub(super) fn beginning(&self, prefix: &str) -> impl Iterator<Item = (&String, &BTreeSet<MovieId>)> {
         let prefix = folded(prefix.trim_start());
         self.whole.range(prefix.clone()..).take_while(move |(title, _)| title.starts_with(&prefix))
     }
 }
 
-/// The title with its year and without, in lower case.
+/// Returns a movie's folded title with and without the year.
 fn whole(movie: &Movie) -> BTreeSet<String> {
     [folded(&movie.to_string()), folded(&movie.title)].into()
 }
 
-/// The words of a text, in lower case, each once.
+/// Returns the distinct folded words of a text.
 fn words(text: &str) -> BTreeSet<String> {
     folded(text).split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(Into::into).collect()
 }

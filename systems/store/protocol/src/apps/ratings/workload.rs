@@ -9,23 +9,22 @@ use super::{Answer, Movie, MovieId, Query, Ratings, Score, Update, UserId};
 use crate::apps::text;
 use crate::{Op, OpOf, SessionId, Workload};
 
-/// Users, played by the clients in turn.
+/// Number of users, to which clients are assigned round-robin.
 const USERS: u64 = 8;
 
-/// Clients of one user whose ratings differ.
+/// Number of clients per user that write distinct scores.
 const CLIENTS: u64 = 16;
 
-/// Movies that a client imports.
+/// Maximum number of movies that a client imports.
 const MOVIES: u32 = 2_000;
 
-/// A client first imports movies `Movie 0`, `Movie 1`…: twice is the same as once. Then it rates them as its
-/// user, and looks at what others rated. There are but 501 ratings: they are unique for a movie and user among
-/// 128 clients that make 31 calls each, and nearly so among more. Nothing is deleted, for a reader of nothing
-/// could not say whose deletion it saw.
+/// A client first imports `Movie 0`, `Movie 1`…, which is idempotent. It then rates them as its user and reads other
+/// users' ratings. There are only 501 scores, so they are unique per movie and user for up to 128 clients with 31 calls
+/// each, and nearly unique beyond. Nothing is deleted, because a read could not be matched to one deletion.
 impl Workload for Ratings {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         if nth == 1 {
-            // Later calls may be about other keys, but about no more of them.
+            // Later calls may use a second key range, which is no larger than this one.
             let count = keys.end.saturating_mul(2).clamp(1, MOVIES);
             return Op::Update(Update::Import { movies: (0..count).map(movie).collect(), ratings: Vec::new() });
         }
@@ -52,7 +51,7 @@ impl Workload for Ratings {
         let key = |user: &UserId, movie: &MovieId| format!("{}/{}", user.0, movie.0);
         let value = |score: &Score| Value(score.to_string());
         vec![match (op, answer) {
-            // It changed nothing that anybody reads; but it was a call, and was executed.
+            // Recorded as a write to an unread key: it changed no rating, but it was still executed.
             (Op::Update(Update::Import { .. }), _) | (Op::Update(_), Some(Answer::UnknownMovie)) => {
                 Kind::Write { key: "catalogue".into(), value: None }
             }

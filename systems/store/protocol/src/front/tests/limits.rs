@@ -53,7 +53,7 @@ fn idle_sessions_make_room_and_what_they_had_seen_is_not_forgotten() {
         let calls: Vec<_> = did.sent().into_iter().flat_map(|(_, calls)| calls.calls.clone()).collect();
         bench.answer(1, &calls, &label(&[(1, first as u64 + 1)]));
     }
-    // Everybody was used since: the first round only notes that, the second ends the first one.
+    // All sessions are marked as used: the first sweep clears the marks, and the second evicts the oldest session.
     let did = bench.ask(vec![get(1, u128::MAX)]);
     assert_eq!(did.only().1.labels, [label(&[(1, 1)])], "what the session that made room had seen");
     bench.peer.request(Request::Status);

@@ -31,7 +31,7 @@ fn only_what_has_no_answer_is_sent_again() {
     let did = bench.wait(millis(150));
     let (_, again) = did.only();
     let ids: Vec<_> = again.calls.iter().map(|call| (call.id, matches!(call.op, Op::Update(_)))).collect();
-    // The last query is asked again with the one before it, which might see more than it did.
+    // The last query is repeated along with the earlier one, which might otherwise see more than it did.
     assert_eq!(ids, [(calls[1].id, true), (calls[2].id, false), (calls[3].id, false)]);
     assert_eq!(again.labels, [label(&[(1, 1)])]);
 }
@@ -269,7 +269,7 @@ fn who_waits_for_a_replica_that_does_not_answer_hears_which_one() {
         assert_eq!(bench.wait(millis(100)).to(), 1, "it may be back");
         assert_eq!(bench.wait(millis(900)).answered(), [(1, Err(end))], "the second try was not answered in time");
     }
-    // While it rests, nobody can be at it.
+    // If the call times out during a backoff, no replica can be processing it.
     let mut bench = Bench::new();
     let mut did = bench.ask(vec![immediate(set(1, 7))]);
     while did.answered().is_empty() {

@@ -62,7 +62,7 @@ fn the_label_of_every_reply_counts_also_of_late_ones() {
     let calls = bench.ask(vec![set(1, 7)]).only().1.calls.clone();
     assert_eq!(bench.wait(millis(150)).to(), 2, "the same to another replica");
     bench.answer(2, &calls, &label(&[(2, 1)]));
-    // The first replica had taken it too: the update has two timestamps.
+    // The first replica had accepted it too, so the update has two timestamps.
     assert_eq!(bench.answer(1, &calls, &label(&[(1, 1)])).answered(), [], "answered once");
     assert_eq!(bench.ask(vec![get(2, 7)]).only().1.labels, [label(&[(1, 1), (2, 1)])]);
 }
@@ -79,7 +79,7 @@ fn a_token_brings_what_was_seen_elsewhere() {
     let token = did.answers()[0].token.clone();
     assert_eq!(token.label, label(&[(1, 1), (3, 9)]));
     assert!(token.time > seen.time, "its own stamp is among what it has seen");
-    // And it is one that another front end understands.
+    // The token survives the round trip through its text.
     assert_eq!(token.to_string().parse(), Ok(token));
 }
 
@@ -107,7 +107,7 @@ fn labels_that_together_cannot_travel_are_refused() {
     let did = bench.ask(vec![ClientCall { seen: seen.into_seen(), ..set(2, 7) }]);
     assert!(did.sent().is_empty());
     assert_eq!(did.answered(), [(2, Err(Failure::Refused(Refusal::Unknown)))]);
-    // A replica that says such a thing is not believed.
+    // The same label in a replica's reply is rejected.
     let calls = bench.ask(vec![set(3, 7)]).only().1.calls.clone();
     let did = bench.answer(1, &calls, &many(1_000));
     assert!(did.misbehaved() && did.answered().is_empty());

@@ -9,19 +9,19 @@ use crate::{Application, BarrierId, BarrierResult, LogCommand, Order, Replicas, 
 /// The state produced by the applied log commands. It is the same at all members that have applied as many.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AppliedState {
-    /// The place of the last decree in the council's log.
+    /// Raft log index of the last applied command.
     pub(crate) index: u64,
-    /// How many updates have been ordered.
+    /// Number of updates ordered so far.
     pub(crate) forced: u64,
-    /// The time of the last one's stamp.
+    /// HLC time of the last ordered update.
     pub(crate) time: u64,
-    /// What is stamped up to this time comes before the last round; no such call is taken any more.
+    /// Updates with times up to this precede the last barrier, so new calls with such times are refused.
     pub(crate) fence: u64,
-    /// So many ordered updates come before every call that is taken now.
+    /// Number of ordered updates as of the last barrier. Every newly accepted update depends on them.
     pub(crate) fenced: u64,
-    /// The last round that is over.
+    /// The last barrier that was decided or aborted.
     pub(crate) round: BarrierId,
-    /// What must be executed before calls are taken after it.
+    /// The updates that a member must execute before it accepts calls after that barrier.
     pub(crate) found: Timestamp,
     /// The members of the store.
     pub(crate) replicas: Replicas,
@@ -35,7 +35,7 @@ impl<A: Application> Replica<A> {
         index: u64,
         decree: LogCommand<A>,
     ) {
-        // After a boot the council tells again what the state has in it.
+        // After a restart, Raft replays commands that the checkpoint already includes.
         if index <= self.council.cursor.index {
             return;
         }
@@ -80,7 +80,7 @@ impl<A: Application> Replica<A> {
         held.raise(Slot::FORCED, self.council.cursor.forced);
         self.council.cursor.found = held;
         self.on_barrier_decided();
-        // It may have been asked for twice.
+        // The removal may have been requested twice.
         if let Some(peer) = dismissed.filter(|peer| self.council.cursor.replicas.members.contains(peer)) {
             let mut members = self.council.cursor.replicas.members.clone();
             members.retain(|&member| member != peer);
@@ -89,14 +89,13 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// From now on these are the members of the store.
     fn set_members(&mut self, cx: &mut Context<'_, Store<A>>, members: Vec<rumormill_core::PeerId>) {
         let replicas = Replicas { version: self.council.cursor.replicas.version + 1, members };
         self.council.cursor.replicas = replicas.clone();
         self.adopt_members(cx, replicas);
     }
 
-    /// Knows these as the members, unless it knows later ones.
+    /// Adopts this membership, unless the replica knows a later one.
     pub(in crate::replica) fn adopt_members(&mut self, cx: &mut Context<'_, Store<A>>, replicas: Replicas) {
         let is_news = self.members.replicas.members.is_empty() || replicas.version > self.members.replicas.version;
         if !is_news || !replicas.members.contains(&cx.me) {
@@ -105,7 +104,7 @@ impl<A: Application> Replica<A> {
         cx.note(format_args!("the members are {:?}", replicas.members));
         self.members.change(cx.me, replicas);
         if self.has_no_state() && !self.is_receiving() {
-            // Whoever was taken in gets a state now.
+            // A newly admitted replica fetches a snapshot.
             self.recover(cx);
         } else if self.is_fenced() {
             self.greet(cx);

@@ -23,13 +23,13 @@ use crate::{
 };
 use rumormill_raft_protocol as raft;
 
-/// Bytes of the updates of one round, at most, unless it is one.
+/// Maximum total size of a barrier's updates. A single update may exceed it.
 const MAX_BYTES: usize = 1 << 20;
 
-/// Calls that may wait for a round; more are refused.
+/// Maximum number of updates, and of queries, queued for a barrier. Further ones are refused.
 const MAX_CALLS: usize = 1 << 12;
 
-/// A round without calls, to end lines, is tried again after so many times the council's timeout.
+/// Number of election timeouts after which a barrier to retire incarnations is retried.
 const AGAIN: u32 = 4;
 
 /// The primary's state as barrier coordinator.
@@ -37,19 +37,19 @@ const AGAIN: u32 = 4;
 #[serde(bound = "")]
 pub(super) struct Coordinator<A: Application> {
     term: u64,
-    /// When it was elected.
+    /// The time of this primary's election.
     pub(super) since: Instant,
-    /// The last round that was begun.
+    /// Number of the last barrier started.
     number: u64,
-    /// The one that is under way.
+    /// The barrier in progress.
     present: Option<ActiveBarrier<A>>,
-    /// What the next one will be about.
+    /// The work queued for the next barrier.
     agenda: BarrierWork<A>,
-    /// Who is being taken in.
+    /// The peer that is being added.
     pub(super) joining: Option<super::membership::Joining>,
-    /// When a round last failed or was held to end lines.
+    /// The last time that a barrier failed or was requested to retire incarnations.
     ended_at: Option<Instant>,
-    /// The council had no room for the decree that this round is over.
+    /// A barrier whose abort Raft refused, and which must be proposed again.
     over: Option<BarrierId>,
 }
 
@@ -60,12 +60,12 @@ struct BarrierWork<A: Application> {
     #[serde(skip)]
     updates: Vec<Ordered<A>>,
     bytes: usize,
-    /// Queries, and to whom the answers go.
+    /// Immediate queries, each with its front end.
     #[serde(skip)]
     queries: Vec<(PeerId, Call<A>)>,
-    /// Who goes; and does it take part?
+    /// The member to remove.
     going: Option<Removal>,
-    /// There are lines that have ended.
+    /// Whether there are dead incarnations to retire.
     lines: bool,
 }
 
@@ -73,7 +73,7 @@ struct BarrierWork<A: Application> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 struct Removal {
     peer: PeerId,
-    /// It does not answer, and what only it holds is lost.
+    /// Whether this is an eviction: the member takes no part, and the updates that only it holds are lost.
     is_lost: bool,
 }
 
@@ -84,25 +84,25 @@ struct ActiveBarrier<A: Application> {
     round: BarrierId,
     began_at: Instant,
     agenda: BarrierWork<A>,
-    /// Who has not stopped yet.
+    /// Members that have not stopped yet.
     missing: BTreeSet<PeerId>,
-    /// What the others hold, as they said.
+    /// The reports of the members that have stopped.
     standings: BTreeMap<PeerId, StopReport>,
     /// The update streams that the primary knew of at the beginning. Any other may belong to a member that has restarted
     /// since it stopped and, after a rollback, does not know that it has.
     known: BTreeSet<Slot>,
-    /// Has the council been asked?
+    /// Whether the result has been proposed to Raft.
     is_proposed: bool,
 }
 
 /// The report of a member that has stopped for a barrier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct StopReport {
-    /// Its life.
+    /// The member's incarnation.
     pub(crate) line: Slot,
-    /// What it holds.
+    /// Its replica timestamp.
     pub(crate) held: Timestamp,
-    /// The latest stamp's time that it has heard of.
+    /// The greatest HLC time that it has seen.
     pub(crate) time: u64,
 }
 
@@ -136,7 +136,7 @@ impl<A: Application> Coordinator<A> {
         Self { term, since, number: 0, present, agenda, joining, ended_at: None, over: None }
     }
 
-    /// Does the primary gather what members hold?
+    /// Returns whether the primary is still collecting the members' updates for a barrier.
     pub(super) fn is_gathering(&self) -> bool {
         self.present.as_ref().is_some_and(|sitting| !sitting.is_proposed)
     }
@@ -146,13 +146,13 @@ impl<A: Application> Coordinator<A> {
         self.present.is_some()
     }
 
-    /// The least time of the updates that wait for a round.
+    /// Returns the earliest time of the updates that are queued for a barrier or in the current one.
     pub(super) fn earliest(&self) -> Option<u64> {
         let present = self.present.iter().flat_map(|sitting| &sitting.agenda.updates);
         present.chain(&self.agenda.updates).map(|update| update.time).min()
     }
 
-    /// A member has stopped.
+    /// Records that a member has stopped.
     pub(super) fn hear_stopped(&mut self, from: PeerId, round: BarrierId, standing: StopReport) {
         let Some(sitting) = self.present.as_mut().filter(|sitting| sitting.round == round && !sitting.is_proposed)
         else {
@@ -174,14 +174,14 @@ impl<A: Application> Replica<A> {
         let before = self.council.chair.take();
         let asked = before.map(|chair| (chair.agenda, chair.present.filter(|sitting| !sitting.is_proposed)));
         if let Some((next, present)) = asked {
-            // What nobody has proposed is certainly not done.
+            // Work that was never proposed cannot commit, so it is safe to refuse.
             let present = present.map(|sitting| sitting.agenda);
             present.into_iter().chain([next]).for_each(|agenda| self.fail(cx, agenda, Refusal::NotPrimary(None)));
         }
         self.council.chair = term.map(|term| Box::new(Coordinator::of(term, cx.now)));
-        // Whoever waits asks the next primary, and is told what became of its call.
+        // Front ends with pending calls retry at the next primary and learn the outcome there.
         self.council.owed.clear();
-        // Rounds of earlier terms will not be decided: their primaries are gone.
+        // Abort the barriers of earlier terms, whose primaries can no longer decide them.
         term.map(|term| raft::Request::Propose(LogCommand::Over(BarrierId { term, number: 0 })))
     }
 
@@ -225,7 +225,7 @@ impl<A: Application> Replica<A> {
         let Some(chair) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
         let going = Removal { peer, is_lost };
         match chair.agenda.going {
-            // Whoever asks again while it goes is not asking for another round.
+            // A repeated request for the removal in progress needs no second barrier.
             None if chair.present.as_ref().is_some_and(|sitting| sitting.agenda.going == Some(going)) => {}
             Some(other) if other.peer != peer => return Err(Refusal::Overloaded),
             _ => chair.agenda.going = Some(going),
@@ -246,8 +246,8 @@ impl<A: Application> Replica<A> {
 
     /// Begins a barrier.
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        // Before this member has executed what the last round found, it does not hold another one, except to find
-        // out that some of that is lost.
+        // Until this member has executed the last barrier's updates, it starts another only to retire incarnations,
+        // which may establish that some of those updates are lost.
         let goes_on = self.council.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
         let (is_waiting, is_fenced) = (self.is_stopped(), self.is_fenced());
         let Some(chair) =
@@ -258,7 +258,7 @@ impl<A: Application> Replica<A> {
         if !goes_on || is_fenced {
             return false;
         }
-        // Before everything of earlier terms is carried out, it does not know all of it.
+        // The primary's state is complete only once it has applied all commands of earlier terms.
         let is_open = self.council.cursor.round >= BarrierId { term: chair.term, number: 0 };
         let is_free = is_open && chair.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
         if !is_free || chair.agenda.is_empty() {
@@ -271,7 +271,7 @@ impl<A: Application> Replica<A> {
         let others = self.members.others().into_iter().filter(|&peer| Some(peer) != lost);
         let missing: BTreeSet<PeerId> = others.collect();
         if let Some(&absent) = missing.iter().find(|&&peer| !self.council.hears(peer, cx)) {
-            // Nobody has to stop for a round that cannot be held.
+            // The barrier cannot succeed, so fail it without stopping any member.
             self.fail(cx, agenda, Refusal::Missing(absent));
             return true;
         }
@@ -334,7 +334,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// A round is not held: its calls are refused.
+    /// Refuses the calls of a barrier that has failed.
     fn fail(&mut self, cx: &mut Context<'_, Store<A>>, agenda: BarrierWork<A>, refusal: Refusal) {
         for update in agenda.updates {
             self.refuse_owed(cx, update.call, refusal);
@@ -405,7 +405,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The lines that this member knows of: it holds some of them, or waits for some, of which nobody may hold any.
+    /// Returns the update streams that this member holds updates of or waits for. No member may hold any of the latter.
     fn lines(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let lines = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);

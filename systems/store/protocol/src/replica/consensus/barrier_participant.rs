@@ -16,28 +16,27 @@ use super::apply::AppliedState;
 use super::barrier_coordinator::StopReport;
 use crate::{Application, BarrierId, Calls, Indication, Message, Slot, Store, Timestamp};
 
-/// Calls that may wait for the end of a round; more are refused.
+/// Maximum number of calls that wait for the end of a barrier. Further ones are refused.
 const MAX_DELAYED: usize = 1 << 16;
 
-/// Messages with such calls, at most.
+/// Maximum number of messages with such calls.
 const MAX_MESSAGES: usize = 1 << 10;
 
-/// Why a member takes no calls.
+/// The state of a member that has stopped for a barrier.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(in crate::replica) struct Stop {
-    /// For which round.
+    /// The barrier.
     round: BarrierId,
-    /// What must be executed before it goes on; none while the round is not decided.
+    /// The updates to execute before resuming, or `None` while the barrier is undecided.
     until: Option<Timestamp>,
 }
 
 impl Stop {
-    /// For which round, if that is not decided?
+    /// Returns the barrier if it is undecided.
     pub(super) fn undecided(&self) -> Option<BarrierId> {
         self.until.is_none().then_some(self.round)
     }
 
-    /// Is the round decided?
     pub(super) fn is_decided(&self) -> bool {
         self.until.is_some()
     }
@@ -47,7 +46,7 @@ impl Stop {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct PersistedBarrier {
     round: BarrierId,
-    /// Does it take calls again?
+    /// Whether the member has resumed.
     is_over: bool,
     /// See [`AppliedState`].
     fence: u64,
@@ -59,13 +58,13 @@ pub(in crate::replica) fn is_barrier(bytes: &[u8]) -> bool {
     postcard::from_bytes::<PersistedBarrier>(bytes).is_ok()
 }
 
-/// Calls that came while the member had stopped.
+/// Calls that arrived while the member was stopped.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Delayed<A: Application> {
     #[serde(skip)]
     messages: VecDeque<(PeerId, Calls<A>)>,
-    /// How many calls are in them.
+    /// Total number of calls in `messages`.
     calls: usize,
 }
 
@@ -82,23 +81,24 @@ impl<A: Application> Delayed<A> {
 }
 
 impl<A: Application> Replica<A> {
-    /// Does this member take no calls because of a round?
+    /// Returns whether this member is stopped for a barrier.
     pub(in crate::replica) fn is_stopped(&self) -> bool {
         self.council.stop.is_some()
     }
 
-    /// May it take in updates of others? While a round is not decided, only the primary does, who gathers them.
+    /// Returns whether this member accepts gossiped updates. During an undecided barrier only the primary does, while
+    /// it collects them.
     pub(in crate::replica) fn takes_records(&self) -> bool {
         let is_open = self.council.stop.as_ref().is_none_or(|stop| stop.until.is_some());
         is_open || self.council.chair.as_ref().is_some_and(|chair| chair.is_gathering())
     }
 
-    /// Calls that came while it had stopped.
+    /// Returns the number of calls that wait for the end of the barrier.
     pub(in crate::replica) fn delayed(&self) -> usize {
         self.council.delayed.len()
     }
 
-    /// Keeps calls until the round is over; gives them back when it has no room for them.
+    /// Queues calls until the barrier is over. Returns them if the queue is full.
     pub(in crate::replica) fn delay(&mut self, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
         let delayed = &mut self.council.delayed;
         if delayed.calls + calls.calls.len() > MAX_DELAYED || delayed.messages.len() >= MAX_MESSAGES {
@@ -109,7 +109,7 @@ impl<A: Application> Replica<A> {
         None
     }
 
-    /// Was it stopped when it went down? Then it is now.
+    /// Restores the barrier state at boot: a member that was stopped when it crashed stays stopped.
     pub(super) fn boot_stopped(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.on_barrier_decided();
         let stored = cx.stored(disk::BARRIER).and_then(|bytes| postcard::from_bytes::<PersistedBarrier>(&bytes).ok());
@@ -122,7 +122,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The primary begins a round.
+    /// Handles the primary's request to stop for a barrier.
     pub(crate) fn on_stop(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, round: BarrierId) {
         let is_over = round <= self.council.cursor.round || round.term < self.council.raft.term();
         if is_over || !self.members.replicas.members.contains(&from) || !self.is_member() {
@@ -137,7 +137,7 @@ impl<A: Application> Replica<A> {
         self.finish(cx);
     }
 
-    /// Takes no calls from now on, until the round is over.
+    /// Stops accepting calls until the barrier is over.
     pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
         if self.council.stop.as_ref().is_none_or(|stop| stop.round < round) {
             self.persist_barrier(cx, round, false);
@@ -151,7 +151,7 @@ impl<A: Application> Replica<A> {
         cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { round, is_over, fence, fenced }));
     }
 
-    /// A member told what it holds.
+    /// Handles a member's barrier acknowledgement.
     pub(crate) fn on_stopped(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -211,14 +211,14 @@ impl<A: Application> Replica<A> {
         true
     }
 
-    /// Somebody says that this peer is no member any more.
+    /// Handles a notice that this replica has been removed.
     pub(crate) fn on_dismissed(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, version: u64) {
         let known = &self.members.replicas;
         self.council.leaving |= self.is_member() && known.members.contains(&from) && version > known.version;
         self.finish(cx);
     }
 
-    /// A member that was let go forgets everything, and is again a peer that may be taken in. True when it has.
+    /// Discards all state and becomes a spare if this replica has been removed. Returns whether it did.
     pub(in crate::replica) fn leave(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         if !self.council.leaving {
             return false;

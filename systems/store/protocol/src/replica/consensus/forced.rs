@@ -20,16 +20,15 @@ use crate::{
 };
 use rumormill_raft_protocol as raft;
 
-/// Calls that may wait to be ordered; more are refused.
+/// Maximum number of calls that wait to be ordered. Further ones are refused.
 const MAX_OWED: usize = 1 << 14;
 
 impl<A: Application> Replica<A> {
-    /// Is there room for another call that waits to be ordered?
     pub(in crate::replica) fn has_room_to_order(&self) -> bool {
         self.council.owed.len() < MAX_OWED
     }
 
-    /// An answer waits until a call has been ordered. False when that call was not known yet.
+    /// Defers an answer until its call is ordered. Returns whether the call was already pending.
     pub(super) fn owe_ordered(&mut self, owed: Owed) -> bool {
         let is_known = self.council.owed.contains_key(&owed.id);
         let waiting = self.council.owed.entry(owed.id).or_default();
@@ -39,7 +38,7 @@ impl<A: Application> Replica<A> {
         is_known
     }
 
-    /// Has the council agree on a forced update.
+    /// Proposes a forced update to the consensus group, unless it is already pending.
     pub(in crate::replica) fn force(&mut self, cx: &mut Context<'_, Store<A>>, ordered: Ordered<A>, owed: Owed) {
         if !self.owe_ordered(owed) {
             let decree = LogCommand::Forced(Box::new(ordered));
@@ -47,8 +46,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The council has not taken a decree: its calls are refused, and the rest is proposed again later. Returns what
-    /// to ask of it instead.
+    /// Handles Raft refusing a command: its calls are refused, and other work is proposed again later. Returns a
+    /// follow-up request for Raft, if any.
     pub(super) fn hear_refused(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -64,15 +63,15 @@ impl<A: Application> Replica<A> {
         None
     }
 
-    /// Whoever waits for an update to be ordered hears that it is not.
+    /// Sends a refusal to every front end that waits for this update to be ordered.
     pub(super) fn refuse_owed(&mut self, cx: &mut Context<'_, Store<A>>, call: CallId, refusal: Refusal) {
         for owed in self.council.owed.remove(&call).unwrap_or_default() {
             self.reply(cx, owed.front, (owed.id, true), Seen::Nothing, Err(refusal));
         }
     }
 
-    /// The next update in the one order; an immediate one comes `after` all that a round found, which is of before
-    /// a time.
+    /// Appends the next update of the total order. For an immediate update, `after` holds the updates that its barrier
+    /// collected and an upper bound on their times.
     pub(super) fn order(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -88,7 +87,7 @@ impl<A: Application> Replica<A> {
             prev.merge(held);
             cursor.time = cursor.time.max(before.saturating_add(1));
         }
-        // Flaw: the order does not say who wins.
+        // Injected bug: the timestamp, which resolves conflicts, does not follow the total order.
         let stamped = if cx.config.flaw == Some(InjectedBug::CallersTime) { time } else { cursor.time };
         let (slot, number, stamp) = (Slot::FORCED, cursor.forced, HlcTimestamp { time: stamped, call });
         prev.set(slot, number - 1);
@@ -96,12 +95,12 @@ impl<A: Application> Replica<A> {
         let record = Arc::new(Packed::new(Record { prev, slot, number, stamp, order, update }));
         let ts = self.without_lost(record.ts());
         let taken = self.take(cx, record);
-        // Gossip may have brought it before.
+        // The record may already have arrived by gossip.
         debug_assert!(!matches!(taken, Err(Misfit::Gap)), "ordered updates come in order");
         self.answer_ordered(cx, (slot, number), &ts, owed);
     }
 
-    /// Answers those who wait for a call that has been ordered, now or when it is executed.
+    /// Answers the front ends that wait for an ordered call, at once or after its execution.
     fn answer_ordered(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

@@ -12,7 +12,7 @@ use super::super::Replica;
 use crate::{Application, Message, Store};
 
 impl<A: Application> Replica<A> {
-    /// Has this member lost touch with the primary for so long that it may have been evicted?
+    /// Returns whether this member's lease has expired, so that it may have been evicted.
     pub(in crate::replica) fn has_lost_touch(&self, cx: &Context<'_, Store<A>>) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let since = match self.council.chair {
@@ -22,7 +22,7 @@ impl<A: Application> Replica<A> {
         since.is_none_or(|since| cx.now.since(since) >= lease)
     }
 
-    /// Asks the primary for a lease, now and then.
+    /// Requests a lease from the primary. Called on every tick.
     pub(super) fn ask_for_lease(&self, cx: &mut Context<'_, Store<A>>) {
         let primary = self.council.primary().filter(|&primary| primary != cx.me);
         if let (Some(primary), Some(_)) = (primary, cx.config.lease) {
@@ -30,7 +30,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// A member asks for a lease, or the primary gives one.
+    /// Handles a lease request or a grant.
     pub(crate) fn on_alive(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, at: Instant, is_answer: bool) {
         if is_answer {
             if self.council.primary() == Some(from) && at <= cx.now {
@@ -38,7 +38,7 @@ impl<A: Application> Replica<A> {
             }
             return;
         }
-        // Only while nobody else can have been elected: a later primary must know of all leases, or wait for their end.
+        // Grant only while no other primary can have been elected: a successor must know all leases or wait them out.
         let heard_at = self.council.raft.majority_heard_at().filter(|_| self.council.chair.is_some());
         let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.council.timeout);
         if leads && self.council.cursor.replicas.members.contains(&from) {
@@ -47,7 +47,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// May this member, which does not answer, still have a lease?
+    /// Returns whether an unresponsive member may still hold a lease.
     pub(super) fn may_have_lease(&self, cx: &Context<'_, Store<A>>, peer: PeerId) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let is_recent = |at: Instant| cx.now.since(at) < lease + lease / 4;

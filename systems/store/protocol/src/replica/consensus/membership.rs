@@ -13,18 +13,18 @@ use super::{MAX_JOIN_REQUESTS, barrier_coordinator::Coordinator};
 use crate::{AdminCommand, Application, LogCommand, Refusal, Store};
 use rumormill_raft_protocol::{self as raft, Change, Member};
 
-/// A peer that is being taken in.
+/// A peer that is being added to the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Joining {
     peer: PeerId,
-    /// Is it a member of the council?
+    /// Whether it has joined the consensus group.
     is_heard: bool,
-    /// Has the council been asked to admit it to the store?
+    /// Whether its admission to the store has been proposed.
     pub(super) is_proposed: bool,
 }
 
 impl<A: Application> Replica<A> {
-    /// Changes who is a member, when this replica is the primary.
+    /// Starts a membership change. Only the primary can.
     pub(in crate::replica) fn change_members(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -43,13 +43,13 @@ impl<A: Application> Replica<A> {
             AdminCommand::Add(peer) => self.admit(cx, peer),
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) if !members.contains(&peer) => Ok(()),
             AdminCommand::Remove(_) | AdminCommand::Evict(_) if members.len() == 1 => Err(Refusal::LastMember),
-            // Somebody else does it, who stays.
+            // The primary does not remove itself: it transfers leadership to a member that stays.
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) if peer == cx.me => {
                 let next = self.transfer_leadership(cx);
                 Err(Refusal::NotPrimary(next))
             }
             AdminCommand::Remove(peer) => self.enqueue_removal(peer, false),
-            // Who answers would go on answering calls.
+            // A responsive member would keep serving calls after an eviction, so it is removed gracefully.
             AdminCommand::Evict(peer) if self.council.hears(peer, cx) => self.enqueue_removal(peer, false),
             AdminCommand::Evict(peer) if self.may_have_lease(cx, peer) => Err(Refusal::Overloaded),
             AdminCommand::Evict(peer) => self.enqueue_removal(peer, true),
@@ -65,7 +65,7 @@ impl<A: Application> Replica<A> {
         Some(to)
     }
 
-    /// Takes a peer in: it must have knocked.
+    /// Starts adding a peer, which must have sent a join request.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) -> Result<(), Refusal> {
         let member = self.council.raft.members().iter().copied().find(|member| member.peer == peer);
         let knocks = self.council.knocking.get(&peer).copied();
@@ -75,7 +75,7 @@ impl<A: Application> Replica<A> {
             Some(_) => return Err(Refusal::Overloaded),
             None => {}
         }
-        // It may have come in under an earlier primary, and been lost since: then it knocks.
+        // Prefer the join request: the peer may have joined under an earlier primary and lost its disk since.
         let Some(newcomer) = knocks.or(member) else { return Err(Refusal::Missing(peer)) };
         let is_heard = member == Some(newcomer);
         chair.joining = Some(Joining { peer, is_heard, is_proposed: false });
@@ -86,10 +86,10 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// The council's members have changed.
+    /// Handles a change of the consensus group's members.
     pub(super) fn hear_members(&mut self, cx: &mut Context<'_, Store<A>>, members: &[Member]) {
         self.council.counts |= members.contains(&self.as_member(cx));
-        // Whoever comes back as somebody else may take calls again, now that the council knows.
+        // A replica that rejoins as a new incarnation may accept calls once the group includes it.
         self.lift_fence(cx);
         self.council.knocking.retain(|_, knocking| !members.contains(knocking));
         let joining = self.council.chair.as_deref_mut().and_then(|chair| chair.joining.as_mut());
@@ -101,7 +101,7 @@ impl<A: Application> Replica<A> {
     /// Handles a request to join the consensus group. A store member that has lost its disk is admitted.
     pub(super) fn on_join_request(&mut self, member: Member) -> Option<raft::Request<LogCommand<A>>> {
         if self.council.cursor.replicas.members.contains(&member.peer) {
-            // It does not know any more that it has stopped.
+            // It has forgotten any barrier that it stopped for.
             self.require_stop_again(member.peer);
             return Some(raft::Request::Change(Change::Add(member)));
         }
@@ -111,20 +111,20 @@ impl<A: Application> Replica<A> {
         None
     }
 
-    /// A change of the council's members will not happen.
+    /// Handles Raft rejecting a change of its members.
     pub(super) fn hear_unchanged(&mut self, change: Change) {
         let Some(chair) = self.council.chair.as_deref_mut() else { return };
         chair.joining.take_if(|joining| Change::Add(change.member()) == change && joining.peer == change.member().peer);
     }
 
-    /// A peer is a member now.
+    /// Completes the addition of a peer.
     pub(super) fn admitted(&mut self, peer: PeerId) {
         if let Some(chair) = self.council.chair.as_deref_mut() {
             chair.joining.take_if(|joining| joining.peer == peer);
         }
     }
 
-    /// The council had no room for the decree that takes this peer in.
+    /// Handles Raft refusing the command that admits this peer, which is then proposed again.
     pub(super) fn admission_is_refused(&mut self, peer: PeerId) {
         let joining = self.council.chair.as_deref_mut().and_then(|chair| chair.joining.as_mut());
         if let Some(joining) = joining.filter(|joining| joining.peer == peer) {
@@ -132,12 +132,12 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// May this peer have a snapshot, though it is no member?
+    /// Returns whether this peer is being added, and so may fetch a snapshot before it is a member.
     pub(in crate::replica) fn may_come(&self, peer: PeerId) -> bool {
         self.council.chair.as_ref().and_then(|chair| chair.joining).is_some_and(|joining| joining.peer == peer)
     }
 
-    /// Takes the next step of a peer that is being taken in; puts out of the council who is not of the store.
+    /// Advances the addition of a peer, and removes peers that have left the store from the consensus group.
     pub(super) fn reconcile(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(chair) = self.council.chair.as_deref_mut() else { return };
         let is_sitting = Coordinator::is_barrier_active(chair);
@@ -156,7 +156,7 @@ impl<A: Application> Replica<A> {
             let change = raft::Request::Change(Change::Remove(gone));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, change));
         }
-        // Whoever has no state orders nothing.
+        // A fenced replica cannot order calls.
         if self.is_fenced() {
             self.transfer_leadership(cx);
         }

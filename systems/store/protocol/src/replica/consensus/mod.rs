@@ -27,11 +27,10 @@ pub(super) use apply::AppliedState;
 pub(crate) use barrier_coordinator::StopReport;
 pub(super) use barrier_participant::is_barrier;
 
-/// What the keys of the council's log begin with on the disk.
+/// Prefix of Raft's keys on disk.
 pub(super) const PREFIX: &str = "council/";
 
-/// Entries that stay in the council's log after they were carried out, so that members who are a little behind
-/// need no snapshot.
+/// Number of applied entries retained in the Raft log, so that slightly lagging members need no snapshot.
 const SLACK: u64 = 1_024;
 
 /// The maximum number of pending join requests.
@@ -40,11 +39,11 @@ const MAX_JOIN_REQUESTS: usize = 64;
 /// How a replica boots.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum BootMode {
-    /// With what it has on its disk.
+    /// Restart from the existing disk.
     Again,
-    /// With nothing: it lost its disk, or was never there.
+    /// Start empty, as a new replica or after losing the disk.
     Anew,
-    /// As one of these founders of the store.
+    /// Bootstrap the store with these initial members.
     Founding(Vec<PeerId>),
 }
 
@@ -53,25 +52,26 @@ pub(super) enum BootMode {
 #[serde(bound = "")]
 pub(super) struct ConsensusGroup<A: Application> {
     pub(super) raft: Raft<LogCommand<A>>,
-    /// What has been carried out.
+    /// The state produced by the applied commands.
     pub(super) cursor: AppliedState,
-    /// Who waits for calls that this replica, as the primary, is having ordered.
+    /// Answers that wait for calls which this replica, as the primary, is ordering.
     owed: BTreeMap<CallId, SmallVec<[Owed; 1]>>,
-    /// Members and the last word from each.
+    /// The time of the last message from each member.
     heard: BTreeMap<PeerId, Instant>,
-    /// Why this member takes no calls just now.
+    /// Set while this member is stopped for a barrier.
     stop: Option<barrier_participant::Stop>,
-    /// Calls that came meanwhile.
+    /// Calls that arrived while it was stopped.
     delayed: barrier_participant::Delayed<A>,
-    /// What it does as the primary.
+    /// The barrier coordinator, present while this member is the primary.
     chair: Option<Box<barrier_coordinator::Coordinator<A>>>,
-    /// Peers that would like to be members.
+    /// Pending join requests.
     knocking: BTreeMap<PeerId, Member>,
-    /// From when on its lease counts, on its own clock.
+    /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
-    /// The council has counted this peer in its present life: what decrees before said of it was about another one.
+    /// Whether the group has included this peer's current incarnation. Earlier commands about the peer concerned a
+    /// previous one.
     counts: bool,
-    /// This peer is no member any more, and forgets everything when the activation ends.
+    /// Whether this peer has been removed, and discards its state at the end of the activation.
     leaving: bool,
 }
 
@@ -110,7 +110,7 @@ impl<A: Application> Stacks<Raft<LogCommand<A>>> for Store<A> {
 }
 
 impl<A: Application> ConsensusGroup<A> {
-    /// Who orders updates, as far as this member knows.
+    /// Returns the primary, as far as this member knows.
     pub(super) fn primary(&self) -> Option<PeerId> {
         self.raft.leader().map(|leader| leader.peer)
     }
@@ -120,7 +120,7 @@ impl<A: Application> ConsensusGroup<A> {
         if self.chair.is_some() { Ok(()) } else { Err(self.primary()) }
     }
 
-    /// Was a member heard of in the council lately?
+    /// Returns whether a member has sent a message within the last two election timeouts.
     fn hears(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
         self.heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
     }
@@ -143,7 +143,7 @@ impl<A: Application> Replica<A> {
         });
         let request = match birth {
             BootMode::Again => {
-                // Of what is not compacted, the council tells again.
+                // Raft replays the membership changes in the uncompacted part of its log.
                 self.council.counts = self.council.raft.compacted().members.contains(&self.as_member(cx));
                 return;
             }
@@ -217,7 +217,7 @@ impl<A: Application> Replica<A> {
             }
             raft::Indication::Refused { command, .. } => return self.hear_refused(cx, command, Refusal::Overloaded),
             raft::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
-            // It is never asked.
+            // The store never requests a ReadIndex.
             raft::Indication::Confirmed { .. } | raft::Indication::Unconfirmed { .. } => {}
         }
         None
@@ -268,20 +268,20 @@ impl<A: Application> Replica<A> {
             self.adopt_members(cx, seal.cursor.replicas.clone());
             self.on_barrier_decided();
         }
-        // In an earlier life, this member may have stopped for it, too.
+        // An earlier incarnation of this member may also have stopped for that barrier.
         if let Some(round) = seal.stopped.filter(|&round| round > self.council.cursor.round) {
             self.stop(cx, round);
         }
     }
 
-    /// Does the council count it in its present life, by a decision? Whoever lost the disk must wait for that before it
-    /// takes calls: else it could forget that it has stopped, and a round be decided without its knowing. Of two
-    /// members, the other one is all of the council that is left, and has told it.
+    /// Returns whether a committed membership includes this incarnation. A replica that lost its disk must wait for
+    /// that before it accepts calls: it may have forgotten that it stopped, and a barrier could be decided without its
+    /// knowledge. With two members, the other one is the rest of the group and has already informed it.
     pub(super) fn is_heard(&self) -> bool {
         self.council.counts || self.members.replicas.members.len() <= 2
     }
 
-    /// This peer in its present life, as the council counts members.
+    /// Returns this peer's current incarnation as a Raft member.
     pub(super) fn as_member(&self, cx: &Context<'_, Store<A>>) -> Member {
         Member { peer: cx.me, incarnation: self.council.raft.incarnation() }
     }
@@ -294,7 +294,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The council's log no longer has what this member lacks; whoever says so has it.
+    /// Handles a notice that the Raft entries which this member lacks are compacted, by fetching the sender's snapshot.
     pub(crate) fn on_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
         if self.council.cursor.replicas.members.contains(&from) {
             self.fall_behind(cx, from);
@@ -306,10 +306,10 @@ impl<A: Application> Replica<A> {
 /// Snapshot metadata: how far a state has applied the log of the consensus group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotMetadata {
-    /// How far decrees are carried out in it.
+    /// The state produced by the applied log commands.
     pub(super) cursor: AppliedState,
-    /// The same, as the council's log counts.
+    /// Raft's snapshot metadata for the same index.
     pub(super) mark: Option<raft::SnapshotMetadata>,
-    /// The round for which its owner has stopped, and which is not decided there.
+    /// The undecided barrier that the sender has stopped for, if any.
     pub(super) stopped: Option<BarrierId>,
 }

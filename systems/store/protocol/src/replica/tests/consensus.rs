@@ -7,7 +7,7 @@ fn ordered(order: Order, call: Call<Ledger>) -> Message<Ledger> {
     calls(&Timestamp::new(), vec![Call { order, ..call }])
 }
 
-/// Sends a call and carries what comes of it; what is answered.
+/// Sends a call, delivers all resulting messages and returns the answers.
 fn ask(replicas: &mut [Replica], place: usize, message: Message<Ledger>) -> Vec<(Reply<Ledger>, Timestamp)> {
     let effects = replicas[place].message(FRONT, message);
     answers(&talk(replicas, place, effects))
@@ -90,7 +90,7 @@ fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
     assert!(matches!(query.unwrap().0.result, Ok(Some(Answer::Entries(entries))) if entries.len() == 1));
 }
 
-/// The round after may fail, and be over before what this one found has come.
+/// The next barrier may be aborted before this one's updates have arrived.
 #[test]
 fn who_stops_again_still_executes_what_the_round_before_found() {
     let mut replicas = three(Ack::Fsync);
@@ -143,7 +143,7 @@ fn who_is_dead_is_evicted_and_who_comes_back_is_told() {
     make_primary(&mut replicas, 0);
     write(&mut replicas[2], 5);
     (0..3).for_each(|_| drop(round(&mut replicas)));
-    // Replica 3 hears nothing any more; the others do.
+    // Replica 3 is partitioned from the other two.
     let [first, second, third] = &mut replicas;
     let between = |first: &mut Replica, second: &mut Replica, effects: Effects| {
         let mut open = VecDeque::from([(1, effects)]);
@@ -199,7 +199,7 @@ fn write(replica: &mut Replica, number: u64) -> Effects {
     replica.message(FRONT, calls(&Timestamp::new(), vec![update(id(50, number), 100)]))
 }
 
-/// The council has no room for what a round found: its calls are refused, and nobody stays stopped.
+/// Raft has no room for the barrier's result, so its calls are refused and no replica stays stopped.
 #[test]
 fn a_round_that_the_council_refuses_is_over() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
@@ -220,7 +220,6 @@ fn a_round_that_the_council_refuses_is_over() {
     }
 }
 
-/// Whoever waits for a forced update that the council does not take is told.
 #[test]
 fn a_forced_update_that_the_council_refuses_is_refused() {
     let mut replicas = three(Ack::Fsync);
@@ -233,7 +232,7 @@ fn a_forced_update_that_the_council_refuses_is_refused() {
     assert!(matches!(taken[0].0.result, Ok(Some(_))));
 }
 
-/// Without its first decree, a primary would hold no round.
+/// A primary starts no barrier until the first command of its term is applied.
 #[test]
 fn a_primary_whose_first_decree_was_refused_holds_rounds_later() {
     let mut replicas = three(Ack::Fsync);
@@ -265,7 +264,7 @@ fn whom_the_council_had_no_room_to_admit_is_admitted_later() {
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2), PeerId(3)]);
 }
 
-/// Asks the first replica for a change of members, and carries what comes of it.
+/// Requests a membership change from the first replica and delivers all resulting messages.
 fn manage(replicas: &mut [Replica], errand: AdminCommand) -> Result<(), Refusal> {
     let effects = replicas[0].message(FRONT, Message::Manage { ticket: 1, errand });
     told(&talk(replicas, 0, effects))
@@ -289,7 +288,7 @@ fn who_is_let_go_twice_goes_once() {
             "there was one round"
         );
     }
-    // Also when two rounds let it go.
+    // The same holds if two barriers remove it.
     let round = BarrierId { term: 1, number: 2 };
     let (held, updates, ended) = (Timestamp::new(), Vec::new(), Vec::new());
     let minutes = BarrierResult { round, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };
@@ -301,7 +300,7 @@ fn who_is_let_go_twice_goes_once() {
     assert_eq!(inner(&replicas[1]).status().version, 1);
 }
 
-/// A front end that is not told would have to take the call for one that may yet be done.
+/// Without the refusal, the front end would have to treat the outcome as unknown.
 #[test]
 fn who_presides_no_more_refuses_what_it_has_not_proposed() {
     let mut replicas = three(Ack::Fsync);

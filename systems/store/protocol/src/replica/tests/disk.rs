@@ -12,7 +12,7 @@ fn tick(replica: &mut Replica, span: Duration) -> Effects {
     replica.timer(crate::Timer::Replica(super::super::Timer::Gossip))
 }
 
-/// Writes the state to the end, slice by slice.
+/// Finishes the checkpoint in progress, slice by slice.
 fn save(replica: &mut Replica) -> Effects {
     let mut effects = Vec::new();
     while inner(replica).saving.is_some() {
@@ -21,8 +21,7 @@ fn save(replica: &mut Replica) -> Effects {
     effects
 }
 
-/// Whatever was written of a state when the power failed: the disk is that of some moment, with all that was
-/// answered before.
+/// However much of a checkpoint was written before a power cut, the disk is consistent and has every answered update.
 #[test]
 fn a_crash_may_come_between_any_two_writes() {
     let mut replica = replica(1, Ack::Fsync);
@@ -60,7 +59,7 @@ fn a_crash_may_come_between_any_two_writes() {
     }
 }
 
-/// Calls go on while it is written, one between any two slices.
+/// One update arrives between every two slices.
 #[test]
 fn a_state_has_in_it_what_came_while_it_was_written() {
     let mut replica = replica(1, Ack::Fsync);
@@ -74,7 +73,7 @@ fn a_state_has_in_it_what_came_while_it_was_written() {
     let mut number = 20;
     while inner(&replica).saving.is_some() {
         number += 1;
-        // Behind the slice that comes next, and before it, in turn; in a key that is there, or is not.
+        // Alternate between keys before and after the next slice, both existing and new.
         put(&mut replica, number, [1, 255, 100, 5][number as usize % 4]);
         replica.timer(crate::Timer::Replica(super::super::Timer::Save));
     }
@@ -176,7 +175,7 @@ fn a_snapshot_comes_in_pieces_and_is_of_one_moment() {
     replicas[2].host.disk.borrow_mut().clear();
     let mut open = reboot(&mut replicas[2]);
     let (mut pieces, mut extra) = (0, 0);
-    // Only replica 1 is asked, each question twice, and it goes on taking updates meanwhile.
+    // Only replica 1 is asked. It gets each request twice, and keeps accepting updates meanwhile.
     while let Some(place) =
         open.iter().position(|e| matches!(e, Effect::Send { message: Message::WantPiece { .. }, .. }))
     {
@@ -201,7 +200,7 @@ fn a_snapshot_comes_in_pieces_and_is_of_one_moment() {
     assert_eq!(inner(&replicas[2]).value().len() as u64, 200 + extra);
 }
 
-/// Whom a replica asks for its snapshot.
+/// Returns the replica from which this one requests a snapshot.
 fn asked(replica: &Replica) -> PeerId {
     inner(replica).recovery.as_ref().and_then(|recovery| recovery.source()).unwrap_or(PeerId(1))
 }
@@ -225,7 +224,7 @@ fn a_disk_with_something_else_on_it_counts_as_lost() {
     }
 }
 
-/// Before it is decided that it is a member, a round may be decided of which it does not know.
+/// Until its membership is committed, a barrier could be decided without its knowledge.
 #[test]
 fn who_lost_the_disk_takes_calls_only_when_its_new_life_is_decided() {
     let mut replicas = three(Ack::Fsync);
@@ -236,7 +235,7 @@ fn who_lost_the_disk_takes_calls_only_when_its_new_life_is_decided() {
     pass(&mut replicas, Duration::from_secs(3));
     let knock = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
     let known = inner(&replicas[1]).council.raft.last_index();
-    // It hears what is in the council's log, and not that it is decided.
+    // The replica receives the Raft entry but not the news that it is committed.
     let (mut open, mut late) = (VecDeque::from([(0, knock)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
         for effect in effects {

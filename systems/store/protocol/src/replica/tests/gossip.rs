@@ -31,7 +31,7 @@ fn after_a_round_all_hold_everything_and_logs_empty() {
     assert!(said.len() <= 2, "when all is said, at most a new floor is told: {said:?}");
 }
 
-/// A message names the prefix that it holds, and the next one goes on there.
+/// Each message carries the timestamp of the prefix that it completes, and the next one continues from there.
 #[test]
 fn batches_are_bounded_and_name_what_is_in_them() {
     let mut replicas = three(Ack::Fsync);

@@ -49,7 +49,7 @@ fn config(ack: Ack) -> Config {
     }
 }
 
-/// A replica that has just booted.
+/// Returns a freshly booted replica.
 fn replica(number: u32, ack: Ack) -> Replica {
     let others: Vec<PeerId> = (1..=3).filter(|&other| other != u64::from(number)).map(PeerId).collect();
     let config = config(ack);
@@ -60,14 +60,14 @@ fn replica(number: u32, ack: Ack) -> Replica {
     replica
 }
 
-/// All three, which have heard of each other.
+/// Returns three replicas after one gossip round.
 fn three(ack: Ack) -> [Replica; 3] {
     let mut replicas = [1, 2, 3].map(|number| replica(number, ack));
     round(&mut replicas);
     replicas
 }
 
-/// The same replica with its disk, booted again.
+/// Restarts a replica from its disk.
 fn reboot(replica: &mut Replica) -> Effects {
     replica.now = replica.now + Duration::from_millis(1);
     replica.state = Store::new(&replica.config, Seat { peerid: replica.me.0 as u32, peers: 3 });
@@ -116,7 +116,7 @@ fn record(slot: Slot, number: u64, prev: Timestamp, call: CallId) -> Record<Ledg
     Record { prev, slot, number, stamp, order: Order::Causal, update }
 }
 
-/// What was answered: each answer with its label.
+/// Returns the answers among these effects, each with its label.
 fn answers(effects: &Effects) -> Vec<(Reply<Ledger>, Timestamp)> {
     let replies = effects.iter().filter_map(|effect| match effect {
         Effect::Send { to: FRONT, message: Message::Replies(replies) } => Some(replies),
@@ -129,14 +129,14 @@ fn answers(effects: &Effects) -> Vec<(Reply<Ledger>, Timestamp)> {
     replies.flat_map(each).collect()
 }
 
-/// The label of the only answer.
+/// Returns the label of the only answer.
 fn label_of(effects: &Effects) -> Timestamp {
     let [(reply, label)] = &answers(effects)[..] else { panic!("{effects:?}") };
     assert!(reply.result.is_ok(), "{reply:?}");
     label.clone()
 }
 
-/// How many updates the only answer shows.
+/// Returns the number of updates that the only answer shows.
 fn shown(effects: &Effects) -> usize {
     match &answers(effects)[..] {
         [(Reply { result: Ok(Some(Answer::Entries(entries))), .. }, _)] => entries.len(),
@@ -144,7 +144,7 @@ fn shown(effects: &Effects) -> usize {
     }
 }
 
-/// Carries messages between replicas until all are silent; returns what else they did.
+/// Delivers messages between the replicas until none remain, and returns all other effects.
 fn talk(replicas: &mut [Replica], from: usize, effects: Effects) -> Effects {
     let (mut open, mut rest) = (VecDeque::from([(from, effects)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
@@ -161,7 +161,7 @@ fn talk(replicas: &mut [Replica], from: usize, effects: Effects) -> Effects {
     rest
 }
 
-/// Time for a round of gossip at each, one after the other; returns what else they did.
+/// Runs a gossip round at each replica in turn, and returns the effects other than messages between them.
 fn round(replicas: &mut [Replica]) -> Effects {
     let mut rest = Vec::new();
     for from in 0..replicas.len() {
@@ -183,7 +183,7 @@ fn make_primary(replicas: &mut [Replica], place: usize) {
     assert_eq!(inner(&replicas[place]).status().primary, Some(replicas[place].me));
 }
 
-/// One that is not in the council, in its present life, asks to be let in.
+/// Makes a replica whose incarnation is not in the consensus group send a join request.
 fn knock(replicas: &mut [Replica], place: usize) {
     pass(replicas, Duration::from_secs(3));
     let effects = replicas[place].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));

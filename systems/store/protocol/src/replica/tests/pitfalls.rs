@@ -9,7 +9,7 @@ fn a_copy_of_a_collected_call_is_answered_with_what_is_executed() {
     let first = answers(&replicas[0].message(FRONT, call.clone()));
     (0..3).for_each(|_| drop(round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).log_len(), 0, "all hold it");
-    // Something is held here that is not executed: it waits for what nobody has.
+    // Log an update that cannot be executed, because no replica has its dependency.
     let waits = calls(&named(&[(2, 7)]), vec![Call { wait: false, ..update(id(2, 1), 100) }]);
     replicas[0].message(FRONT, waits);
     let copy = answers(&replicas[0].message(FRONT, call));
@@ -56,7 +56,7 @@ fn what_becomes_ready_at_once_is_executed_in_the_order_of_stamps() {
     let cause = record(line(2), 1, named(&[(3, 1)]), id(1, 5));
     let mut effect = record(line(2), 2, named(&[(2, 1), (3, 1)]), id(1, 6));
     effect.update.seen = vec![(1, cause.stamp)];
-    // The effect begins to wait for line 3 before its cause does.
+    // The effect starts waiting for stream 3 before its cause does.
     let other = record(line(3), 1, Timestamp::new(), id(1, 4));
     replica.message(PeerId(2), gossip(2, &Timestamp::new(), vec![cause, effect]));
     replica.message(PeerId(3), gossip(3, &Timestamp::new(), vec![other]));
@@ -70,7 +70,7 @@ fn a_copy_is_executed_once_and_late_ones_are_refused() {
     for _ in 0..3 {
         assert_eq!(label_of(&replicas[0].message(FRONT, call.clone())), named(&[(1, 1)]));
     }
-    // A record of the same call that another replica took.
+    // A record of the same call, accepted by another replica.
     let copy = record(line(2), 1, Timestamp::new(), id(1, 1));
     replicas[0].message(PeerId(2), gossip(2, &Timestamp::new(), vec![copy]));
     assert_eq!((inner(&replicas[0]).value().len(), inner(&replicas[0]).value().twice), (1, 0));
@@ -128,7 +128,7 @@ fn the_calls_of_a_session_are_a_chain() {
     assert_eq!(ids, [(false, id(1, 1)), (true, id(1, 2)), (false, id(1, 2))]);
     let (_, label) = &answers(&then)[1];
     assert!(label.covers(&named(&[(1, 3), (2, 1)])), "the write follows what was read: {label:?}");
-    // When one is refused, so is what follows it.
+    // When one call is refused, so are the following ones.
     let refused = vec![update(id(3, 1), 1), update(id(3, 2), 100)];
     let results: Vec<_> = answers(&replica.message(FRONT, calls(&Timestamp::new(), refused)))
         .into_iter()
@@ -150,7 +150,7 @@ fn labels_of_what_never_was_are_refused() {
     assert_eq!(said, [Err(Refusal::Unknown)], "nobody has heard of it in all that time");
 }
 
-/// Gossip of a replica that says no more than these records.
+/// Builds a gossip message from a replica that holds only `since` and these records.
 pub(super) fn gossip(from: u64, since: &Timestamp, records: Vec<Record<Ledger>>) -> Message<Ledger> {
     let mut upto = since.clone();
     records.iter().for_each(|record| upto.raise(record.slot, record.number));

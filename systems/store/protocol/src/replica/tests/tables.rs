@@ -72,7 +72,7 @@ fn a_call_is_known_until_no_copy_can_come() {
     assert_eq!(table.len(), 0);
 }
 
-/// A session that goes on for ever leaves no gaps for ever: what is missing long ago never comes.
+/// A long-lived session does not accumulate gaps, because calls below the low watermark never arrive.
 #[test]
 fn gaps_close_when_what_is_missing_cannot_come_any_more() {
     let mut table = CallTable::default();

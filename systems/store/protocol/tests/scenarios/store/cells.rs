@@ -9,14 +9,14 @@ use rumormill_core::Rng;
 use rumormill_store_protocol::{Application, Changed, HlcTimestamp, Op, PartError, SessionId, Workload};
 use serde::{Deserialize, Serialize};
 
-/// Registers, counters and sets, by number.
+/// Registers, counters and sets, with numeric keys.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Cells(BTreeMap<u32, Cell>);
 
-/// What a number names: of three in a row, one of each.
+/// The value of a key. The key modulo 3 determines its type.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Cell {
-    /// The last write wins; a delete is one.
+    /// A last-writer-wins register. A delete is a write of `None`.
     Register(HlcTimestamp, Option<String>),
     Counter(i64),
     Set(BTreeSet<String>),
@@ -104,7 +104,7 @@ impl Workload for Cells {
         }
         let own = format!("{}.{nth}", { session.0 });
         Op::Update(match key % 3 {
-            // No deletes: a reader of nothing could not say whose it was.
+            // No deletes, because a read of an absent value could not be matched to one write.
             0 => Change::Write(key, Some(own)),
             1 => Change::Add(key, [1, 2, -1][rng.below(3) as usize]),
             _ => Change::Insert(key, own),
@@ -122,13 +122,13 @@ impl Workload for Cells {
                 return vec![Kind::Write { key: key(at), value: value.clone().map(Into::into) }];
             }
             Op::Update(Change::Add(at, by)) => Some((at, Kind::Add { key: key(at), by: *by })),
-            // What an update returns may show more than its label says that its session has seen.
+            // An update's result may show more than the session's label covers, so it is not recorded as a read.
             Op::Update(Change::Insert(at, member)) => {
                 return vec![Kind::Insert { key: key(at), member: member.clone().into() }];
             }
             Op::Query(_) => None,
         };
-        // What a counter stood at is read after it was changed.
+        // An increment's result is recorded as a read that follows it.
         let (Op::Query(at) | Op::Update(Change::Write(at, _) | Change::Add(at, _) | Change::Insert(at, _))) = op;
         let read = answer.map(|answer| match answer.clone() {
             Answer::Value(value) => Kind::Read { key: key(at), value: value.map(Into::into), from: None },

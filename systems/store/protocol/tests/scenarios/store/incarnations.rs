@@ -54,7 +54,7 @@ fn replica(simulation: &Simulation<Store<Cells>>, peer: u32) -> &Replica<Cells> 
     }
 }
 
-/// Crashes one replica after the other, each when all are whole again. Returns the most parts that a timestamp had.
+/// Crashes replicas one at a time, each after all have recovered. Returns the most entries that a timestamp had.
 fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -> usize {
     let (mut rng, mut most) = (Rng::new(seed ^ 0x11_7e5), 0);
     for life in 0..crashes() {
@@ -74,8 +74,7 @@ fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -
     most
 }
 
-/// The rest of the run; what is wrong at its end, if something is. Nothing is left of lives that are over, of which
-/// there were more than `lives` that took updates.
+/// Finishes the run and returns its violations. Asserts that more than `lives` incarnations retired and were pruned.
 fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, lives: usize) -> Vec<String> {
     let report = simulation.run();
     for peer in 1..=REPLICAS {
@@ -88,7 +87,7 @@ fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, lives: usize) -> Ve
         assert!(ended > lives as u64, "seed {seed}: only {ended} lines have ended");
     }
     let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
-    // When each replica has lost its disk, nobody can tell in which order all began.
+    // Once every replica has lost its disk, no history shows the order of the earliest executions.
     wrong.filter(|wrong| !wrong.starts_with("causal_delivery: undecided")).collect()
 }
 
@@ -106,10 +105,10 @@ fn any_number_of_memories_may_be_lost() {
         let mut simulation = store(seed, "memory");
         let most = crash(&mut simulation, seed, DiskFate::Kept);
         assert!(most < 20, "seed {seed}: timestamps had up to {most} parts");
-        // Clients end with the first call that depends on what is lost, so fewer lives take updates.
+        // A client stops at its first call that depends on a lost update, so fewer incarnations accept updates.
         let wrong = end(&mut simulation, seed, scaled(3, 12));
-        // What was only in memory is lost, and what depends on it may not be: so sessions miss updates of theirs. But
-        // replicas agree, and nothing is there twice.
+        // Updates that were only in memory are lost while their dependents may survive, which breaks the session
+        // guarantees. Replicas must still converge and execute nothing twice.
         let is_kept = |wrong: &&String| ["convergence", "forced_order"].iter().any(|name| wrong.starts_with(name));
         assert_eq!(wrong.iter().find(is_kept), None, "seed {seed}");
         let is_twice = |wrong: &&String| wrong.starts_with("exactly_once: ") && !wrong.contains("Lost: ");

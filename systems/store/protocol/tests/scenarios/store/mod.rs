@@ -17,7 +17,7 @@ use world::{World, first_wrong, first_wrong_of, millis, seconds};
 
 use rumormill_test_kit::world::one;
 
-/// A replica that comes up so long after the beginning has lost its disk, whatever its clock says.
+/// A replica that boots this late with an empty disk does not bootstrap, whatever its clock skew.
 const FOUNDED: std::time::Duration = millis(5_000);
 
 /// Seeds from 1: a tenth of `last`, or all of them under `cargo xtask test --full`.
@@ -52,7 +52,7 @@ fn with_a_lost_disk_besides_every_promise_is_kept() {
     assert_eq!(first_wrong(up_to(100), world), None);
 }
 
-/// Finds a mistake in at most a hundred seeds, by one of these promises; without it, all is well in the same world.
+/// Asserts that one of these properties finds the bug within 100 seeds, and that the scenario passes without the bug.
 fn is_caught(flaw: &str, by: &[&str], world: impl Fn(u64) -> World + Sync) {
     assert_eq!(first_wrong(up_to(100), &world), None, "{flaw}: the world is fair");
     let why = first_wrong(1..=100, |seed| world(seed).flawed(flaw)).unwrap_or_else(|| panic!("{flaw} was not caught"));
@@ -74,7 +74,7 @@ fn a_copy_whose_timestamp_is_not_merged_is_caught() {
     is_caught("duplicate-not-merged", &["answered", "log_empties"], |_| World::new().rough());
 }
 
-/// Messages that are held back for seconds arrive when the call table has forgotten their calls, if it may.
+/// Messages delayed by seconds arrive after the buggy call table has forgotten their calls.
 #[test]
 fn a_delta_that_is_too_short_is_caught() {
     let slow = Conditions { duplication: 0.3, reordering: 0.3, reordering_by: seconds(3), ..Conditions::default() };
@@ -92,9 +92,9 @@ fn an_incarnation_that_is_used_again_is_caught() {
     is_caught("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"], world);
 }
 
-/// A front end reaches replica 1 only, which gets updates that it cannot execute: what they depend on is at
-/// replica 3, behind a partition. Who talks to replica 1 alone has seen none of that, and must not wait for it,
-/// also when a late copy of a call is answered.
+/// One front end reaches only replica 1, which receives updates that it cannot execute because their dependencies are
+/// at the partitioned replica 3. That front end's clients have seen none of these and must not wait for them, even
+/// after a late duplicate of a call is answered.
 #[test]
 fn the_replica_timestamp_as_an_answer_is_caught() {
     let late = Conditions { duplication: 0.3, reordering: 0.2, reordering_by: seconds(3), ..Conditions::default() };
@@ -111,7 +111,7 @@ fn the_replica_timestamp_as_an_answer_is_caught() {
             .at(millis(0), cut(4, &[2, 3]))
             .at(millis(0), cut(5, &[1]))
             .at(millis(1_500), cut(3, &[1, 2]))
-            // The other front end's clients write at 3, and then at 2 what comes after that.
+            // The other front end's clients write at replica 3, and then make dependent writes at replica 2.
             .at(millis(1_550), link(5, 2, Some(dead)))
             .at(millis(2_200), link(5, 2, None))
             .at(millis(2_200), link(5, 3, Some(dead)))
@@ -120,7 +120,7 @@ fn the_replica_timestamp_as_an_answer_is_caught() {
     is_caught("answers-replica-timestamp", &["prompt", "answered"], world);
 }
 
-/// Stores whose clients put members into few sets, and take them out again.
+/// A scenario whose clients add members to a few sets and remove them again.
 fn with_sets(seed: u64) -> World {
     let world = World::new().rough().battered(seed).with("updates", Value::Number(0.7));
     world.with("keys", Value::Count(5)).with("calls", Value::Count(60))
@@ -134,7 +134,7 @@ fn members_that_are_removed_are_judged() {
     assert!(clients_see::<Planted>(), "a removal that is lost");
 }
 
-/// Do clients see the mistake, and not only who compares the replicas' states?
+/// Returns whether the bug shows in the clients' histories, and not only in the replicas' states.
 fn clients_see<A: Workload>() -> bool {
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
     (1..=60)
@@ -142,15 +142,14 @@ fn clients_see<A: Workload>() -> bool {
         .any(|why| by.iter().any(|promise| why.contains(&format!("\n{promise}: "))))
 }
 
-/// What servers run.
+/// The bundle is the application that real servers run.
 #[test]
 fn the_bundle_keeps_every_promise() {
     let wrong = first_wrong_of::<Bundle>(up_to(40), |seed| World::new().rough().battered(seed));
     assert_eq!(wrong, None);
 }
 
-/// Some updates are forced, some calls immediate. They need more than half of the replicas, or all: so clients have
-/// the patience that it takes until faults are over.
+/// Adds forced updates and immediate calls. They need a majority or all replicas, so timeouts outlast the faults.
 fn strict(world: World) -> World {
     world
         .with("forced", Value::Number(0.3))
@@ -188,7 +187,7 @@ fn stricter_orders_are_kept_with_a_lost_disk() {
     assert_eq!(first_wrong(up_to(300), world), None);
 }
 
-/// Two replicas that may come, and changes.
+/// Adds two spares and these membership changes.
 fn changing(world: World, changes: &str) -> World {
     world
         .with("peers", Value::Count(7))
@@ -204,7 +203,7 @@ fn members_come_and_go_under_load() {
     assert_eq!(first_wrong(up_to(60), world), None);
 }
 
-/// Whoever was let go forgets the store, and may come back as a newcomer.
+/// A removed replica discards its state and can be added again.
 #[test]
 fn who_was_let_go_may_come_back() {
     let world = |_| {
@@ -216,7 +215,7 @@ fn who_was_let_go_may_come_back() {
     assert_eq!(first_wrong(up_to(150), world), None);
 }
 
-/// With f+1, nothing is lost with a replica that is dead, and others go on without it.
+/// With `f+1`, evicting a dead replica loses no update.
 #[test]
 fn a_dead_member_is_evicted_and_another_takes_its_place() {
     let world = |seed: u64| {
@@ -228,7 +227,7 @@ fn a_dead_member_is_evicted_and_another_takes_its_place() {
     assert_eq!(first_wrong(up_to(60), world), None);
 }
 
-/// A store of keys and values, in which a person types at a front end once a second, from the beginning.
+/// Runs a key-value store in which one of these calls is typed at a front end every second.
 fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
     let settings = Settings {
         topology: Topology::Full,
@@ -250,14 +249,14 @@ fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
     simulation
 }
 
-/// Whether the calls that were typed succeeded.
+/// Returns whether each typed call succeeded.
 fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
     let Some(Store::FrontEnd(front)) = simulation.state(4) else { panic!("a front end") };
     let typed = front.history().iter().filter(|entry| !entry.is_of_client());
     typed.map(|entry| entry.end.as_ref().unwrap().result.is_ok()).collect()
 }
 
-/// A person has less patience than the clients that are made up, and sees what became of a call.
+/// Typed calls have a shorter timeout than synthetic ones, and the user sees their failure.
 #[test]
 fn a_typed_call_that_fails_breaks_no_promise() {
     let away = Fault::Cut { from: one(4), to: Peers::Numbers(vec![1, 2, 3]), both: true };
@@ -265,7 +264,7 @@ fn a_typed_call_that_fails_breaks_no_promise() {
     assert_eq!(succeeded(&typed(world, &["set x 5"])), [false]);
 }
 
-/// No made-up client removes anything from a set, overwrites a counter or adds to a text; who does breaks no promise.
+/// Typed calls may overwrite a counter or increment a string, which synthetic clients never do.
 #[test]
 fn typed_removals_break_no_promise() {
     let world = World::new().with("calls", Value::Count(100));

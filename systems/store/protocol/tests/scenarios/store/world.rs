@@ -13,14 +13,14 @@ use rumormill_store_protocol::{Store, Workload};
 use super::cells::Cells;
 use rumormill_test_kit::world::one;
 
-/// What is simulated.
+/// A simulated scenario.
 #[derive(Clone)]
 pub struct World {
     pub parameters: Parameters,
     pub plan: Plan,
-    /// The longest that it may take.
+    /// Limit on the virtual time.
     pub limit: Duration,
-    /// All calls at this front end take at most so long.
+    /// A front end, and the maximum latency of its calls.
     pub prompt: Option<(u32, Duration)>,
 }
 
@@ -33,8 +33,7 @@ pub const fn seconds(count: u64) -> Duration {
 }
 
 impl World {
-    /// Three replicas and two front ends, each with three clients, who move once in a while, in a network without
-    /// faults.
+    /// Creates three replicas and two front ends, each with three clients that migrate occasionally, without faults.
     pub fn new() -> Self {
         let latency = Latency::Uniform { min: millis(1), max: millis(30) };
         let plan = Plan { network: Network { latency, conditions: Conditions::default() }, ..Plan::default() };
@@ -64,7 +63,7 @@ impl World {
         self
     }
 
-    /// Messages are lost, arrive twice, and overtake each other.
+    /// Adds message loss, duplication and reordering.
     pub fn rough(mut self) -> Self {
         self.plan.network.conditions = Conditions {
             loss: 0.08,
@@ -76,12 +75,11 @@ impl World {
         self
     }
 
-    /// Partitions, crashes of replicas and front ends, pauses and wrong clocks, drawn by the seed. The plan ends
-    /// well: all is healed, and everybody comes back.
+    /// Adds random partitions, crashes, pauses and clock skew. In the end the network is healed and all peers are up.
     pub fn battered(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;
-        // Who founds a store must not think that it is late already.
+        // Widen the bootstrap window so that clock skew does not make an initial replica miss it.
         self = self.with("founding", Value::Span(seconds(3)));
         for replica in 1..=3 {
             let offset_ns = rng.below(3_000) as i64 * ms - 1_500 * ms;
@@ -105,7 +103,7 @@ impl World {
                     let peers = one(1 + rng.below(5) as u32);
                     (Fault::Pause { peers: peers.clone() }, Fault::Resume { peers })
                 }
-                // Replicas three times in five.
+                // Three of the five peers are replicas.
                 _ => {
                     let peers = one(1 + rng.below(5) as u32);
                     (Fault::Crash { peers: peers.clone() }, Fault::Restart { peers, disk: DiskFate::Kept })
@@ -116,7 +114,7 @@ impl World {
         self
     }
 
-    /// One replica loses its disk, some time after this; its updates are on another one's.
+    /// Makes one replica lose its disk some time after `after`, and uses `f+1` so that its updates survive.
     pub fn with_lost_disk(mut self, seed: u64, after: Duration) -> Self {
         let mut rng = Rng::new(seed ^ 0x6469_736b);
         let peers = one(1 + rng.below(3) as u32);
@@ -150,7 +148,7 @@ impl World {
         })
     }
 
-    /// Runs it with a seed. What is wrong with it, if something is.
+    /// Runs the scenario with this seed and describes any violations.
     pub fn judge<A: Workload>(&self, seed: u64) -> Result<(), String> {
         let mut simulation = self.simulation::<A>(seed);
         let report = simulation.run();
@@ -164,7 +162,7 @@ impl World {
 }
 
 impl World {
-    /// A call that took longer than it may.
+    /// Describes a call that exceeded the maximum latency, if any.
     fn late<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
         let (front_end, longest) = self.prompt?;
         let Some(Store::FrontEnd(front)) = simulation.state(front_end) else { panic!("no front end {front_end}") };
@@ -176,7 +174,7 @@ impl World {
 }
 
 impl World {
-    /// A client that did not make each of its calls once, wherever it was: one that is in two places, or nowhere.
+    /// Describes a client that did not make each call exactly once, as when a migration duplicates or loses it.
     fn miscounted<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
         let mut made: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
         for front_end in 4..=5 {
@@ -195,12 +193,12 @@ impl World {
     }
 }
 
-/// Judges many seeds, each in a world of its own, on two threads. The least one in which something is wrong.
+/// Runs the scenario of each seed, on two threads, and describes the failure of the lowest failing seed.
 pub fn first_wrong(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
     first_wrong_of::<Cells>(seeds, world)
 }
 
-/// The same of another application.
+/// Like `first_wrong`, for any application.
 pub fn first_wrong_of<A: Workload>(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
     let judge = |seed| match world(seed).judge::<A>(seed) {
         Ok(()) => Verdict::Holds,

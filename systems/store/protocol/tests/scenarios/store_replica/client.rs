@@ -14,28 +14,27 @@ use super::ledger::{Answer, Ledger, Read, Write};
 
 const KEYS: u64 = 5;
 
-/// A client.
 #[derive(Clone, Debug)]
 pub struct Client {
     session: SessionId,
     label: Timestamp,
-    /// The latest time that it used or heard of.
+    /// The greatest HLC time that it has used or seen.
     time: u64,
     replicas: u32,
     todo: u32,
     updates: u64,
     queries: u64,
-    /// The call that is under way, and its how manieth try.
+    /// The call in flight, and the number of attempts so far.
     open: Option<(Call<Ledger>, u32)>,
-    /// What it has seen of each key.
+    /// The updates that it has seen, with their keys.
     seen: BTreeSet<(u8, HlcTimestamp)>,
     /// Its acknowledged updates.
     pub acknowledged: Vec<CallId>,
-    /// Updates whose fate it does not know.
+    /// Number of updates whose outcome is unknown.
     pub unknown: u64,
-    /// Answers that showed less than it had seen.
+    /// Number of previously seen updates that were missing from later answers.
     pub backwards: u64,
-    /// Calls that were refused because nobody had heard of what they depend on.
+    /// Number of calls refused because no replica knew their dependencies.
     pub unheard: u64,
 }
 
@@ -83,7 +82,7 @@ impl Client {
         self.again(cx);
     }
 
-    /// Sends the open call to some replica; sometimes to two at once.
+    /// Sends the call in flight to a random replica, or sometimes to two.
     pub fn again(&mut self, cx: &mut Context<'_, Peer>) {
         let Some((call, tries)) = &mut self.open else { return };
         *tries += 1;
@@ -97,7 +96,7 @@ impl Client {
         cx.set_timer(Duration::from_millis(400), super::Timer::Again { number, tries });
     }
 
-    /// It is time to try again, if that call and try is still open.
+    /// Retries the call if this attempt is still unanswered.
     pub fn wake(&mut self, cx: &mut Context<'_, Peer>, number: u64, tries: u32) {
         let is_open = self.open.as_ref().is_some_and(|(_, open)| *open == tries);
         if is_open && number == self.updates + self.queries {
@@ -105,7 +104,7 @@ impl Client {
         }
     }
 
-    /// Answers came: of any try, of any call.
+    /// Handles replies, which may belong to any attempt of any call.
     pub fn take(&mut self, cx: &mut Context<'_, Peer>, replies: Replies<Ledger>) {
         self.time = self.time.max(replies.time);
         for reply in replies.replies {
@@ -138,7 +137,7 @@ impl Client {
     fn refuse(&mut self, cx: &mut Context<'_, Peer>, (id, update): (CallId, bool), refusal: Refusal) {
         let is_open = |(call, _): &mut (Call<Ledger>, u32)| call.id == id && matches!(call.op, Op::Update(_)) == update;
         match refusal {
-            // Another replica is asked when the time comes.
+            // The retry timer tries another replica.
             Refusal::Fenced | Refusal::Overloaded | Refusal::Offline => {}
             _ => {
                 if self.open.take_if(is_open).is_some() {

@@ -7,35 +7,35 @@ use serde::{Deserialize, Serialize};
 
 use super::{Application, CallId, Changed, HlcTimestamp, PartError};
 
-/// The keys, and what was noticed.
+/// The keys, and the observed anomalies, which are not part of the replicated state.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Ledger {
     pages: BTreeMap<u8, Page>,
-    /// Updates that were executed more than once: not a part of the state.
+    /// Number of repeated executions.
     pub twice: u64,
-    /// Updates that were not there when one was executed whose caller had seen them: not a part of the state.
+    /// Dependencies that were missing when an update was executed.
     missed: Vec<HlcTimestamp>,
-    /// The greatest floor that was told: not a part of the state.
+    /// The greatest low watermark passed to `settle`.
     pub floor: u64,
-    /// Updates with an earlier time than a floor that had been told: not a part of the state.
+    /// Number of updates executed below that watermark.
     pub below_floor: u64,
 }
 
-/// A key.
+/// The state of one key.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Page {
-    /// All updates, how often each was executed, in the order of their stamps.
+    /// The number of executions of each update.
     entries: BTreeMap<HlcTimestamp, u8>,
-    /// What the last one wrote.
+    /// The value of the update with the greatest timestamp.
     value: u64,
 }
 
 /// Writes a value.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Write {
-    /// Where.
+    /// The key.
     pub key: u8,
-    /// What.
+    /// The value.
     pub value: u64,
     /// Updates that the caller had seen, with their keys.
     pub seen: Vec<(u8, HlcTimestamp)>,
@@ -45,29 +45,29 @@ pub struct Write {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Read(pub u8);
 
-/// What there is.
+/// The answer to a write or a read.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Answer {
-    /// It was written.
+    /// The write was executed.
     Written,
     /// All updates of the key.
     Entries(Vec<HlcTimestamp>),
 }
 
 impl Ledger {
-    /// Was this update executed?
+    /// Returns whether this update was executed.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
     pub fn has(&self, call: CallId) -> bool {
         self.pages.values().any(|page| page.entries.keys().any(|stamp| stamp.call == call))
     }
 
-    /// How many updates came too late: after one whose caller had seen them.
+    /// Returns the number of dependencies that were executed only after an update that depended on them.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
     pub fn too_early(&self) -> usize {
         self.missed.iter().filter(|stamp| self.has(stamp.call)).count()
     }
 
-    /// How many updates were executed.
+    /// Returns the number of distinct executed updates.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
     pub fn len(&self) -> usize {
         self.pages.values().map(|page| page.entries.len()).sum()

@@ -11,7 +11,7 @@ use rumormill_store_protocol::{
 };
 use serde::Serialize;
 
-/// The cheapest application that there can be: so the rest is what is measured.
+/// A minimal application, so that the test measures only the replica.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Tally(u64);
 
@@ -93,8 +93,7 @@ fn answers(effects: &[EffectOf<Store<Tally>>]) -> Vec<(Timestamp, Option<u64>)> 
     each.collect()
 }
 
-/// Carries messages between the replicas until all are silent; returns what the first of them answered, and how many
-/// messages there were.
+/// Delivers messages between the replicas until none remain. Returns the answers of `first` and the message count.
 fn talk(
     replicas: &mut [Replica],
     first: usize,
@@ -116,8 +115,8 @@ fn talk(
     (said, count)
 }
 
-/// A session's updates go to two replicas in turn, so each depends on the one before it in the other line. A third
-/// one has heard of none when it is asked for all.
+/// A session's updates alternate between two replicas, so each depends on one in the other stream. A third replica
+/// that has received none of them then gets a query that depends on all.
 #[test]
 fn a_read_after_100_000_unread_updates_takes_few_messages() {
     const UPDATES: u64 = 100_000;
@@ -130,7 +129,7 @@ fn a_read_after_100_000_unread_updates_takes_few_messages() {
         if let Some((seen, _)) = answers(&effects).pop() {
             label.merge(&seen);
         } else {
-            // It waits for the other line; its label is known all the same.
+            // The update waits for the other stream, but its label is predictable.
             let slot = label.parts().map(|(slot, _)| slot).find(|slot| slot.replica.0 == number % 2 + 1);
             let slot =
                 slot.unwrap_or(rumormill_store_protocol::Slot { replica: PeerId(number % 2 + 1), incarnation: 0 });

@@ -18,7 +18,7 @@ use rumormill_store_protocol::{
     self as store, Ack, Application, CallId, Changed, Config, HlcTimestamp, InjectedBug, Message, PartError, Store,
 };
 
-/// A replica, or a client that calls replicas itself.
+/// A replica, or a client that calls replicas directly.
 #[derive(Debug)]
 enum Peer {
     Replica(Store<Ledger>),
@@ -28,9 +28,9 @@ enum Peer {
 #[derive(Clone, Debug)]
 enum Timer {
     Store(store::Timer),
-    /// The next call.
+    /// Make the next call.
     Next,
-    /// The same call again.
+    /// Retry the current call.
     Again {
         number: u64,
         tries: u32,
@@ -77,7 +77,7 @@ impl Protocol for Peer {
         match (self, message) {
             (Self::Replica(replica), message) => told(cx, |cx| replica.on_message(cx, from, message)),
             (Self::Client(client), Message::Replies(replies)) => client.take(cx, replies),
-            // Who lost the disk asks everybody for a place in the council.
+            // A replica that lost its disk sends its join request to every peer.
             (Self::Client(_), Message::Council(_)) => {}
             (Self::Client(_), message) => panic!("a client got {message:?}"),
         }
@@ -99,7 +99,7 @@ impl Protocol for Peer {
     }
 }
 
-/// Activates a replica. None of them may misbehave.
+/// Activates a replica and asserts that it reports no misbehaving peer.
 fn told(cx: &mut Context<'_, Peer>, activate: impl FnOnce(&mut Context<'_, Store<Ledger>>)) {
     for indication in cx.embed::<Store<Ledger>>(activate) {
         assert!(!matches!(indication, store::Indication::Misbehaved { .. }), "{indication:?}");
@@ -121,7 +121,7 @@ impl Launch for Peer {
     }
 }
 
-/// What a run is made of.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 struct Case {
     seed: u64,
@@ -132,10 +132,10 @@ struct Case {
     flaw: Option<InjectedBug>,
 }
 
-/// What crashes do to disks.
+/// The effect of crashes on disks.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Restarts {
-    /// Nobody crashes.
+    /// No replica crashes.
     None,
     /// Disks are kept.
     Kept,
@@ -168,7 +168,7 @@ fn config(case: &Case) -> World {
     World { store, calls: 60 }
 }
 
-/// Loss, duplication, reordering, partitions, pauses, crashes and clocks that are apart, all over after 20 s.
+/// Plans loss, duplication, reordering, partitions, pauses, crashes and clock skew. Transient faults end by 20 s.
 fn plan(case: &Case) -> Plan {
     let mut rng = Rng::new(case.seed);
     let mut plan = Plan::default();
@@ -211,13 +211,13 @@ fn plan(case: &Case) -> Plan {
     plan
 }
 
-/// A run, at its end.
+/// A finished run.
 struct Run {
     simulation: Simulation<Peer>,
     case: Case,
 }
 
-/// The simulation of a case, from its beginning to its end.
+/// Simulates a case to its end.
 fn run(case: &Case) -> Run {
     let settings = Settings {
         topology: Topology::Full,
@@ -235,7 +235,7 @@ fn run(case: &Case) -> Run {
     Run { simulation, case: case.clone() }
 }
 
-/// Every few seconds a replica loses its disk, if all have recovered from what was before.
+/// Makes a replica lose its disk every few seconds, provided that all have recovered.
 fn lose_disks(simulation: &mut Simulation<Peer>, case: &Case) {
     let mut rng = Rng::new(case.seed ^ 0xd15c);
     for _ in 0..6 {
@@ -269,7 +269,7 @@ impl Run {
         })
     }
 
-    /// What is wrong with it, if something is.
+    /// Describes the first violation, if any.
     fn verdict(&self, may_lose: bool) -> Result<(), String> {
         let first = replica(&self.simulation, 1);
         for (replica, peer) in self.replicas().zip(1..) {
@@ -282,7 +282,7 @@ impl Run {
                 let Ledger { twice, below_floor, .. } = value;
                 return Err(format!("replica {peer}: {twice} twice, {too_early} too early, {below_floor} too late"));
             }
-            // What depends on what is lost waits until all agree that it is lost.
+            // An update with lost dependencies waits only until the members agree that they are lost.
             if (replica.log_len(), replica.sessions()) != (0, 0) {
                 return Err(format!("replica {peer}: {} in the log, {} calls", replica.log_len(), replica.sessions()));
             }
@@ -302,7 +302,7 @@ impl Run {
         Ok(())
     }
 
-    /// Acknowledged updates of all clients.
+    /// Returns the total number of acknowledged updates.
     fn acknowledged(&self) -> usize {
         self.clients().map(|client| client.acknowledged.len()).sum()
     }
@@ -375,8 +375,7 @@ fn all_end_the_same_when_memory_is_lost() {
     all_hold(3000..3200, case, true);
 }
 
-/// Each known mistake shows within a few seeds: these tests can fail. One of them is made with forced updates, which
-/// this load has not.
+/// Shows that these tests can fail. One injected bug is skipped because it needs forced updates, which this load lacks.
 #[test]
 fn every_planted_mistake_is_found() {
     for (flaw, name) in InjectedBug::ALL.into_iter().filter(|&(flaw, _)| flaw != InjectedBug::CallersTime) {

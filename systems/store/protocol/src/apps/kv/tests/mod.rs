@@ -16,7 +16,7 @@ fn stamp(time: u64) -> HlcTimestamp {
     HlcTimestamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
 }
 
-/// What is seen, in the form of the model.
+/// Returns the visible state in the model's form.
 fn seen(state: &KeyValue) -> BTreeMap<Bytes, Value> {
     seen_at(state, 0)
 }

@@ -26,7 +26,7 @@ fn by() -> impl Strategy<Value = i64> {
     prop_oneof![4 => -3_i64..4, 1 => prop::sample::select(vec![i64::MAX, i64::MIN, i64::MAX - 2])]
 }
 
-/// Mostly on one key, so that updates meet.
+/// Generates updates, mostly of one key so that they conflict.
 pub(super) fn update() -> impl Strategy<Value = Update> {
     let key = || prop_oneof![4 => Just(Bytes::from("k")), 1 => name()];
     prop_oneof![
@@ -42,7 +42,7 @@ pub(super) fn update() -> impl Strategy<Value = Update> {
     ]
 }
 
-/// Only updates of counters and of one hash: no key is of two kinds.
+/// Generates updates of one counter and one hash, so that no key has two kinds.
 pub(super) fn kind_update() -> impl Strategy<Value = Update> {
     let hash = || Just(Bytes::from("h"));
     prop_oneof![
@@ -56,7 +56,7 @@ pub(super) fn kind_update() -> impl Strategy<Value = Update> {
     ]
 }
 
-/// Updates, the nth with the stamp of time n times a step, and orders of executing them.
+/// Generates updates with evenly spaced times, and two orders of execution.
 fn cases() -> impl Strategy<Value = (Vec<(u64, Update)>, Vec<usize>, Vec<usize>)> {
     let updates = prop_oneof![prop::collection::vec(update(), 1..14), prop::collection::vec(kind_update(), 1..14)];
     (updates, prop_oneof![Just(1_u64), Just(30_000_000)]).prop_flat_map(|(updates, step)| {
@@ -72,7 +72,7 @@ fn model(updates: &[(u64, Update)]) -> Model {
     model
 }
 
-/// A disk that is written what changed.
+/// A disk to which only the changed parts are written.
 #[derive(Default)]
 pub(super) struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
 
@@ -118,7 +118,7 @@ proptest! {
                 state.update(stamp(*time), update, &mut changed);
                 disk.write(&state, &mut changed);
             }
-            // What was written as it changed is what there is; only overwritten values may be left in it.
+            // The incrementally written parts match the state, except that they may retain overwritten values.
             assert_eq!(disk.0.keys().collect::<Vec<_>>(), parts(&state).keys().collect::<Vec<_>>());
             assert_eq!(parts(&disk.read()), parts(&state));
             state
@@ -146,7 +146,7 @@ proptest! {
             let (time, update) = &updates[place];
             state.update(stamp(*time), update, &mut changed);
             if done >= at {
-                // Nothing older than this will come.
+                // No older update will follow.
                 let floor = order[done + 1..].iter().map(|&place| updates[place].0).min().unwrap_or(u64::MAX);
                 let before = (seen(&state), state.digest());
                 state.settle(floor, &mut changed);

@@ -72,7 +72,7 @@ fn a_scan_meets_every_key_that_was_there_all_the_time() {
             if next == 0 {
                 return keys;
             }
-            // Others come and go meanwhile.
+            // Other keys are created and deleted during the scan.
             at(&mut state, 2_000 + next, &set(&format!("other:{next}"), "v"));
             at(&mut state, 3_000 + next, &Update::Delete(vec![format!("other:{cursor}").into()]));
             cursor = next;
@@ -90,7 +90,7 @@ fn a_scan_meets_every_key_that_was_there_all_the_time() {
 fn a_counter_that_is_incremented_all_over_stays_fast_and_settles() {
     let (mut state, mut changed) = (KeyValue::default(), Changed::default());
     let count = 200_000;
-    // Two replicas' increments, one of them heard of late; and a stray write of another kind.
+    // Increments from two replicas, those of the second arriving late, and one write of another kind.
     for number in 0..count {
         state.update(stamp(1_000 + number * 6_000), &add("n", 1), &mut changed);
     }
