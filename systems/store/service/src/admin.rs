@@ -33,7 +33,7 @@ enum Request {
     Backup { including: Timestamp },
 }
 
-/// What a replica that is a member and has a state holds.
+/// The contents of a replica that is a member and has a state.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Contents {
     pub held: Timestamp,

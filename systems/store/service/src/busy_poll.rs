@@ -9,26 +9,26 @@ use std::time::Duration;
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
-/// The most polls that are left out after one in vain.
+/// Maximum number of polls skipped after an unsuccessful one.
 const MAX_BACKOFF: u32 = 255;
 
-/// Polls for as long as that pays.
+/// Adaptive busy polling.
 pub(crate) struct BusyPoll {
-    /// How long a poll lasts, at most.
+    /// Maximum duration of a poll.
     limit: Duration,
-    /// So many polls were to be left out after the last one,
+    /// Number of polls to skip after the last one.
     backoff: u32,
-    /// and so many of them have been.
+    /// Number of polls skipped so far.
     skipped: u32,
 }
 
 impl BusyPoll {
-    /// With a `limit` of zero it never polls.
+    /// A `limit` of zero disables polling.
     pub fn new(limit: Duration) -> Self {
         Self { limit, backoff: 0, skipped: 0 }
     }
 
-    /// Keeps the thread awake until it has work, or gives up. Its other tasks and its sockets are served meanwhile.
+    /// Keeps the thread awake until it has work or the limit passes. Its other tasks and sockets are served meanwhile.
     pub async fn until(&mut self, has_work: impl Fn() -> bool) {
         if self.limit.is_zero() || has_work() {
             return;
@@ -40,7 +40,7 @@ impl BusyPoll {
         let begun = Instant::now();
         self.skipped = 0;
         self.backoff = loop {
-            // Tokio asks the system for news before it comes back to a task that yielded.
+            // Tokio polls for I/O events before it resumes a task that yielded.
             yield_now().await;
             if has_work() {
                 break self.backoff / 2;
@@ -60,7 +60,7 @@ mod tests {
 
     use super::*;
 
-    /// Which of so many chances it takes, counted from 0. `pays`: does work come as soon as it polls?
+    /// Returns the 0-based opportunities at which it polls. `pays` is whether work arrives as soon as it does.
     async fn polls(busy_poll: &mut BusyPoll, chances: u32, pays: bool) -> Vec<u32> {
         let mut taken = Vec::new();
         for chance in 0..chances {

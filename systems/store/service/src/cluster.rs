@@ -15,88 +15,88 @@ use serde::{Deserialize, Serialize};
 /// The name of the cluster file in a store's folder.
 pub const CLUSTER_FILE: &str = "cluster.json";
 
-/// The most bytes of a cluster file.
+/// Maximum size of a cluster file.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// The most replicas, the most front ends, and the most spares.
+/// Maximum number of replicas, of front ends and of spares, each.
 pub const MAX_PLACES: usize = 64;
 
-/// The longest [`Settings::busy_poll_us`]: after a longer pause, the time that waking takes does not count.
+/// Maximum of [`Settings::busy_poll_us`]. After a longer pause, the wake-up latency is negligible.
 pub const MAX_BUSY_POLL_US: u64 = 1_000;
 
-/// Updates after which a replica tells the news without waiting for its time: enough that a message costs little for
-/// each, and few enough that nobody waits long while another replica's are executed.
+/// Number of updates that triggers gossip before the next round: enough to amortize the cost of a message, and few
+/// enough that executing them does not delay the receiver's calls for long.
 const GOSSIP_AFTER: usize = 512;
 
-/// Bytes of updates after which a replica writes its state: as many as Redis has by default, and read in a second.
+/// Bytes of updates between checkpoints. This matches Redis's default, and a restart replays them in a second.
 const CHECKPOINT_AFTER: u64 = 64 << 20;
 
 /// The format of the replicas' disks. Format 2 adds transactions and deadlines to format 1, whose disks it reads
 /// unchanged.
 pub const DISK_FORMAT: u32 = 2;
 
-/// Who the replicas and front ends of a store are, and how they work.
+/// The nodes and settings of a store.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// Numbers 1 to n, in order.
+    /// The initial replicas, numbered from 1, in order.
     pub replicas: Vec<Place>,
-    /// The numbers after.
+    /// The front ends, numbered after the replicas.
     pub front_ends: Vec<Place>,
-    /// Replicas that are no members until they are added: the numbers after.
+    /// Replicas that are not members until they are added, numbered after the front ends.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spares: Vec<Place>,
-    /// How all of them work.
+    /// The settings of all nodes.
     pub settings: Settings,
-    /// All of them have run before: a replica with an empty disk has lost it.
+    /// Bootstrapped: all nodes have run before, so a replica with an empty disk has lost it.
     #[serde(default)]
     pub founded: bool,
-    /// What their disks are written in, once they have run: [`DISK_FORMAT`].
+    /// The format of the nodes' disks once they have run: [`DISK_FORMAT`].
     #[serde(default)]
     pub disk_format: u32,
 }
 
-/// One replica or front end.
+/// A node of the store: one replica or front end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Place {
-    /// Its number in the store, from 1; replicas come first.
+    /// Its number in the store, from 1. Replicas come first.
     pub number: u32,
-    /// The key that it proves to the others.
+    /// The public key with which it authenticates to the other nodes.
     pub key: PeerKey,
-    /// Where the others reach it.
+    /// The address at which the other nodes reach it.
     pub address: SocketAddr,
     /// Its folder, relative to that of the cluster file.
     pub folder: PathBuf,
-    /// Where a front end speaks HTTP.
+    /// A front end's HTTP address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<SocketAddr>,
-    /// Where a front end speaks the Redis protocol.
+    /// A front end's Redis address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis: Option<SocketAddr>,
 }
 
-/// How replicas and front ends work.
+/// The settings of replicas and front ends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
-    /// When an update is answered: `memory`, `fsync`, or by so many more replicas.
+    /// Acknowledgement level: `memory`, `fsync`, or a number of further replicas.
     pub ack: Ack,
-    /// How often replicas tell each other the news, in milliseconds.
+    /// Interval between gossip rounds, in milliseconds.
     pub gossip_ms: u64,
-    /// Copies of a call that are older are refused, in milliseconds.
+    /// Deduplication window in milliseconds. Older retries of a call are refused.
     pub delta_ms: u64,
-    /// How long replicas wait for the primary, at least, before they elect another one, in milliseconds.
+    /// Minimum election timeout of the consensus group, in milliseconds.
     pub council_ms: u64,
-    /// A replica that has been out of touch with the primary for so long takes no calls, in milliseconds; without,
-    /// it always does.
+    /// Lease duration in milliseconds: a replica without contact to the primary for this long refuses calls. `None`
+    /// disables leases.
     pub lease_ms: Option<u64>,
-    /// How long a front end waits for a replica before it asks another one, in milliseconds.
+    /// Time that a front end waits for a replica before it tries another, in milliseconds.
     pub retry_ms: u64,
-    /// How long a front end looks for the next call before it sleeps, while that pays, in microseconds: 0 (never) to
+    /// Maximum time that a front end polls for the next call before it sleeps, in microseconds: 0 (never) to
     /// [`MAX_BUSY_POLL_US`].
     pub busy_poll_us: u64,
-    /// The share of calls that a replica refuses as overloaded, 0 to 1.
+    /// Fraction of calls that a replica refuses as overloaded, from 0 to 1.
     pub overload: f64,
 }
 
@@ -116,41 +116,41 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The shortest lease that replicas which are in touch always have, in milliseconds.
+    /// Returns the shortest lease that connected replicas always renew in time, in milliseconds.
     #[must_use]
     pub fn lease_least_ms(&self) -> u64 {
         self.council_ms.max(self.gossip_ms).saturating_mul(2)
     }
 }
 
-/// Why a cluster file cannot be used.
+/// The reason why a cluster file cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClusterError {
-    /// It cannot be read or written.
+    /// The file cannot be read or written.
     #[error("{}: {source}", path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
-    /// It says nothing that can be understood.
+    /// The file's contents are invalid.
     #[error("{}: {why}", path.display())]
     Content {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The reason.
         why: String,
     },
-    /// There is no replica or front end of this number.
+    /// No replica or front end has this number.
     #[error("the cluster has no {role} {number}; it has {}", numbers.iter().map(u32::to_string).collect::<Vec<_>>().join(", "))]
     NoSuch {
-        /// What was asked for.
+        /// The requested role.
         role: &'static str,
-        /// Its number.
+        /// The requested number.
         number: u32,
-        /// Those there are.
+        /// The numbers that exist in that role.
         numbers: Vec<u32>,
     },
 }
@@ -159,7 +159,7 @@ impl Cluster {
     /// Reads the cluster file.
     ///
     /// # Errors
-    /// When it cannot be read, or contradicts itself.
+    /// If the file cannot be read or is invalid.
     pub fn read(path: &Path) -> Result<Self, ClusterError> {
         let failed = |source| ClusterError::File { path: path.to_path_buf(), source };
         let length = fs::metadata(path).map_err(failed)?.len();
@@ -171,7 +171,7 @@ impl Cluster {
         Self::parse(&text).map_err(wrong)
     }
 
-    /// Reads what a cluster file says, or what is wrong with that.
+    /// Parses and validates the text of a cluster file.
     fn parse(text: &str) -> Result<Self, String> {
         // A newer format may have fields that this one lacks, so its version is read first.
         let found = serde_json::from_str::<serde_json::Value>(text).ok().and_then(|it| it["disk_format"].as_u64());
@@ -188,17 +188,17 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Writes the cluster file: whole, or not at all.
+    /// Writes the cluster file atomically.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// If the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), ClusterError> {
         let failed = |source| ClusterError::File { path: path.to_path_buf(), source };
         let text = serde_json::to_string_pretty(self).map_err(|error| failed(error.into()))?;
         rumormill_fs::replace(path, text).map_err(failed)
     }
 
-    /// What is wrong with it, if anything.
+    /// Validates the nodes and settings.
     fn check(&self) -> Result<(), String> {
         if self.disk_format < DISK_FORMAT {
             return Err("another version of rumormill wrote this store's disks, and this one cannot read them; \
@@ -237,7 +237,7 @@ impl Cluster {
         if self.settings.busy_poll_us > MAX_BUSY_POLL_US {
             return Err(format!("busy_poll_us: must be at most {MAX_BUSY_POLL_US}"));
         }
-        // A lease is asked for with each round of gossip, and given by a primary that hears of the others.
+        // A replica renews its lease at each gossip round, and only a primary in contact with a majority grants it.
         let least = self.settings.lease_least_ms();
         if lease_ms.is_some_and(|lease| lease < least) {
             return Err(format!("lease_ms: must be at least {least}, or connected replicas would reject calls"));
@@ -245,17 +245,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// All of them, in the order of their numbers.
+    /// Returns all nodes, ordered by number.
     pub fn places(&self) -> impl Iterator<Item = &Place> {
         self.replicas.iter().chain(&self.front_ends).chain(&self.spares)
     }
 
-    /// All that hold the state, or may: replicas and spares.
+    /// Returns the nodes that hold the state or may do so: replicas and spares.
     pub fn holders(&self) -> impl Iterator<Item = &Place> {
         self.replicas.iter().chain(&self.spares)
     }
 
-    /// Who shares a process: a front end lives with the replica that it asks first, unless all are to be `apart`.
+    /// Groups the nodes into processes. A front end runs with its preferred replica, unless `apart` is set.
     #[must_use]
     pub fn processes(&self, apart: bool) -> Vec<Vec<Place>> {
         let alone = |place: &Place| vec![place.clone()];
@@ -269,30 +269,30 @@ impl Cluster {
         processes
     }
 
-    /// The replica or spare with this number.
+    /// Returns the replica or spare with this number.
     ///
     /// # Errors
-    /// When there is none.
+    /// If there is none.
     pub fn replica(&self, number: u32) -> Result<&Place, ClusterError> {
         find(self.holders(), "replica", number)
     }
 
-    /// The front end with this number.
+    /// Returns the front end with this number.
     ///
     /// # Errors
-    /// When there is none.
+    /// If there is none.
     pub fn front_end(&self, number: u32) -> Result<&Place, ClusterError> {
         find(self.front_ends.iter(), "front end", number)
     }
 
-    /// All of them as a node knows its members.
+    /// Returns all nodes as members for the network layer.
     #[must_use]
     pub fn members(&self) -> Vec<Member> {
         let member = |place: &Place| Member { number: place.number, key: place.key, addresses: vec![place.address] };
         self.places().map(member).collect()
     }
 
-    /// What the protocol needs to know. `founding`: this node has never run before, and neither has the store.
+    /// Returns the protocol's configuration. `founding` means that neither this node nor the store has run before.
     #[must_use]
     pub fn config(&self, founding: bool) -> Config {
         let settings = &self.settings;
@@ -316,17 +316,17 @@ impl Cluster {
     }
 }
 
-/// For fuzzing: reads bytes as a cluster file.
+/// For fuzzing: parses bytes as a cluster file.
 ///
 /// # Panics
-/// When what was read does not come back from what is written of it.
+/// If a parsed file does not survive a round trip through its text.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     let cluster = std::str::from_utf8(bytes).ok().and_then(|text| Cluster::parse(text).ok());
     if let Some(cluster) = cluster {
         let text = serde_json::to_string_pretty(&cluster).unwrap_or_default();
         let again = Cluster::parse(&text).map(|again| {
-            // Of a share, the last digit may be lost.
+            // The round trip may change the last digit of a float.
             let overload = cluster.settings.overload;
             assert!((again.settings.overload - overload).abs() < 1e-12);
             Cluster { settings: Settings { overload, ..again.settings }, ..again }

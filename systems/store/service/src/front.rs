@@ -18,7 +18,7 @@ use crate::pending::PendingCalls;
 use crate::replica::{Neighbors, ServeError, settings, tell};
 use crate::{http, resp};
 
-/// A front end that runs.
+/// A running front end.
 pub struct FrontEnd {
     node: NodeHandle<Store<Bundle>>,
     http: SocketAddr,
@@ -27,13 +27,13 @@ pub struct FrontEnd {
 }
 
 impl FrontEnd {
-    /// Starts the front end of this number: must run within a [`LocalSet`](tokio::task::LocalSet). `folder` is
-    /// that of the cluster file. Without an address in the cluster file, it takes any free port of this machine.
-    /// A replica among its `neighbors` it asks without a link, which is up to six times as fast.
-    /// If `folder` has a file `token`, clients must send its contents.
+    /// Starts the front end with this number. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains
+    /// the cluster file, and if it also has a file `token`, clients must send its contents. Without an address in the
+    /// cluster file, the front end listens on a free local port. It calls a replica among its `neighbors` without a
+    /// network link, which is up to six times as fast.
     ///
     /// # Errors
-    /// When the cluster has no such front end, its node cannot be started, or an address is taken.
+    /// If the cluster has no such front end, its node cannot be started, or an address is in use.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
@@ -71,44 +71,44 @@ impl FrontEnd {
         Ok(Self { node, http, redis, tasks })
     }
 
-    /// Where replicas reach it.
+    /// Returns the address at which replicas reach it.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.node.address()
     }
 
-    /// Where it speaks HTTP.
+    /// Returns its HTTP address.
     #[must_use]
     pub fn http(&self) -> SocketAddr {
         self.http
     }
 
-    /// Where it speaks the Redis protocol.
+    /// Returns its Redis address.
     #[must_use]
     pub fn redis(&self) -> SocketAddr {
         self.redis
     }
 
-    /// Stops in good order.
+    /// Stops the front end gracefully.
     ///
     /// # Errors
-    /// When it had failed before.
+    /// If it had already failed.
     pub async fn stop(&self) -> Result<(), ServeError> {
         let ended = self.node.stop().await.map_err(|error| ServeError::Stopped(error.to_string()));
         self.tasks.iter().for_each(JoinHandle::abort);
         ended
     }
 
-    /// Waits until it has stopped.
+    /// Waits until the front end has stopped.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// If it stopped because of a failure.
     pub async fn ended(&self) -> Result<(), ServeError> {
         self.node.ended().await.map_err(|error| ServeError::Stopped(error.to_string()))
     }
 }
 
-/// A listener, and where it is.
+/// Binds a listener and returns it with its address.
 async fn bind(address: Option<SocketAddr>) -> Result<(TcpListener, SocketAddr), ServeError> {
     let address = address.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
     let failed = |source| ServeError::Listen { address, source };

@@ -14,10 +14,10 @@ use rumormill_store_protocol::{
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 
-/// Calls that wait for answers at one front end, at most; more fail at once.
+/// Maximum number of pending calls at one front end. Further ones fail at once.
 pub(crate) const MAX_WAITING: usize = 1 << 16;
 
-/// Calls in one request to the front end, at most.
+/// Maximum number of calls in one request to the front end.
 const MAX_BATCH: usize = 4_096;
 
 /// With remote replicas, a new batch waits for a response to the previous one, but at most this long. This batches the
@@ -34,22 +34,22 @@ const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone, Debug)]
 pub(crate) struct CallOptions {
     pub session: SessionId,
-    /// What the client has seen elsewhere, if anything.
+    /// A token from another front end, if any.
     pub seen: Option<Box<Token>>,
     pub order: Order,
-    /// Must the answer of an update say what it returned?
+    /// Whether an update's answer must include its result.
     pub wait: bool,
     pub timeout: Duration,
 }
 
-/// An answer: what a session has seen now, and what the operation returned.
+/// A call's result, and the session's token after it.
 pub(crate) struct Answer<A: Application> {
     pub token: Token,
     pub result: Result<Option<A::Answer>, Failure>,
 }
 
 impl<A: Application> Answer<A> {
-    /// Takes what a front end answered.
+    /// Moves the token and the result out of a front end's answer.
     pub fn take(answered: &mut Answered<A>) -> Self {
         let result = std::mem::replace(&mut answered.result, Ok(None));
         Self { token: std::mem::take(&mut answered.token), result }
@@ -58,27 +58,26 @@ impl<A: Application> Answer<A> {
 
 /// A replica's reply to an administrative request.
 pub(crate) struct AdminReply {
-    /// Was it done, or begun? Otherwise why not.
+    /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
     pub result: Result<(), Refusal>,
-    /// How far it is.
     pub status: Status,
 }
 
-/// Whoever waits for an answer.
+/// The recipient of an answer.
 pub(crate) enum Waiter<A: Application> {
-    /// A connection on which answers go out in the order of the calls, if it is still there: which of its calls it is.
+    /// A connection that replies in call order, unless it has closed, and the call's number on it.
     Connection(Weak<dyn Connection<A>>, u64),
-    /// Somebody who waits for this one.
+    /// A task that waits for this one answer.
     Once(oneshot::Sender<Answer<A>>),
 }
 
 /// A client connection with calls in flight.
 pub(crate) trait Connection<A: Application> {
-    /// Takes the answer to its call of this number. True when it, at least, can go out: then [`write`](Self::write) is to
-    /// follow.
+    /// Accepts the answer to the call with this number. If that makes a reply ready to send, returns true, and the
+    /// caller must then call [`write`](Self::write).
     fn answered(&self, number: u64, answer: &mut Answered<A>) -> bool;
 
-    /// Lets out what can go out.
+    /// Writes the replies that are ready.
     fn write(&self);
 }
 
@@ -88,23 +87,23 @@ pub(crate) struct PendingCalls<A: Application> {
     waiting: RefCell<Vec<Option<Waiter<A>>>>,
     free: RefCell<Vec<usize>>,
     asked: RefCell<Vec<ClientCall<A>>>,
-    /// Sessions that are over with what was asked.
+    /// Sessions to close once the queued calls are submitted.
     closed: RefCell<Vec<SessionId>>,
-    /// Errands to replicas that are under way, by their tickets.
+    /// Administrative requests in flight, by ticket.
     admin_requests: RefCell<BTreeMap<u64, oneshot::Sender<AdminReply>>>,
     errand: Cell<u64>,
-    /// Told when something was asked.
+    /// Notified when a call or a close is queued.
     news: Notify,
-    /// Do calls wait so that more go together?
+    /// Whether calls are delayed to form larger batches.
     gathers: bool,
-    /// Has none of the calls that were last handed in been answered?
+    /// Whether no call of the last batch has been answered yet.
     is_waiting: Cell<bool>,
-    /// Told when one has.
+    /// Notified when one is.
     answered: Notify,
 }
 
 impl<A: Application> PendingCalls<A> {
-    /// Hands calls to this front end. `gathers`: it asks replicas over links, where a message for each call would be dear.
+    /// Creates a table for this front end. Set `gathers` if its replicas are remote, so that messages are expensive.
     pub fn new(node: NodeHandle<Store<A>>, gathers: bool) -> Self {
         Self {
             node,
@@ -121,7 +120,7 @@ impl<A: Application> PendingCalls<A> {
         }
     }
 
-    /// Makes a call; `waiter` hears of its end, whatever that is.
+    /// Queues a call. `waiter` receives its outcome, whether success or failure.
     pub fn ask(&self, op: Op<A::Update, A::Query>, options: CallOptions, waiter: Waiter<A>) {
         let CallOptions { session, seen, order, wait, timeout } = options;
         let Some(place) = self.register(waiter) else { return };
@@ -132,27 +131,27 @@ impl<A: Application> PendingCalls<A> {
         }
     }
 
-    /// The session is over: nobody will call in its name.
+    /// Closes a session that will make no more calls.
     pub fn close(&self, session: SessionId) {
         let mut closed = self.closed.borrow_mut();
-        // A front end that is not told forgets sessions by itself, when it has too many.
+        // Dropping the request is safe, because a front end evicts idle sessions when it has too many.
         if closed.len() < MAX_WAITING {
             closed.push(session);
             self.news.notify_one();
         }
     }
 
-    /// Calls that wait for answers now.
+    /// Returns the number of pending calls.
     pub fn waiting(&self) -> usize {
         self.waiting.borrow().len() - self.free.borrow().len()
     }
 
-    /// Sends a replica on an errand, by its number; `None` when it does not answer, or there is none.
+    /// Sends an administrative command to a replica. Returns `None` if it does not exist or does not respond.
     pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<AdminReply> {
         let replica = self.node.id_of(replica)?;
         let ticket = self.errand.replace(self.errand.get() + 1);
         let (answer, answered) = oneshot::channel();
-        // Tickets grow: the first is the oldest, and whoever waits for that has waited longest.
+        // Tickets increase, so the first entry is the oldest request.
         if self.admin_requests.borrow().len() >= MAX_ADMIN_REQUESTS {
             self.admin_requests.borrow_mut().pop_first();
         }
@@ -168,12 +167,10 @@ impl<A: Application> PendingCalls<A> {
         &self.node
     }
 
-    /// The peer of a number.
     pub fn peer_of(&self, number: u32) -> Option<PeerId> {
         self.node.id_of(number)
     }
 
-    /// The number of a peer.
     pub fn number_of(&self, peer: PeerId) -> Option<u32> {
         self.node.number_of(peer)
     }
@@ -215,19 +212,19 @@ impl<A: Application> PendingCalls<A> {
         }
     }
 
-    /// Waits until a call of those that were last handed in is answered.
+    /// Waits until a call of the last batch is answered.
     async fn an_answer(&self) {
         while self.is_waiting.get() {
             self.answered.notified().await;
         }
     }
 
-    /// The next calls, and the sessions that are over with them: a session that ended before its calls came would
-    /// begin anew with them, and stay.
+    /// Returns the next batch of calls and the sessions to close after it. A session is closed only after all queued
+    /// calls, which would otherwise reopen it and leak it.
     fn next(&self) -> (Vec<ClientCall<A>>, Vec<SessionId>) {
         let mut asked = self.asked.borrow_mut();
         let count = asked.len().min(MAX_BATCH);
-        // The next ones will be about as many.
+        // The next batch is likely to be of similar size.
         let mut rest = Vec::with_capacity(count);
         rest.extend(asked.drain(count..));
         let batch = std::mem::replace(&mut *asked, rest);
@@ -248,7 +245,7 @@ impl<A: Application> PendingCalls<A> {
         };
         self.is_waiting.set(false);
         self.answered.notify_one();
-        // Written at the end, so that the answers to one client's calls go out together.
+        // Write at the end, so that the replies to one client go out together.
         let mut lines = Vec::new();
         for answered in &mut answers {
             let place = usize::try_from(answered.ticket).ok();
@@ -265,7 +262,7 @@ impl<A: Application> PendingCalls<A> {
         None
     }
 
-    /// A failure that names replicas by their numbers rather than by their ids: as people know them.
+    /// Replaces the replica ids in a failure with replica numbers, which users know.
     fn by_number(&self, failure: Failure) -> Failure {
         let number = |peer| self.number_of(peer).map_or(peer, |number| PeerId(number.into()));
         match failure {
@@ -286,7 +283,7 @@ impl<A: Application> Waiter<A> {
         match self {
             Self::Connection(line, number) => line.upgrade().filter(|line| line.answered(number, answered)),
             Self::Once(sender) => {
-                // Who no longer waits does not mind.
+                // The receiver may have stopped waiting.
                 let _ = sender.send(Answer::take(answered));
                 None
             }
@@ -305,7 +302,7 @@ mod tests {
     use crate::cluster::{Cluster, DISK_FORMAT, Place, Settings};
     use crate::replica::settings;
 
-    /// A cluster whose replica does not run.
+    /// Creates a cluster whose replica is not running.
     fn cluster(folder: &std::path::Path) -> Cluster {
         let place = |number: u32, address| {
             let own = folder.join(number.to_string());

@@ -10,19 +10,19 @@ use crate::front::FrontEnd;
 use crate::replica::{Neighbors, OnDamage, Replica, ServeError};
 use crate::supervisor::Ready;
 
-/// Who of a store runs in this process. A front end asks the replica beside it without a link, and others over links when
-/// that one takes no calls.
+/// The nodes of a store that run in this process. A front end calls the local replica directly, and fails over to
+/// remote ones if that refuses calls.
 pub struct Process {
     replica: Option<(u32, Replica)>,
     front_ends: Vec<(u32, FrontEnd)>,
 }
 
 impl Process {
-    /// Starts them by their numbers: must run within a [`LocalSet`](tokio::task::LocalSet). `folder` is that of the
-    /// cluster file. `founding`: the store has never run before.
+    /// Starts the nodes with these numbers. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains
+    /// the cluster file. `founding` means that the store has never run before.
     ///
     /// # Errors
-    /// When the cluster has no such replica or front end, or one of them cannot be started.
+    /// If the cluster has no such replica or front end, or one of them cannot be started.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
@@ -51,7 +51,7 @@ impl Process {
         Ok(process)
     }
 
-    /// What is to be said of each when all are ready, the replica first.
+    /// Returns each node's readiness report, starting with the replica's.
     #[must_use]
     pub fn ready(&self) -> Vec<Ready> {
         let pid = std::process::id();
@@ -74,10 +74,10 @@ impl Process {
         replica.chain(front_ends).collect()
     }
 
-    /// Stops all of them in good order, the front ends first.
+    /// Stops all nodes gracefully, starting with the front ends.
     ///
     /// # Errors
-    /// When one had failed before.
+    /// If one had already failed.
     pub async fn stop(&self) -> Result<(), ServeError> {
         for (_, front_end) in &self.front_ends {
             front_end.stop().await?;
@@ -88,14 +88,13 @@ impl Process {
         }
     }
 
-    /// Waits until one of them has stopped.
+    /// Waits until any node has stopped.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// If it stopped because of a failure.
     pub async fn ended(&self) -> Result<(), ServeError> {
         let replica = self.replica.iter().map(|(_, replica)| replica.ended().boxed_local());
         let all = replica.chain(self.front_ends.iter().map(|(_, front_end)| front_end.ended().boxed_local()));
-        // One after the other as they end; the first is enough.
         FuturesUnordered::from_iter(all).next().await.unwrap_or(Ok(()))
     }
 }

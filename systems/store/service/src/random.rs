@@ -4,10 +4,10 @@ use std::io;
 
 use rumormill_store_protocol::SessionId;
 
-/// A session that nobody else has: 128 bits of the system's randomness.
+/// Generates a session id from 128 bits of the operating system's randomness.
 ///
 /// # Errors
-/// When the system has none to give.
+/// If that randomness is unavailable.
 pub(crate) fn session() -> io::Result<SessionId> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(io::Error::other)?;

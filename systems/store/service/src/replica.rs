@@ -11,31 +11,31 @@ use rumormill_store_protocol::{Config, Indication, Request, Store};
 use crate::admin;
 use crate::cluster::{Cluster, ClusterError, DISK_FORMAT, Place};
 
-/// The name by which replicas and front ends know each other's protocol.
+/// The protocol name by which replicas and front ends recognize each other.
 pub(crate) const PROTOCOL: &str = "store";
 
 /// The version of the messages. Version 1 had no transactions, conditional writes or expiry.
 const VERSION: u8 = 2;
 
-/// Why a replica or a front end does not start.
+/// The reason why a replica or a front end did not start, or stopped.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServeError {
     /// The cluster file cannot be used.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// The node cannot be started, or went on no longer.
+    /// The node could not be started, or failed.
     #[error(transparent)]
     Node(#[from] NodeError),
-    /// An address cannot be listened on.
+    /// An address cannot be bound.
     #[error("cannot listen on {address}: {source}; is something else using it?")]
     Listen {
         /// The address.
         address: SocketAddr,
-        /// What went wrong.
+        /// The underlying error.
         source: std::io::Error,
     },
-    /// It cannot go on.
+    /// The node has stopped, for this reason.
     #[error("{0}")]
     Stopped(String),
     /// The store's access token cannot be read.
@@ -43,10 +43,10 @@ pub enum ServeError {
     Token(std::io::Error),
 }
 
-/// The replicas and front ends of one thread, which need no links between them.
+/// The replicas and front ends of one thread, which communicate without network links.
 pub type Neighbors = Loopback<Store<Bundle>>;
 
-/// A replica that runs.
+/// A running replica.
 pub struct Replica {
     node: NodeHandle<Store<Bundle>>,
     admin: tokio::task::JoinHandle<()>,
@@ -60,8 +60,8 @@ impl Drop for Replica {
 }
 
 impl Replica {
-    /// Starts the replica of this number: must run within a [`LocalSet`](tokio::task::LocalSet). `folder` is that
-    /// of the cluster file. `founding`: the store has never run before.
+    /// Starts the replica with this number. Must run within a [`LocalSet`](tokio::task::LocalSet). `folder` contains
+    /// the cluster file. `founding` means that the store has never run before.
     ///
     /// # Errors
     /// When the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a store
@@ -110,24 +110,24 @@ impl Replica {
         Ok(Self { node, admin })
     }
 
-    /// Where it listens.
+    /// Returns the address that it listens on.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.node.address()
     }
 
-    /// Stops in good order.
+    /// Stops the replica gracefully.
     ///
     /// # Errors
-    /// When it had failed before.
+    /// If it had already failed.
     pub async fn stop(&self) -> Result<(), ServeError> {
         self.node.stop().await.map_err(|error| ServeError::Stopped(error.to_string()))
     }
 
-    /// Waits until it has stopped.
+    /// Waits until the replica has stopped.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// If it stopped because of a failure.
     pub async fn ended(&self) -> Result<(), ServeError> {
         self.node.ended().await.map_err(|error| ServeError::Stopped(error.to_string()))
     }
@@ -159,7 +159,7 @@ async fn boot(
     node.ended().await.and(Err(Arc::new(NodeError::Stopped)))
 }
 
-/// How the node of a place is started.
+/// Returns the network settings of a node.
 pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeSettings {
     let mut settings = NodeSettings::new(PROTOCOL, folder.join(&place.folder), place.number, place.address);
     settings.members = cluster.members();
@@ -167,7 +167,7 @@ pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeS
     settings
 }
 
-/// What a replica or a front end reports, for who reads its diagnostics.
+/// Logs an indication of a replica or a front end.
 pub(crate) fn tell(indication: &Indication<Bundle>) {
     match indication {
         Indication::Misbehaved { peer, why } => tracing::warn!(%peer, why, "a peer misbehaved"),

@@ -35,32 +35,32 @@ struct Replicas {
     replicas: Vec<Replica>,
 }
 
-/// One replica. Of one that is not reached nothing else is known.
+/// A replica's status. For an unreachable one, the progress fields are absent.
 #[derive(Debug, Serialize, Deserialize)]
 struct Replica {
     replica: u32,
     reached: bool,
-    /// Is it a member, or a spare? None: nobody could be asked.
+    /// Whether it is a member rather than a spare. `None` if no replica was reached.
     #[serde(default)]
     member: Option<bool>,
-    /// It takes no calls: no member, or without its state.
+    /// Whether it refuses calls because it is not a member or has no state.
     #[serde(default)]
     fenced: bool,
-    /// It takes no calls: it may have been evicted.
+    /// Whether it refuses calls because its lease has expired.
     #[serde(default)]
     out_of_touch: bool,
-    /// It takes no calls for a moment.
+    /// Whether it is stopped for a barrier.
     #[serde(default)]
     stopped: bool,
-    /// How often the members have changed, as it knows.
+    /// Number of membership changes that it knows of.
     #[serde(default)]
     version: u64,
-    /// How long after the question it answered, milliseconds.
+    /// Its response time in milliseconds.
     #[serde(default)]
     after_ms: Option<f64>,
     #[serde(default)]
     service: Option<Service>,
-    /// Its timestamps.
+    /// The entries of its vector clocks.
     #[serde(default)]
     lines: Vec<ClockEntry>,
     /// Updates in its log.
@@ -69,7 +69,7 @@ struct Replica {
     /// Sessions in its call table.
     #[serde(default)]
     sessions: u64,
-    /// Calls that wait.
+    /// Waiting calls.
     #[serde(default)]
     waiting: u64,
     #[serde(default)]
@@ -81,7 +81,7 @@ struct Replica {
     executed: u64,
     #[serde(default)]
     queries: u64,
-    /// Who orders forced updates, as it knows.
+    /// The primary, as known to this replica.
     #[serde(default)]
     primary: Option<u32>,
 }
@@ -89,7 +89,7 @@ struct Replica {
 /// A vector-clock entry: how many updates of one stream a replica holds and has executed.
 #[derive(Debug, Serialize, Deserialize)]
 struct ClockEntry {
-    /// Whose line it is; none: the forced updates.
+    /// The replica that originated the stream, or `None` for the forced updates.
     replica: Option<u32>,
     #[serde(default)]
     forced: bool,
@@ -98,21 +98,21 @@ struct ClockEntry {
     executed: u64,
 }
 
-/// `GET /api/stores/{address}`: how far its replicas are.
+/// `GET /api/stores/{address}`: returns the status of the store's replicas.
 async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> Result<Json<Value>, ApiError> {
     client
         .status(&address, call(Method::GET, "/v1/replicas".into(), String::new()), |replicas: Replicas| replicas)
         .await
 }
 
-/// What a replica shall be.
+/// The requested service state of a replica.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct NewService {
     service: Service,
 }
 
-/// `PUT /api/stores/{address}/replicas/{replica}/service`: has it answer calls, or not.
+/// `PUT /api/stores/{address}/replicas/{replica}/service`: sets whether a replica serves calls.
 async fn switch(
     State(client): State<Arc<Client>>,
     Path((address, replica)): Path<(String, String)>,
@@ -123,7 +123,7 @@ async fn switch(
     client.call(&address, call(Method::PUT, path, body)).await.map(Json)
 }
 
-/// `POST /api/stores/{address}/replicas/{replica}/gossip`: has it tell the others the news now.
+/// `POST /api/stores/{address}/replicas/{replica}/gossip`: makes a replica gossip at once.
 async fn gossip(
     State(client): State<Arc<Client>>,
     Path((address, replica)): Path<(String, String)>,

@@ -17,20 +17,20 @@ use tokio::time::timeout;
 use crate::cluster::{Cluster, Place};
 use crate::replica::OnDamage;
 
-/// How long a process has to say that it is ready.
+/// Time that a process has to report that it is ready.
 const READY_WITHIN: Duration = Duration::from_secs(20);
 
-/// How long a process has to end in good order.
+/// Time that a process has to exit gracefully.
 const LEAVE_WITHIN: Duration = Duration::from_secs(5);
 
-/// The pause before a process that died is started again; each further one is twice as long.
+/// Initial delay before restarting a process. It doubles after each failed restart.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
-/// The longest line that a process says when it is ready.
+/// Maximum length of a readiness line.
 const MAX_LINE_BYTES: u64 = 4 << 10;
 
-/// What a process says when it is ready, on a line for each replica and front end in it.
+/// A node's readiness report. A process prints one line for each of its replicas and front ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ready {
     /// `replica` or `front end`.
@@ -39,12 +39,12 @@ pub struct Ready {
     pub number: u32,
     /// Its process id.
     pub pid: u32,
-    /// Where the others reach it.
+    /// The address at which the other nodes reach it.
     pub address: std::net::SocketAddr,
-    /// Where a front end speaks HTTP.
+    /// A front end's HTTP address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http: Option<std::net::SocketAddr>,
-    /// Where a front end speaks the Redis protocol.
+    /// A front end's Redis address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis: Option<std::net::SocketAddr>,
 }
@@ -52,13 +52,13 @@ pub struct Ready {
 /// How to launch a store's processes.
 #[derive(Clone, Debug)]
 pub struct LaunchSpec {
-    /// The program: this one.
+    /// The path of this program.
     pub program: PathBuf,
     /// The cluster file.
     pub cluster_file: PathBuf,
-    /// The store has never run before.
+    /// Bootstrap: whether the store has never run before.
     pub founding: bool,
-    /// Every front end has a process of its own.
+    /// Separate front ends: whether each front end has its own process.
     pub apart: bool,
 }
 
@@ -69,17 +69,17 @@ pub enum SupervisorError {
     /// A process cannot be started.
     #[error("cannot start {who}: {source}")]
     Start {
-        /// Which.
+        /// The nodes in the process.
         who: String,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A process did not say that it is ready; it has said why on standard error.
+    /// A process did not report that it is ready. It has printed the reason on standard error.
     #[error("{who} did not start: {how}")]
     NotReady {
-        /// Which.
+        /// The nodes in the process.
         who: String,
-        /// How it ended.
+        /// How the process failed.
         how: String,
     },
 }
@@ -95,12 +95,11 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts all processes and returns when all are ready. Must run within a
-    /// [`LocalSet`](tokio::task::LocalSet) on the program's first thread: the system kills the processes when the
-    /// thread that started them ends.
+    /// Starts all processes and returns when all are ready. Must run within a [`LocalSet`](tokio::task::LocalSet) on
+    /// the main thread, because the operating system kills the processes when the thread that started them exits.
     ///
     /// # Errors
-    /// When a front end, a founding replica or every replica does not start; the others are ended.
+    /// If a front end, a bootstrapping replica or every replica fails to start. The other processes are then stopped.
     pub async fn start(spec: LaunchSpec, cluster: &Cluster, log: LogCallback) -> Result<Self, SupervisorError> {
         let (stop, stopped) = watch::channel(false);
         let spec = Arc::new(spec);
@@ -156,13 +155,13 @@ impl Supervisor {
         Ok(supervisor)
     }
 
-    /// What the processes said when they were ready, in the order of their numbers.
+    /// Returns the nodes' readiness reports, ordered by number.
     #[must_use]
     pub fn ready(&self) -> Vec<Ready> {
         self.ready.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Ends all processes in good order.
+    /// Stops all processes gracefully.
     pub async fn stop(self) {
         let _ = self.stop.send(true);
         for monitor in self.monitors {
@@ -179,7 +178,7 @@ impl Supervisor {
 struct Monitor {
     spec: Arc<LaunchSpec>,
     cluster: Cluster,
-    /// Who lives in it.
+    /// The nodes in the process.
     places: Vec<Place>,
     ready: Arc<Mutex<Vec<Ready>>>,
     stopped: watch::Receiver<bool>,
@@ -208,7 +207,7 @@ impl Monitor {
                 let mut stopped = self.stopped.clone();
                 let again = tokio::select! {
                     again = self.again() => again,
-                    // One that is just starting has done nothing yet that is worth waiting for.
+                    // A process that is still starting has no work that needs a graceful stop.
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
                 match again {
@@ -226,7 +225,7 @@ impl Monitor {
     }
 
     async fn again(&self) -> Result<Child, SupervisorError> {
-        // Whoever founds a store does so once: a process that comes again has run before.
+        // A store is bootstrapped only once, so a restart never bootstraps.
         let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
         let (child, ready) = launch(&spec, &self.cluster, &self.places).await?;
         let pid = child.id().unwrap_or_default();
@@ -247,7 +246,7 @@ fn is_replica(cluster: &Cluster, place: &Place) -> bool {
     cluster.replica(place.number).is_ok()
 }
 
-/// Who lives in a process: `replica 1 with front end 4`.
+/// Names the nodes of a process: `replica 1 with front end 4`.
 fn who(cluster: &Cluster, places: &[Place]) -> String {
     let name = |place: &Place| {
         let role = if is_replica(cluster, place) { "replica" } else { "front end" };
@@ -269,7 +268,7 @@ async fn launch(
     are_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
 }
 
-/// Starts a process for the first of these places and the front ends after it.
+/// Starts a process for the first of these nodes and the front ends that follow it.
 fn spawn(
     spec: &LaunchSpec,
     cluster: &Cluster,
@@ -288,12 +287,12 @@ fn spawn(
     if on_damage == OnDamage::Refuse {
         command.arg("--keep-damaged");
     }
-    // A group of its own: Ctrl-C in a terminal is for the supervisor alone, which ends them in good order.
+    // With its own process group, Ctrl-C in a terminal reaches only the supervisor, which stops it gracefully.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
     command.spawn().map_err(|source| SupervisorError::Start { who: who(cluster, places), source })
 }
 
-/// Waits for the lines that say that all in a process are ready.
+/// Waits for the readiness reports of all nodes in a process.
 async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
     let not = |how: String| SupervisorError::NotReady { who: who(cluster, places), how };
     let stdout = child.stdout.take().ok_or_else(|| not("it has no output".into()))?;
@@ -314,7 +313,7 @@ async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Re
     Ok(ready)
 }
 
-/// How a process ended that says no more.
+/// Describes the exit of a process that has closed its output.
 async fn how_it_ended(child: &mut Child) -> String {
     match timeout(LEAVE_WITHIN, child.wait()).await {
         Err(_) => "it printed nothing".into(),
@@ -323,7 +322,7 @@ async fn how_it_ended(child: &mut Child) -> String {
     }
 }
 
-/// Asks a process to end, and ends it when it does not.
+/// Sends a process SIGTERM, and kills it if it does not exit in time.
 async fn end(mut child: Child) {
     if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(i32::try_from(pid).ok()?)) {
         let _ = kill_process(pid, Signal::TERM);
@@ -345,7 +344,7 @@ mod tests {
     use super::*;
     use crate::cluster::{DISK_FORMAT, Settings};
 
-    /// A program that is ready at once and dies, and when it is started again says nothing.
+    /// Writes a script that reports ready and exits, and that hangs silently when it is restarted.
     fn program(folder: &std::path::Path) -> PathBuf {
         let ready = r#"{"role": "replica", "number": 1, "pid": 1, "address": "127.0.0.1:9"}"#;
         let text = format!(

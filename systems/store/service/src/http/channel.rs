@@ -21,21 +21,21 @@ const MAX_QUEUED: usize = 4_096;
 
 /// A request in the channel.
 enum Job {
-    /// A call.
+    /// A client's call.
     Call { op: Box<Op<BundleUpdate, BundleQuery>>, options: Box<CallOptions>, answer: oneshot::Sender<Answer<Bundle>> },
-    /// An errand to a replica, by its number.
+    /// An administrative command for the replica with this number.
     Errand { replica: u32, errand: AdminCommand, answer: oneshot::Sender<Option<ReplicaReport>> },
 }
 
 /// A replica's reply to an administrative request, with peer ids resolved to replica numbers.
 pub(super) struct ReplicaReport {
-    /// Was it done, or begun? Otherwise why not.
+    /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
     pub result: Result<(), Refusal>,
     pub status: Status,
-    /// Its lines in timestamps, by the replica's number: how many it holds, how many it has executed.
+    /// The entries of its vector clocks.
     pub lines: Vec<ClockEntry>,
     pub primary: Option<u32>,
-    /// The members of the store, as it knows them.
+    /// The members of the store, as known to this replica.
     pub members: Vec<u32>,
 }
 
@@ -57,9 +57,9 @@ pub(super) struct RequestChannel {
     jobs: mpsc::Sender<Job>,
     /// The front end's node.
     pub node: NodeHandle<Store<Bundle>>,
-    /// All replicas and spares: their numbers, in order, and who they are.
+    /// The numbers and ids of all replicas and spares, in order.
     pub replicas: Arc<[(u32, PeerId)]>,
-    /// How long a change of the members may take.
+    /// The timeout of a membership change.
     pub timeout: Duration,
 }
 
@@ -75,7 +75,7 @@ impl RequestChannel {
                     Job::Call { op, options, answer } => {
                         let session = options.session;
                         pending.ask(*op, *options, Waiter::Once(answer));
-                        // Each request is a session of its own: what it has seen travels in its token.
+                        // Each request has its own session. The token carries what the client has seen.
                         pending.close(session);
                     }
                     Job::Errand { replica, errand, answer } => {
@@ -91,24 +91,24 @@ impl RequestChannel {
         Self { jobs, node, replicas, timeout }
     }
 
-    /// Who the replica or spare of this number is.
+    /// Returns the id of the replica or spare with this number.
     pub fn peer_of(&self, number: u32) -> Option<PeerId> {
         self.replicas.iter().find(|(other, _)| *other == number).map(|&(_, peer)| peer)
     }
 
-    /// The number of a replica or spare.
+    /// Returns the number of a replica or spare.
     pub fn number_of(&self, peer: PeerId) -> Option<u32> {
         self.replicas.iter().find(|(_, other)| *other == peer).map(|&(number, _)| number)
     }
 
-    /// Sends a replica on an errand; `None` when it does not answer.
+    /// Sends an administrative command to a replica. Returns `None` if it does not respond.
     pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<ReplicaReport> {
         let (answer, answered) = oneshot::channel();
         self.jobs.send(Job::Errand { replica, errand, answer }).await.ok()?;
         answered.await.ok()?
     }
 
-    /// Makes a call; `None` when the front end has stopped.
+    /// Makes a call. Returns `None` if the front end has stopped.
     pub async fn ask(&self, op: Op<BundleUpdate, BundleQuery>, options: CallOptions) -> Option<Answer<Bundle>> {
         let (answer, answered) = oneshot::channel();
         let (op, options) = (Box::new(op), Box::new(options));

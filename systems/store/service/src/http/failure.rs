@@ -44,13 +44,13 @@ pub(super) fn unreached(replica: u32) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, message)
 }
 
-/// A change of the members that nobody has begun.
+/// The response for a membership change that has not started.
 pub(super) fn not_changed(why: &str) -> Problem {
     let message = format!("the membership is unchanged: {why}");
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
-/// A change of the members that has begun, and takes longer than anybody waits.
+/// The response for a membership change that has started but timed out.
 pub(super) fn not_yet(why: &str) -> Problem {
     let message = format!("the change has begun but is not complete: {why}; repeat the request to keep waiting");
     Problem::new(StatusCode::GATEWAY_TIMEOUT, message)
@@ -61,7 +61,7 @@ pub(super) fn stopped() -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
-/// An answer of a kind that the question does not have.
+/// The response for an answer whose type does not match the request.
 pub(super) fn confused() -> Problem {
     let message = "the response does not match the request; the replicas and the front end have different versions";
     Problem::new(StatusCode::BAD_GATEWAY, message)

@@ -140,7 +140,7 @@ pub(super) async fn read(
         Kind::Hash => Query::HashAll(name),
         Kind::Set => Query::Members(name),
     };
-    // The second look comes after the first.
+    // The second query must see at least what the first did.
     ask(&channel, Session::after(token), query, |answer| match answer {
         Answer::Value(Some(value)) => Some(Entry::String { key, value: text(&value) }),
         Answer::Fields(fields) => Some(Entry::Hash { key, value: pairs(&fields) }),
@@ -361,7 +361,7 @@ async fn ask<T>(
     }
 }
 
-/// A body, or what is wrong with it, and where: `value`, `movies[3].title`; `body` when it is all of it.
+/// Parses a JSON body. An error names the invalid field, such as `value` or `movies[3].title`, or else `body`.
 pub(super) fn parsed<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Problem> {
     let mut reader = serde_json::Deserializer::from_slice(body);
     let wrong = |field: String, error: &serde_json::Error| {
@@ -374,7 +374,7 @@ pub(super) fn parsed<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Proble
     Ok(value)
 }
 
-/// For fuzzing: reads a body as each of the kinds there are.
+/// For fuzzing: parses a body as each request type.
 pub(super) fn fuzz(body: &[u8]) {
     let _ = (parsed::<NewValue>(body).is_ok(), parsed::<Sum>(body).is_ok());
 }

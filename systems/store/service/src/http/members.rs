@@ -25,7 +25,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a newly started spare may take to send its join request to the primary.
 const JOIN_REQUEST_WITHIN: Duration = Duration::from_secs(6);
 
-/// Between two questions.
+/// Interval between repeated requests.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Whether a replica is to be a member.
@@ -73,7 +73,7 @@ pub(super) async fn change(
         }
     };
     let all = ask_all(&channel).await;
-    // A council that has taken in somebody who does not answer could not do without.
+    // A consensus group that adds an unresponsive member could lose its quorum.
     if wanted.member && all.iter().any(|one| one.number == number && one.report.is_none()) {
         return Err(super::failure::not_changed(&format!("replica {number} does not respond; is it running?")));
     }
@@ -94,15 +94,15 @@ pub(super) async fn change(
 /// The progress of a membership change.
 struct Reconfiguration {
     number: u32,
-    /// Shall it be a member?
+    /// Whether the replica is to be a member.
     member: bool,
-    /// Who is asked next: the primary, as far as that is known.
+    /// The replica to ask next: the presumed primary.
     to: u32,
-    /// Has the primary begun with it?
+    /// Whether the primary has started the change.
     has_begun: bool,
-    /// What is in its way.
+    /// The reason why the change is not complete.
     why: String,
-    /// Members that did not answer at the beginning.
+    /// Members that did not respond at the start.
     silent: Vec<u32>,
 }
 
@@ -113,7 +113,7 @@ impl Reconfiguration {
             one.report.is_none() && newest_members(all).is_some_and(|members| members.contains(&one.number))
         };
         let silent = all.iter().filter(silent).map(|one| one.number).collect();
-        // The newest list names the primary of late, most likely.
+        // The replica with the newest membership is the most likely to know the current primary.
         let hint =
             reached().filter(|(_, report)| report.primary.is_some()).max_by_key(|(_, report)| report.status.version);
         let to = hint.and_then(|(_, report)| report.primary);
@@ -122,7 +122,7 @@ impl Reconfiguration {
         Self { number, member, to, has_begun: false, why: "no replica responds".into(), silent }
     }
 
-    /// Asks once, and looks whether it is done: then how far the replica is.
+    /// Sends the request once. Returns the replica's status if the change is complete.
     async fn step(
         &mut self,
         channel: &RequestChannel,
@@ -155,7 +155,7 @@ impl Reconfiguration {
         Ok(None)
     }
 
-    /// Whoever was asked is not, or has not, what is needed: the next one is asked.
+    /// Records why the current target cannot help, and moves on to the next replica.
     fn go_on(&mut self, channel: &RequestChannel, why: String) {
         self.why = why;
         let place = channel.replicas.iter().position(|&(number, _)| number == self.to);
@@ -163,7 +163,7 @@ impl Reconfiguration {
         self.to = channel.replicas.get(next).map_or(self.to, |&(number, _)| number);
     }
 
-    /// The primary has begun. Is it done?
+    /// Returns the replica's status if the change, which the primary has started, is complete.
     async fn look(&mut self, channel: &RequestChannel, report: &ReplicaReport) -> Option<Answered> {
         self.has_begun = true;
         if report.members.contains(&self.number) != self.member {
@@ -200,7 +200,7 @@ fn missing(channel: &RequestChannel, peer: PeerId) -> String {
     }
 }
 
-/// For fuzzing: reads a body.
+/// For fuzzing: parses a request body.
 pub(super) fn fuzz(body: &[u8]) {
     let _ = parsed::<NewMember>(body).is_ok();
 }

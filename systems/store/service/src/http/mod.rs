@@ -26,7 +26,7 @@ pub(crate) use contents::INCLUDED;
 use rumormill_service::auth::{self, AccessToken};
 use rumormill_service::{connections, http, openapi};
 
-/// Serves clients for as long as the front end lives.
+/// Serves HTTP clients until the front end stops.
 pub(crate) async fn listen(
     listener: TcpListener,
     pending: Rc<PendingCalls<Bundle>>,
@@ -88,7 +88,7 @@ async fn index() -> Json<Value> {
     }))
 }
 
-/// For fuzzing: reads a body as each of the kinds there are.
+/// For fuzzing: parses a body as each request type.
 #[doc(hidden)]
 pub fn fuzz(body: &[u8]) {
     kv::fuzz(body);

@@ -320,7 +320,7 @@ fn score(stars: f64) -> Result<Score, Problem> {
     Score::new(stars).ok_or_else(|| Problem::bad("stars", format!("stars: {stars} is not between 0 and 5")))
 }
 
-/// For fuzzing: reads a body as each of the kinds there are.
+/// For fuzzing: parses a body as each request type.
 pub(super) fn fuzz(body: &[u8]) {
     let _ = (parsed::<NewRating>(body).is_ok(), parsed::<Data>(body).is_ok());
 }

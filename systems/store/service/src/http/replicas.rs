@@ -82,14 +82,14 @@ pub(super) struct ReachedReplica {
     primary: Option<u32>,
 }
 
-/// What one of them said, if it was reached, and how long after the question.
+/// A replica's report, if it was reached, and its response time.
 pub(super) struct Answered {
     pub number: u32,
     pub report: Option<ReplicaReport>,
     after: Duration,
 }
 
-/// Asks all of them at once how far they are. One that does not answer is waited for two seconds.
+/// Requests the status of all replicas and spares concurrently, with a timeout of two seconds.
 pub(super) async fn ask_all(channel: &RequestChannel) -> Vec<Answered> {
     let asked: Vec<_> = channel
         .replicas
@@ -106,14 +106,14 @@ pub(super) async fn ask_all(channel: &RequestChannel) -> Vec<Answered> {
     all
 }
 
-/// Sends one of them on an errand.
+/// Sends an administrative command to one replica.
 pub(super) async fn ask(channel: &RequestChannel, number: u32, errand: AdminCommand) -> Answered {
     let asked = Instant::now();
     let report = channel.manage(number, errand).await;
     Answered { number, report, after: asked.elapsed() }
 }
 
-/// The newest list of members that one of these knows; none when nobody was reached.
+/// Returns the newest membership that any of these replicas knows, or `None` if none was reached.
 pub(super) fn newest_members(all: &[Answered]) -> Option<&[u32]> {
     let reached = all.iter().filter_map(|one| one.report.as_ref());
     reached.max_by_key(|report| (report.status.version, !report.status.fenced)).map(|report| &report.members[..])
@@ -170,7 +170,7 @@ async fn errand(channel: &RequestChannel, replica: &str, errand: AdminCommand) -
     Ok(Json(shown(&answered, Some(members.contains(&number)))))
 }
 
-/// The number of a replica or spare, as an address has it.
+/// Parses the number of a replica or spare from a path.
 pub(super) fn number(channel: &RequestChannel, text: &str) -> Result<u32, Problem> {
     let number = text.parse().ok().filter(|&number| channel.peer_of(number).is_some());
     number.ok_or_else(|| {
@@ -206,7 +206,7 @@ pub(super) fn shown(&Answered { number: replica, ref report, after }: &Answered,
     })
 }
 
-/// For fuzzing: reads a body.
+/// For fuzzing: parses a request body.
 pub(super) fn fuzz(body: &[u8]) {
     let _ = parsed::<NewService>(body).is_ok();
 }

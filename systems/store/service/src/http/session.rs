@@ -30,7 +30,7 @@ const DEFAULT_TIMEOUT_MS: u64 = 10_000;
 /// The longest timeout that a client may set.
 const MAX_TIMEOUT_MS: u64 = 60_000;
 
-/// How a request wants to be carried out.
+/// A request's session token, order and timeout.
 #[derive(Debug)]
 pub(super) struct Session {
     seen: Token,
@@ -141,12 +141,11 @@ impl<T: IntoResponse> IntoResponse for WithToken<T> {
 }
 
 impl Session {
-    /// A further call of a request: it comes after what `seen` names.
+    /// Creates the session for a follow-up call within a request, which depends on `seen`.
     pub fn after(seen: Token) -> Self {
         Self { seen, order: Order::Causal, timeout: Duration::from_millis(DEFAULT_TIMEOUT_MS) }
     }
 
-    /// Changes the state.
     pub async fn update(
         self,
         channel: &RequestChannel,
@@ -155,7 +154,6 @@ impl Session {
         self.call(channel, Op::Update(update)).await
     }
 
-    /// Looks at it.
     pub async fn query(self, channel: &RequestChannel, query: BundleQuery) -> Result<(Token, BundleAnswer), Problem> {
         self.call(channel, Op::Query(query)).await
     }

@@ -14,22 +14,22 @@ use serde::Serialize;
 
 use super::servers::{Servers, ServersError};
 
-/// Replicas: as many as the system had whose users these commands are for.
+/// Number of replicas, as in the system that these commands are modelled on.
 const SERVERS: u32 = 3;
 
 /// The front end's number.
 const FRONT_END: u32 = SERVERS + 1;
 
-/// Time goes on in steps of this while a call is under way.
+/// The step by which simulated time advances while a call is in flight.
 const STEP: Duration = Duration::from_millis(1);
 
-/// How long they can run on their clock: as long as the simulator lets them.
+/// Limit on the simulated time, which is the most that the simulator allows.
 const LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 
 /// The timeout of a call, in simulated time.
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The most of our time that passes for the servers at once, between two calls.
+/// Maximum real time that is replayed in the simulation between two calls.
 const CATCH_UP_MAX: Duration = Duration::from_secs(10);
 
 /// Three servers in this process.
@@ -38,15 +38,15 @@ pub struct Embedded {
     services: [Service; SERVERS as usize],
     session: SessionId,
     calls: u64,
-    /// When the servers' time was last that of the wall.
+    /// The last time that the simulation caught up with the wall clock.
     since: Wall,
 }
 
 impl Embedded {
-    /// Starts them. `overload` is the share of calls that each refuses; `seed` decides which.
+    /// Starts the servers. Each refuses a fraction `overload` of the calls, chosen by `seed`.
     ///
     /// # Errors
-    /// When `overload` is not at least 0 and below 1: servers that refuse every call cannot take in a movie.
+    /// If `overload` is not at least 0 and below 1. Servers that refuse every call could not import any movies.
     pub fn start(overload: f64, seed: u64) -> Result<Self, ServersError> {
         if !(0.0..1.0).contains(&overload) {
             return Err(ServersError::Other(format!("overload: {overload} must be at least 0 and below 1")));
@@ -83,7 +83,7 @@ impl Embedded {
         self.catch_up();
         self.calls += 1;
         let (ticket, session, seen) = (self.calls, self.session, None);
-        // Every server is asked once, as the users of the old system are used to.
+        // Each server is tried once, so that the user sees when all are busy.
         let patience = Duration::ZERO;
         let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));
@@ -108,7 +108,7 @@ impl Embedded {
         Some(answered.result.clone())
     }
 
-    /// What has passed here since passes there: gossip goes on while a person thinks.
+    /// Advances the simulation by the elapsed real time, so that gossip continues between calls.
     fn catch_up(&mut self) {
         let passed = self.since.elapsed().min(CATCH_UP_MAX);
         self.since = Wall::now();
@@ -140,7 +140,7 @@ impl Servers for Embedded {
     }
 }
 
-/// A store's peer whose answers can be read: what it indicates is kept until its next request.
+/// A store peer that keeps the answers it indicates until its next request, so that they can be read.
 #[derive(Clone, Debug, Serialize)]
 struct Listened {
     store: Store<Bundle>,

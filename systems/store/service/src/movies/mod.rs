@@ -15,7 +15,7 @@ pub use servers::{Servers, ServersError};
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
 pub use ServersError as Trouble;
 
-/// For fuzzing: reads bytes as what a front end answers.
+/// For fuzzing: parses bytes as a front end's response.
 pub(crate) fn fuzz(bytes: &[u8]) {
     remote::fuzz(bytes);
 }

@@ -11,25 +11,25 @@ use ureq::http::{Method, Request};
 use super::servers::{Servers, ServersError};
 use rumormill_cli::client::escaped;
 
-/// The header that carries what the session has seen.
+/// The header that carries the session token.
 const SESSION: &str = "rumormill-session";
 
-/// The longest that a request may take.
+/// Timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Servers behind a front end.
+/// A running store, reached through a front end.
 pub struct Remote {
     agent: ureq::Agent,
     base: String,
-    /// What this client has seen: sent with every request.
+    /// The session token, which is sent with every request.
     token: Option<String>,
 }
 
 impl Remote {
-    /// The servers behind the front end at `url`, for example `http://127.0.0.1:8080`. Nothing is asked yet.
+    /// Creates a client for the front end at `url`, such as `http://127.0.0.1:8080`. No request is sent yet.
     ///
     /// # Errors
-    /// When the address is not one of HTTP.
+    /// If the URL does not begin with `http://`.
     pub fn at(url: &str) -> Result<Self, ServersError> {
         let base = url.trim_end_matches('/').to_string();
         if !base.starts_with("http://") {
@@ -37,7 +37,7 @@ impl Remote {
             return Err(ServersError::Other(why));
         }
         let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
-        // A proxy of the environment is for what lies elsewhere: there, this machine is another one.
+        // Bypass the environment's proxy for loopback addresses, which would mean the proxy's own machine.
         let config = if is_local(&base) { config.proxy(None) } else { config };
         Ok(Self { agent: config.middleware(rumormill_cli::token::send).build().into(), base, token: None })
     }
@@ -61,7 +61,7 @@ impl Remote {
         Ok((status, serde_json::from_str(&text).unwrap_or(Value::Null)))
     }
 
-    /// Asks for something about movies: an answer, or why there is none.
+    /// Sends a request and returns the response body, or `None` for status 404.
     fn call(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<Option<Value>, ServersError> {
         match self.ask(method, path, body)? {
             (200..=299, answer) => Ok(Some(answer)),
@@ -77,7 +77,7 @@ impl Remote {
 
 impl Servers for Remote {
     fn update(&mut self, update: Update) -> Result<Answer, ServersError> {
-        // Every server is asked once; the front end says when none takes the call.
+        // With `timeout_ms=0` each server is tried once, and the front end reports if all are busy.
         let (method, path, body) = match &update {
             Update::Rate { user, movie, score } => {
                 let path = format!("/v1/movies/{}/ratings/{}?timeout_ms=0", movie.0, user.0);
@@ -120,7 +120,7 @@ impl Servers for Remote {
     fn services(&mut self) -> Result<Vec<Service>, ServersError> {
         let answer = self.call(Method::GET, "/v1/replicas", None)?.unwrap_or(Value::Null);
         let replicas = answer["replicas"].as_array().cloned().unwrap_or_default();
-        // Spares have their numbers after those of front ends.
+        // Stop before the spares, which are numbered after the front ends.
         let in_order = replicas.iter().zip(1_u64..).take_while(|(replica, number)| replica["replica"] == *number);
         Ok(in_order.map(|(replica, _)| service(&replica["service"])).collect())
     }
@@ -134,14 +134,14 @@ impl Servers for Remote {
     }
 }
 
-/// Is it an address of this machine alone?
+/// Returns whether the URL's host is a loopback address.
 fn is_local(base: &str) -> bool {
     let host = base.parse::<ureq::http::Uri>().ok().and_then(|uri| uri.host().map(String::from));
     let is_loopback = |host: &str| host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
     host.is_some_and(|host| host.eq_ignore_ascii_case("localhost") || is_loopback(&host))
 }
 
-/// What a front end said of a change.
+/// Converts a front end's response to an update into an answer.
 fn changed(update: &Update, answer: &Value) -> Answer {
     let before = answer["before"].as_f64().and_then(Score::new);
     let count = |name: &str| answer[name].as_u64().and_then(|count| count.try_into().ok()).unwrap_or(0);
@@ -152,7 +152,7 @@ fn changed(update: &Update, answer: &Value) -> Answer {
     }
 }
 
-/// What a front end said to a question.
+/// Converts a front end's response to a query into an answer.
 fn found(query: &Query, answer: &Value) -> Answer {
     let count = |name: &str| answer[name].as_u64().unwrap_or(0);
     match query {
@@ -171,7 +171,7 @@ fn found(query: &Query, answer: &Value) -> Answer {
     }
 }
 
-/// For fuzzing: reads bytes as the answer to each of the questions there are, and shows it.
+/// For fuzzing: parses bytes as the response to each type of request, and formats the result.
 pub(super) fn fuzz(bytes: &[u8]) {
     let answer: Value = serde_json::from_slice(bytes).unwrap_or_default();
     let (user, id) = (UserId(1), MovieId(1));

@@ -5,28 +5,28 @@ use rumormill_store_protocol::apps::ratings::{Answer, Query, Update};
 
 /// The servers behind a ratings client.
 pub trait Servers {
-    /// Changes the ratings.
+    /// Executes an update.
     ///
     /// # Errors
-    /// When no server does it.
+    /// If no server executes it.
     fn update(&mut self, update: Update) -> Result<Answer, ServersError>;
 
-    /// Looks at the ratings.
+    /// Executes a query.
     ///
     /// # Errors
-    /// When no server answers.
+    /// If no server answers.
     fn query(&mut self, query: Query) -> Result<Answer, ServersError>;
 
-    /// Whether each server answers calls, number 1 first.
+    /// Returns each server's service state, starting with server 1.
     ///
     /// # Errors
-    /// When that cannot be learned.
+    /// If the states cannot be fetched.
     fn services(&mut self) -> Result<Vec<Service>, ServersError>;
 
-    /// Has a server answer calls, or not.
+    /// Sets a server's service state.
     ///
     /// # Errors
-    /// When there is no such server, or it cannot be reached.
+    /// If there is no such server, or it cannot be reached.
     fn switch(&mut self, server: u32, service: Service) -> Result<(), ServersError>;
 }
 
@@ -34,18 +34,18 @@ pub trait Servers {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServersError {
-    /// None of them takes calls now: nothing was done.
+    /// No server accepts calls at present. The call was not executed.
     #[error("all servers are busy: try again later")]
     Busy,
-    /// There is no server of this number.
+    /// No server has this number.
     #[error("there is no server {number}; servers are numbered 1 to {servers}")]
     NoSuchServer {
-        /// What was asked for.
+        /// The requested number.
         number: u32,
-        /// How many there are.
+        /// The number of servers.
         servers: u32,
     },
-    /// Something else.
+    /// Any other failure, with its description.
     #[error("{0}")]
     Other(String),
 }

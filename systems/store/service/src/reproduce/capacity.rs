@@ -6,16 +6,15 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// The shares of updates among the calls.
+/// The fractions of updates among the calls, with their column titles.
 const SHARES: [(f64, &str); 4] = [(0.0, "0 % updates"), (0.05, "5 %"), (0.2, "20 %"), (0.5, "50 %")];
 
-/// A replica gossips after so many updates.
+/// Number of updates after which a replica gossips.
 const BATCH: u32 = 10;
 
-/// Further from what the message counts say than this, in hundredths, is another cost.
+/// Tolerated deviation from the prediction, in percent.
 const NEAR: f64 = 10.0;
 
-/// The runs.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let replicas: &[u32] = if quick { &[1, 3, 5] } else { &[1, 2, 3, 5, 7] };
     let of = |replicas: u32, updates: f64| Setting {
@@ -30,7 +29,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     replicas.iter().flat_map(|&replicas| SHARES.map(|(share, _)| of(replicas, share))).collect()
 }
 
-/// The table, when executing an update of another replica costs as much as so many messages.
+/// Builds the table, counting the execution of another replica's update as `weight` messages.
 pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> Table {
     let mut columns = vec![("replicas", Unit::Plain)];
     columns.extend(SHARES.map(|(_, name)| (name, Unit::Number)));
@@ -56,13 +55,13 @@ pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> 
     table
 }
 
-/// Calls for each unit of work of the busiest replica, when all have as many calls.
+/// Returns the calls served per unit of work at the busiest replica, under even load.
 fn capacity((setting, tally): &(Setting, Tally), weight: f64) -> f64 {
     f64::from(setting.replicas) / tally.busiest(weight)
 }
 
-/// The gain by the formulas: a call and its answer are work for one replica; each update is told to all others, so
-/// many at a time, which is work for sender and receiver, and executed there.
+/// Returns the gain that the formulas predict. A call and its reply are work for one replica. Each update is also
+/// gossiped in batches to all others, which is work for sender and receiver, and is executed there.
 fn expected(setting: &Setting, weight: f64) -> f64 {
     let (replicas, others) = (f64::from(setting.replicas), f64::from(setting.replicas - 1));
     let told = setting.updates * others * (2.0 / f64::from(BATCH) + weight);
@@ -73,7 +72,8 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Tables of runs in which work is shared by `shared(replicas)` replicas and updates cost so many times more.
+    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `dearer` times
+    /// as much.
     fn holds(shared: fn(u32) -> u32, dearer: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();
@@ -105,7 +105,7 @@ mod tests {
     fn the_gain_follows_from_the_message_counts() {
         let setting = |updates| Setting { updates, ..Setting::new(5) };
         assert_eq!([expected(&setting(0.0), 1.0), expected(&Setting::new(1), 1.0)], [5.0, 1.0]);
-        // 2 messages, half an update told to 4 others, a tenth of a message each to send and to receive.
+        // Per call: 2 messages, and half an update gossiped to 4 others at a tenth of a message for each side.
         assert!((expected(&setting(0.5), 0.0) - 10.0 / 2.4).abs() < 1e-12);
     }
 }

@@ -6,32 +6,30 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Further from the formula than this, in hundredths, is another cost.
+/// Tolerated deviation from the formula, in percent.
 const NEAR: f64 = 5.0;
 
-/// How an operation is ordered, and what that costs.
+/// A type of operation and its predicted cost.
 struct Operation {
     name: &'static str,
-    /// The share of updates, of forced and of immediate ones.
+    /// The fractions of updates, of forced updates and of immediate calls.
     shares: [f64; 3],
-    /// By the paper, with so many replicas and so many updates in a gossip message.
+    /// The paper's formula.
     formula: Formula,
-    /// What is to be shown.
     shows: Shows,
 }
 
-/// Messages with so many replicas and so many updates in a gossip message.
+/// Messages per operation, given the numbers of replicas and of updates per gossip message.
 type Formula = fn(f64, f64) -> f64;
 
-/// What the messages for an operation are to show.
+/// The claim about an operation's message count.
 enum Shows {
-    /// They are as many as the formula says.
+    /// It matches the formula.
     Formula,
-    /// They are fewer than the formula says: there are so many that they share messages.
+    /// It is below the formula, because concurrent operations share messages.
     Fewer,
 }
 
-/// The operations.
 const OPERATIONS: [Operation; 5] = [
     Operation { name: "query", shares: [0.0, 0.0, 0.0], formula: |_, _| 2.0, shows: Shows::Formula },
     Operation { name: "causal update", shares: [1.0, 0.0, 0.0], formula: causal, shows: Shows::Formula },
@@ -52,10 +50,10 @@ fn immediate(replicas: f64, batch: f64) -> f64 {
     forced(replicas, batch) + 2.0 * replicas
 }
 
-/// Clients at all front ends together, when there are to be many.
+/// Total number of clients in the runs with concurrency.
 const MANY: u32 = 420;
 
-/// The runs of the table of operations.
+/// Returns the runs for the table of operations.
 pub(super) fn operations(quick: bool) -> Vec<Setting> {
     OPERATIONS.iter().flat_map(|operation| [3, 5, 7].map(|replicas| operation.setting(replicas, quick))).collect()
 }
@@ -66,14 +64,14 @@ impl Operation {
         let setting = Setting { updates, forced, immediate, ..Setting::new(replicas) };
         let (clients, front_ends, seconds) = match self.shows {
             Shows::Fewer => (MANY / replicas, replicas, if quick { 1 } else { 10 }),
-            // One after the other: or some would share messages.
+            // A single client, because concurrent calls would share messages.
             _ if setting.is_ordered() => (1, 1, if quick { 20 } else { 120 }),
             _ => (1, replicas, if quick { 20 } else { 120 }),
         };
         Setting { clients, front_ends, span: Duration::from_secs(seconds), ..setting }
     }
 
-    /// Is this what it is to show?
+    /// Returns whether the measured count supports the claim.
     fn holds(&self, ours: f64, formula: f64) -> bool {
         match self.shows {
             Shows::Formula => deviation(ours, formula).abs() <= NEAR,
@@ -89,7 +87,6 @@ impl Operation {
     }
 }
 
-/// The table of operations.
 pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "Messages per operation",
@@ -131,7 +128,7 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// The runs of the table of batches.
+/// Returns the runs for the table of gossip intervals.
 pub(super) fn batches(quick: bool) -> Vec<Setting> {
     let rounds = if quick { 20 } else { 60 };
     [100, 200, 400, 800, 1_600]
@@ -140,7 +137,6 @@ pub(super) fn batches(quick: bool) -> Vec<Setting> {
         .into()
 }
 
-/// The table of batches.
 pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "Messages per causal update, by gossip interval (5 replicas)",
@@ -175,7 +171,7 @@ pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// The messages for each call that the formulas count: those that go by the clock are not among them.
+/// Returns the messages per call that the formulas count, which excludes periodic ones.
 fn needed(tally: &Tally) -> f64 {
     let Tally { updates, queries, replies, orders, news, .. } = tally;
     (updates + queries + replies + orders + news) as f64 / tally.calls()
@@ -185,7 +181,7 @@ fn needed(tally: &Tally) -> f64 {
 mod tests {
     use super::*;
 
-    /// As many messages as the formulas say, and so many times the gossip.
+    /// Fakes a measurement that matches the formulas, except that gossip is multiplied by `gossip`.
     fn measured(setting: Setting, gossip: u64) -> (Setting, Tally) {
         let (_, mut tally) = setting.ordered();
         let [replicas, seconds] = [u64::from(setting.replicas), tally.span.as_secs()];

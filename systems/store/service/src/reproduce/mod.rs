@@ -16,7 +16,6 @@ use rumormill_cli::reproduce::{Halt, Session};
 use setting::Setting;
 use tally::Tally;
 
-/// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "lazy-replication",
     title: "The cost of lazy replication",
@@ -27,7 +26,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-/// The experiment that is run with many values.
+/// The experiment that every run uses, with different parameters.
 const EXPERIMENT: &str = include_str!("../../experiments/reproduce/lazy-replication.star");
 
 const NOTES: [&str; 7] = [
@@ -51,7 +50,7 @@ const NOTES: [&str; 7] = [
      w)), which the formulas give for a share u of updates of weight w.",
 ];
 
-/// Some runs, and the tables that are made of them.
+/// A group of runs, and the function that builds tables from them.
 struct Part {
     runs: Vec<Setting>,
     tables: fn(&[(Setting, Tally)]) -> Vec<Table>,

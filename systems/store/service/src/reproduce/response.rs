@@ -6,17 +6,16 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Table, Unit, deviation};
 
-/// Further from one replica's response than this, in hundredths, is not equal.
+/// Tolerated deviation from a single replica's response time, in percent.
 const NEAR: f64 = 5.0;
 
-/// The runs: the same few clients, whatever the number of replicas.
+/// Returns the runs, which have the same few clients for every number of replicas.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let span = Duration::from_secs(if quick { 30 } else { 240 });
     let of = |replicas| Setting { front_ends: 7, updates: 0.5, span, ..Setting::new(replicas) };
     [1, 3, 5, 7].map(of).into()
 }
 
-/// The table.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "Mean response time when idle",

@@ -11,35 +11,35 @@ use super::tally::Tally;
 pub(super) struct Setting {
     pub(super) replicas: u32,
     pub(super) front_ends: u32,
-    /// Clients at each front end.
+    /// Number of clients per front end.
     pub(super) clients: u32,
-    /// Pause of a client between two calls, on average.
+    /// Mean pause between two calls of a client.
     pub(super) think: Duration,
-    /// The share of updates among the calls.
+    /// Fraction of calls that are updates.
     pub(super) updates: f64,
-    /// The share of forced ones among the updates.
+    /// Fraction of updates that are forced.
     pub(super) forced: f64,
-    /// The share of immediate ones among all calls.
+    /// Fraction of all calls that are immediate.
     pub(super) immediate: f64,
-    /// The mean pause between two rounds of gossip.
+    /// Mean interval between gossip rounds.
     pub(super) gossip_every: Duration,
-    /// Updates after which a replica gossips at once.
+    /// Number of updates that triggers gossip before the next round.
     pub(super) gossip_after: Option<u32>,
-    /// How long messages are counted, once the load goes on.
+    /// Length of the measurement window, which follows the warm-up.
     pub(super) span: Duration,
 }
 
-/// The most calls that the store's made-up clients make together.
+/// Maximum total number of calls of the synthetic clients.
 const CALLS_MAX: u32 = 1 << 20;
 
-/// The load goes on for so long, at least, before messages are counted.
+/// Minimum warm-up before messages are counted.
 const BEGIN: Duration = Duration::from_secs(5);
 
-/// The most calls of one client.
+/// Maximum number of calls of one client.
 const CALLS_OF_CLIENT_MAX: u32 = 100_000;
 
 impl Setting {
-    /// A client at a front end for each replica, who makes updates only.
+    /// Creates a setting with one front end and one client per replica, and only updates.
     pub(super) fn new(replicas: u32) -> Self {
         Self {
             replicas,
@@ -55,7 +55,7 @@ impl Setting {
         }
     }
 
-    /// The run, and what counts in it: not how replicas greet each other and find a primary.
+    /// Returns the run request and its tally, which skips the replicas' startup and first election.
     pub(super) fn ordered(&self) -> (Order, Tally) {
         let begin = BEGIN.max(self.gossip_every * 2);
         let millis = |span: Duration| format!("{}ms", span.as_millis());
@@ -78,13 +78,12 @@ impl Setting {
         (order, Tally::new(self.replicas.into(), !self.is_ordered(), begin, self.span))
     }
 
-    /// Does the primary put its updates in order?
+    /// Returns whether the primary orders the updates.
     pub(super) fn is_ordered(&self) -> bool {
         self.forced + self.immediate > 0.0
     }
 
-    /// The updates that a replica which takes calls takes in a mean pause between two rounds of gossip: what a
-    /// gossip message then carries, the formulas' K.
+    /// Returns the formulas' K: the number of updates that a serving replica accepts in a mean gossip interval.
     pub(super) fn updates_per_gossip(&self, tally: &Tally) -> f64 {
         let takers = if self.is_ordered() { 1.0 } else { f64::from(self.replicas.min(self.front_ends)) };
         tally.updates as f64 / takers / tally.span.as_secs_f64() * self.gossip_every.as_secs_f64()

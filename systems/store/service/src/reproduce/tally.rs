@@ -6,70 +6,68 @@ use std::time::Duration;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-/// What was counted. Only runs in which nothing is lost are counted right.
+/// The message counts of a run. They are correct only without message loss.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
-    /// Do replicas tell each other of updates by gossip, or all in order?
+    /// Whether updates spread by gossip rather than through consensus.
     is_lazy: bool,
     from: Instant,
-    /// How long it was counted.
+    /// Length of the measurement window.
     pub(super) span: Duration,
     /// Updates and queries that front ends sent.
     pub(super) updates: u64,
     pub(super) queries: u64,
     /// Messages with answers.
     pub(super) replies: u64,
-    /// Messages with which replicas agree on an order, and what those led to.
+    /// Consensus and barrier messages, and the messages that they caused.
     pub(super) orders: u64,
-    /// Gossip that carries updates that its sender took from front ends, and how many of them.
+    /// Gossip messages with updates that their sender originated, followed by the number of those updates.
     pub(super) news: u64,
     pub(super) carried: u64,
-    /// All others, which go by the clock: who holds what, floors, what was heard from others, heartbeats.
+    /// All other messages, which are periodic: timestamps, low watermarks, relayed updates and heartbeats.
     pub(super) by_clock: u64,
-    /// What each replica did.
     pub(super) work: BTreeMap<PeerId, Work>,
-    /// How long queries and updates took, as front ends saw it.
+    /// Latencies of queries and updates, measured at the front ends.
     pub(super) query_took: Took,
     pub(super) update_took: Took,
-    /// Updates that each replica has taken since the run began.
+    /// Number of updates that each replica has accepted since the run began.
     taken: BTreeMap<PeerId, u64>,
-    /// How many of them it has told another one of.
+    /// Number of those that it has gossiped to each other replica.
     told: BTreeMap<(PeerId, PeerId), u64>,
-    /// Messages that are on their way.
+    /// Messages in flight.
     flying: BTreeMap<EventId, Message>,
-    /// Deliveries of messages with which replicas agree on an order.
+    /// Delivery events of consensus and barrier messages.
     agreeing: BTreeSet<EventId>,
-    /// Calls that wait for their answer at each front end: whether it is an update, and since when.
+    /// Each front end's pending calls: whether each is an update, and when it was sent.
     asked: BTreeMap<PeerId, VecDeque<(bool, Instant)>>,
 }
 
-/// What a message is for.
+/// The purpose of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Message {
-    /// A call: an update, or not.
+    /// A call, and whether it is an update.
     Call(bool),
-    /// An answer.
     Reply,
-    /// To agree on an order.
+    /// Consensus or a barrier.
     Order,
-    /// To tell of so many updates.
+    /// Gossip with this many of the sender's own updates.
     News(u64),
-    /// Nothing in particular: it is time.
+    /// A periodic message.
     ByClock,
 }
 
-/// What a replica did.
+/// The work of one replica.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Work {
-    /// Messages that it sent or received, without those that go by the clock.
+    /// Messages sent or received, excluding periodic ones.
     pub(super) messages: u64,
-    /// Messages with answers among them.
+    /// Replies among them.
     pub(super) answered: u64,
-    /// Updates that others took and told it of: it executes them, too.
+    /// Updates received by gossip, which it also executes.
     pub(super) told: u64,
 }
 
-/// How long something took, many times.
+/// Accumulates latencies.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Took {
     count: u32,
@@ -82,14 +80,14 @@ impl Took {
         self.sum += took;
     }
 
-    /// In seconds.
+    /// Returns the mean in seconds.
     pub(super) fn mean(self) -> f64 {
         self.sum.as_secs_f64() / f64::from(self.count.max(1))
     }
 }
 
 impl Tally {
-    /// Of a store with so many replicas, from a moment of its run on, for so long. `is_lazy`: its updates are causal.
+    /// Creates a tally for the window that starts at `from` and lasts `span`. `is_lazy` means that updates are causal.
     pub(super) fn new(replicas: u64, is_lazy: bool, from: Duration, span: Duration) -> Self {
         Self {
             is_lazy,
@@ -113,19 +111,18 @@ impl Tally {
         }
     }
 
-    /// Queries and updates.
+    /// Returns the number of queries and updates.
     pub(super) fn calls(&self) -> f64 {
         (self.updates + self.queries) as f64
     }
 
-    /// The work for each call of the replica that has most of it, in messages, with what a told update weighs in
-    /// them.
+    /// Returns the busiest replica's work per call, in messages. An update received by gossip counts as `weight`.
     pub(super) fn busiest(&self, weight: f64) -> f64 {
         let of = |work: &Work| (work.messages as f64 + weight * work.told as f64) / work.answered as f64;
         self.work.values().map(of).fold(0.0, f64::max)
     }
 
-    /// What a message is for that is sent now.
+    /// Determines the purpose of a message that is being sent.
     fn classify(&mut self, event: &Event, other: PeerId) -> Message {
         let is_agreeing = event.cause.is_some_and(|cause| self.agreeing.contains(&cause));
         match &*event.name {
@@ -133,7 +130,7 @@ impl Tally {
             "update" => Message::Call(true),
             "reply" => Message::Reply,
             "AppendEntries" | "barrier" => Message::Order,
-            // Whether a majority still answers, and what it has agreed on, is said in the same way.
+            // A heartbeat that announces a commit looks like a periodic one, so it is classified by its cause.
             _ if is_agreeing => Message::Order,
             "gossip" => {
                 let taken = self.taken.get(&event.peer).copied().unwrap_or_default();
@@ -214,8 +211,8 @@ mod tests {
 
     use super::*;
 
-    /// Plays messages: milliseconds, sender, receiver, kind, and the place of the message whose arrival led to it.
-    /// Each takes a millisecond.
+    /// Replays messages, each with a latency of 1 ms. A tuple holds the time in milliseconds, the sender, the receiver,
+    /// the kind, and the index of the message whose delivery caused it.
     fn play(messages: &[(u64, u64, u64, &'static str, Option<u64>)]) -> Tally {
         let mut tally = Tally::new(2, true, Duration::from_millis(10), Duration::from_secs(1));
         let arrival = |place| EventId(1_000 + place);

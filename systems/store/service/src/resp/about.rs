@@ -15,13 +15,13 @@ pub(super) fn ping(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     }
 }
 
-/// `INFO [section ...]`: always all of it, for it is short.
+/// `INFO [section ...]`. Always returns all sections, which are short.
 pub(super) fn info(_: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     Ok(Effect::Reply(Reply::text(client.server.info())))
 }
 
-/// `CONFIG GET name ...`, of the two settings without which redis-benchmark warns: every update goes to a log, and no dump is
-/// made by the clock.
+/// `CONFIG GET name ...`, for the two settings without which redis-benchmark warns. They say that every update is
+/// logged and that there are no timed dumps.
 pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     const SETTINGS: [(&str, &str); 2] = [("appendonly", "yes"), ("save", "")];
     let setting = |word: &&[u8]| {
@@ -52,8 +52,8 @@ pub(super) fn command(words: &[&[u8]], _: &mut Client) -> Result<Effect, String>
     }))
 }
 
-/// A command as COMMAND describes it. Clients expect all ten places of Redis 7; the last four (access categories, hints,
-/// where further keys are, subcommands) are empty here.
+/// Describes a command for COMMAND. Clients expect all ten elements of Redis 7. The last four (ACL categories, tips,
+/// key specifications and subcommands) are empty here.
 fn row(command: &Command) -> Reply {
     let (first, last, step) = command.keys;
     Reply::Array(vec![
@@ -70,10 +70,10 @@ fn row(command: &Command) -> Reply {
     ])
 }
 
-/// A command as COMMAND DOCS describes it: redis-cli wants a map for each.
+/// Describes a command for COMMAND DOCS. redis-cli requires a map for each.
 fn docs(command: &Command) -> (Reply, Reply) {
     let summary = match command.name {
-        // Redis has none of this name.
+        // Redis has no such command to link to.
         "session" => "SESSION GET returns this connection's session token, and SESSION SET token resumes from \
              one; SESSION ORDER causal|forced|immediate sets the ordering of later commands"
             .into(),

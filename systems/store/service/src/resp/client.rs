@@ -14,30 +14,30 @@ use crate::pending::CallOptions;
 /// The timeout of a command, retries included; after it, the outcome is unknown.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// One client: its connection is its session.
+/// One client. Its connection is its session.
 pub(super) struct Client {
     pub server: Rc<Server>,
-    /// Counts connections, from 1.
+    /// 1-based number of the connection.
     pub id: u64,
     pub name: Vec<u8>,
     pub version: Version,
-    /// What it said last.
+    /// Its last command.
     pub command: Option<&'static Command>,
     /// Whether it has sent the token, or needs none.
     pub is_authenticated: bool,
     /// The commands since MULTI.
     pub transaction: Option<Box<Transaction>>,
     pub session: SessionId,
-    /// How its next commands are ordered.
+    /// The order of its next commands.
     pub order: Order,
-    /// What the session has seen elsewhere, until its next command takes it along.
+    /// Tokens from `SESSION SET`, which are sent with the next command.
     pub seen: Token,
-    /// What the session had seen with its newest answer.
+    /// The session's token as of the latest answer.
     pub token: Token,
 }
 
 impl Client {
-    /// The client comes.
+    /// Registers a new connection with the server.
     pub fn new(server: Rc<Server>, session: SessionId) -> Self {
         let (id, seen, token) = (server.came(), Token::default(), Token::default());
         let (version, order) = (Version::default(), Order::Causal);
@@ -57,22 +57,21 @@ impl Client {
         }
     }
 
-    /// How the next command is to be carried out; `wait` for what it returns? Forced order is for updates: a query
-    /// sees them causally.
+    /// Returns the options for the next call. The forced order applies only to updates; queries stay causal.
     pub fn options(&mut self, is_update: bool, wait: bool) -> CallOptions {
         let seen = std::mem::take(&mut self.seen).into_seen();
         let order = if self.order == Order::Forced && !is_update { Order::Causal } else { self.order };
         CallOptions { session: self.session, seen, order, wait, timeout: CALL_TIMEOUT }
     }
 
-    /// An answer came, and the session has seen this with it.
+    /// Records the token of an answer.
     pub fn saw(&mut self, token: &Token) {
         self.token.label.clone_from(&token.label);
         self.token.time = token.time;
     }
 
-    /// Goes on from what another session has seen. False when that and what this one has seen are more than one label
-    /// may name, which tokens of one store are not.
+    /// Continues from another session's token. Returns false if the merged label would have too many entries, which
+    /// cannot happen with tokens of one store.
     #[must_use]
     pub fn see(&mut self, token: &Token) -> bool {
         let merged = [&self.seen, &self.token].map(|own| {

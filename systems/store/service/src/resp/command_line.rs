@@ -6,49 +6,49 @@
 
 use smallvec::SmallVec;
 
-/// The most words of one command.
+/// Maximum number of words in a command.
 pub(crate) const MAX_WORDS: usize = 1 << 16;
 
-/// The most bytes of one command.
+/// Maximum size of a command.
 pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
 
-/// The most bytes of a command that is a line of words.
+/// Maximum size of an inline command.
 const MAX_LINE_BYTES: usize = 1 << 16;
 
-/// Bytes that are no command; the connection ends with these words.
+/// Malformed input. The connection sends this error and closes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("ERR Protocol error: {0}")]
 pub(crate) struct ProtocolError(String);
 
-/// A whole command.
+/// A complete command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Found<'a> {
-    /// Its words; none on an empty line.
+    /// Its words. Empty for a blank line.
     pub words: SmallVec<[&'a [u8]; 4]>,
-    /// How many bytes it takes.
+    /// Its length in bytes.
     pub length: usize,
 }
 
-/// Finds commands in what has been read so far.
+/// An incremental parser that finds commands in the read buffer.
 #[derive(Debug, Default)]
 pub(crate) struct CommandLine {
-    /// With fewer bytes the next command is not whole: no use to look again.
+    /// Minimum length of the next command. A shorter buffer is not scanned.
     needed: usize,
-    /// How much of the next command was looked at: a client that sends it byte by byte must not cost its square.
+    /// Scan progress in the next command, so that sending it byte by byte does not cost quadratic time.
     looked: Looked,
 }
 
-/// How much of a command was looked at, and is as it should be.
+/// The validated prefix of a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Looked {
-    /// So many bytes.
+    /// Its length in bytes.
     at: usize,
-    /// So many words of an array are to come, once its head is read.
+    /// Number of array elements that remain, once the array's header is read.
     left: usize,
 }
 
 impl CommandLine {
-    /// The command that `read` begins with; `None` until more is read.
+    /// Returns the command at the start of `read`, or `None` if it is incomplete.
     pub(crate) fn next<'a>(&mut self, read: &'a [u8]) -> Result<Option<Found<'a>>, ProtocolError> {
         if read.is_empty() || read.len() < self.needed {
             return Ok(None);
@@ -67,15 +67,15 @@ impl CommandLine {
     }
 }
 
-/// How far a command goes.
+/// The length of a command.
 enum Extent {
-    /// So many bytes.
+    /// The command is complete and has this many bytes.
     Whole(usize),
-    /// At least so many, more than there are.
+    /// The command is incomplete and has at least this many bytes.
     Needs(usize),
 }
 
-/// Where the array that `bytes` begins with ends.
+/// Finds the end of the array at the start of `bytes`.
 fn array(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
     if looked.at == 0 {
         let Some((count, at)) = header(bytes, 0)? else { return Ok(Extent::Needs(bytes.len() + 1)) };
@@ -110,11 +110,11 @@ fn array(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
     Ok(Extent::Whole(looked.at))
 }
 
-/// The number after the type byte at `at`, and where the line ends; `None` until the line is whole.
+/// Returns the number after the type byte at `at` and the end of its line, or `None` if the line is incomplete.
 fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError> {
     const LONGEST: usize = 24;
     let line = &bytes[at + 1..bytes.len().min(at + 1 + LONGEST)];
-    // Most have a digit or two.
+    // Fast paths for one or two digits.
     if let [digit @ b'0'..=b'9', b'\r', b'\n', ..] = line {
         return Ok(Some((i64::from(digit - b'0'), at + 4)));
     }
@@ -131,7 +131,7 @@ fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError
     }
 }
 
-/// Where the line that `bytes` begins with ends.
+/// Finds the end of the inline command at the start of `bytes`.
 fn line(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
     let ends = bytes.len().min(MAX_LINE_BYTES);
     match bytes[looked.at..ends].iter().position(|&byte| byte == b'\n') {
@@ -144,7 +144,7 @@ fn line(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
     }
 }
 
-/// The words of a whole command.
+/// Splits a complete command into words.
 fn words(command: &[u8]) -> Result<SmallVec<[&[u8]; 4]>, ProtocolError> {
     if command[0] != b'*' {
         return Ok(command.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect());

@@ -15,32 +15,31 @@ pub(super) const SYNTAX_ERROR: &str = "ERR syntax error";
 
 /// The effect of a command.
 pub(super) enum Effect {
-    /// The reply is known.
+    /// The reply is known at once.
     Reply(Reply),
-    /// The store is asked.
+    /// The command calls the store.
     Ask {
-        /// What for.
         op: Op<Update, Query>,
         /// How the answer becomes the reply.
         format: Format,
     },
-    /// The reply depends on the answers to the commands before.
+    /// The reply depends on the answers to earlier commands.
     Turn(fn(&mut Client) -> Reply),
-    /// The connection ends.
+    /// The connection closes.
     Quit,
 }
 
-/// A command.
+/// An entry of the command table.
 pub(super) struct Command {
-    /// Its name in small letters.
+    /// Its name, in lower case.
     pub name: &'static str,
-    /// As Redis counts: with the name; less than 0: at least so many.
+    /// Number of words including the name, as in Redis. A negative number is a minimum.
     pub arity: i64,
-    /// Where keys stand among the words: the first, the last, and the step between two; 0 when it has none.
+    /// Positions of the first and last key among the words, and the step between keys. All 0 without keys.
     pub keys: (i64, i64, i64),
     /// Redis's flags.
     pub flags: &'static [&'static str],
-    /// What it comes to.
+    /// Its handler.
     pub effect: fn(&[&[u8]], &mut Client) -> Result<Effect, String>,
 }
 
@@ -51,7 +50,7 @@ const ONE: (i64, i64, i64) = (1, 1, 1);
 const ALL: (i64, i64, i64) = (1, -1, 1);
 const NONE: (i64, i64, i64) = (0, 0, 0);
 
-/// All commands, in the order of their names.
+/// All commands, sorted by name.
 pub(super) const COMMANDS: &[Command] = &[
     command("auth", -2, NONE, SERVER, connected::auth),
     command("client", -2, NONE, SERVER, connected::client),
@@ -147,7 +146,7 @@ const fn command(
     Command { name, arity, keys, flags, effect }
 }
 
-/// The command of this name, in letters of either case.
+/// Looks up a command, ignoring case.
 pub(super) fn find(name: &[u8]) -> Option<&'static Command> {
     const LONGEST: usize = 16;
     let mut small = [0; LONGEST];
@@ -158,7 +157,7 @@ pub(super) fn find(name: &[u8]) -> Option<&'static Command> {
     Some(&COMMANDS[place])
 }
 
-/// What a command comes to; `words` are not empty.
+/// Returns the effect of a command. `words` must not be empty.
 pub(super) fn effect(words: &[&[u8]], client: &mut Client) -> Effect {
     client.server.commands.set(client.server.commands.get() + 1);
     // A command that is rejected here, rather than when it is executed, aborts its transaction.
@@ -169,7 +168,7 @@ pub(super) fn effect(words: &[&[u8]], client: &mut Client) -> Effect {
 }
 
 fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
-    // Most clients say the same again and again.
+    // Fast path: most clients repeat their last command.
     let same = client.command.filter(|last| words[0].eq_ignore_ascii_case(last.name.as_bytes()));
     let command = same.or_else(|| find(words[0])).ok_or_else(|| unknown(words))?;
     client.command = Some(command);
@@ -192,15 +191,15 @@ fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     }
 }
 
-/// The most bytes of a word that are repeated in an error.
+/// Maximum number of bytes of a word that an error repeats.
 const SHOWN: usize = 128;
 
-/// The beginning of a word, as errors repeat it.
+/// Truncates and escapes a word for an error message.
 pub(super) fn shown(word: &[u8]) -> String {
     word[..word.len().min(SHOWN)].escape_ascii().to_string()
 }
 
-/// As Redis says it, so that clients that look at the words understand.
+/// Uses Redis's wording, because some clients match on it.
 fn unknown(words: &[&[u8]]) -> String {
     let mut with = String::new();
     for word in words[1..].iter().take(8) {
@@ -211,7 +210,7 @@ fn unknown(words: &[&[u8]]) -> String {
     format!("ERR unknown command '{}', with args beginning with: {with}", shown(words[0]))
 }
 
-/// As Redis says it.
+/// Uses Redis's wording.
 pub(super) fn wrong_count(name: &str) -> String {
     format!("ERR wrong number of arguments for '{name}' command")
 }
@@ -229,17 +228,17 @@ fn add(key: &[u8], by: i64) -> Result<Effect, String> {
     update(Update::Add { key: own(key), by })
 }
 
-/// An update of the store, with its answer as the reply.
+/// Returns the effect that sends an update to the store and replies with its answer.
 pub(super) fn update(update: Update) -> Result<Effect, String> {
     Ok(Effect::Ask { op: Op::Update(update), format: Format::Plain })
 }
 
-/// A query of the store.
+/// Returns the effect that sends a query to the store and replies with its answer.
 pub(super) fn query(query: Query) -> Result<Effect, String> {
     Ok(Effect::Ask { op: Op::Query(query), format: Format::Plain })
 }
 
-/// A word as the store keeps it.
+/// Copies a word into the store's byte string.
 pub(super) fn own(word: &[u8]) -> Bytes {
     Bytes::from(word)
 }
@@ -255,10 +254,10 @@ fn pairs(name: &str, words: &[&[u8]]) -> Result<Vec<(Bytes, Bytes)>, String> {
     Ok(words.chunks(2).map(|pair| (own(pair[0]), own(pair[1]))).collect())
 }
 
-/// A whole number, written as Redis wants it.
+/// Parses an integer as Redis does.
 pub(super) fn integer(word: &[u8]) -> Result<i64, String> {
     let number = std::str::from_utf8(word).ok().and_then(|digits| digits.parse::<i64>().ok());
-    // Redis takes no plus and no zeros in front.
+    // Redis rejects a plus sign and leading zeros.
     number
         .filter(|number| number.to_string().as_bytes() == word)
         .ok_or_else(|| apps::kv::Error::NotAnInteger.to_string())

@@ -84,7 +84,7 @@ pub(super) fn client(words: &[&[u8]], client: &mut Client) -> Result<Effect, Str
             client.name = named(name)?;
             Reply::OK
         }
-        // What library it is: asked by nobody here.
+        // The client library's name and version are accepted and ignored.
         (b"setinfo", [attribute, _]) => match attribute.to_ascii_lowercase().as_slice() {
             b"lib-name" | b"lib-ver" => Reply::OK,
             _ => return Err(format!("ERR Unrecognized option '{}'", shown(attribute))),
@@ -127,7 +127,7 @@ pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> 
     }
 }
 
-/// What the orders are called.
+/// The names of the orders.
 const ORDERS: [(&str, Order); 3] =
     [("causal", Order::Causal), ("forced", Order::Forced), ("immediate", Order::Immediate)];
 
@@ -135,8 +135,8 @@ fn name_of(order: Order) -> &'static str {
     ORDERS.iter().find(|(_, other)| *other == order).map_or("", |(name, _)| name)
 }
 
-/// SESSION GET: a token of what this connection has seen. SESSION SET token: go on from what another has seen. SESSION
-/// ORDER name: how the commands after this are ordered; without a name, how they are.
+/// `SESSION GET` returns this connection's token, and `SESSION SET token` continues from another's. `SESSION ORDER name`
+/// sets the order of later commands; without a name it returns the current order.
 pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
         (b"get", []) => Ok(Effect::Turn(|client| Reply::text(client.token.to_string()))),

@@ -18,29 +18,29 @@ use super::reply::Reply;
 use super::writer::Writer;
 use crate::pending::{Connection, PendingCalls, Waiter};
 
-/// Bytes read at once, at most.
+/// Buffer space reserved for each read.
 const READ_BYTES: usize = 64 << 10;
 
-/// What a client still sends when its connection has ended is thrown away, up to so many bytes and so long: one that is
-/// in the middle of a command would otherwise not read why, but only hear that it was cut off.
+/// Limits on the input that is discarded after a connection is closed. Without draining it, a client in the middle of
+/// a command would see a reset instead of the error.
 const MAX_IGNORED: u64 = 256 << 20;
 const LINGER: Duration = Duration::from_secs(10);
 
-/// How the taking of commands ended.
+/// The reason why parsing commands stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Taken {
-    /// There is no further whole command.
+    /// No complete command remains.
     All,
-    /// There is no room for what a further one answers.
+    /// The reply queue is full.
     Some,
-    /// The connection is to end when all is answered.
+    /// The connection closes once all replies are written.
     Last,
-    /// The connection is to end at once.
+    /// The connection closes at once.
     Attack,
 }
 
-/// Serves a connection until the client leaves, says QUIT, or sends what is no command. A client that has only
-/// ended its own side gets all its answers.
+/// Serves a connection until the client disconnects, sends QUIT or sends malformed input. A client that has only
+/// half-closed the connection still gets all its replies.
 pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCalls<Bundle>) -> io::Result<()> {
     let (mut stream, writer) = stream.into_split();
     let writer = Rc::new(Writer::new(client, writer));
@@ -73,7 +73,7 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
             return end(stream, writer).await;
         }
         if read.is_empty() && read.capacity() > 2 * READ_BYTES {
-            // There was a long command.
+            // Release the buffer after a long command.
             read = BytesMut::new();
         }
         read.reserve(READ_BYTES);
@@ -85,9 +85,9 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
     }
 }
 
-/// Ends a connection when its last reply is written.
+/// Closes a connection after its last reply is written.
 async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
-    // This ends our side.
+    // Dropping the writer shuts down the sending side.
     drop(writer);
     let mut ignored = stream.take(MAX_IGNORED);
     let mut nowhere = tokio::io::sink();
@@ -96,7 +96,7 @@ async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
         .map_or(Ok(()), |read| read.map(drop))
 }
 
-/// Takes all whole commands for which there is room.
+/// Executes complete commands for as long as the reply queue has room.
 fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Taken {
     while writer.replies.has_room() {
         let (length, last) = match line.next(read) {
@@ -136,7 +136,7 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
             let number = replies.open(version, format, length + queued);
             let waiter = Waiter::Connection(Rc::downgrade(writer) as Weak<dyn Connection<Bundle>>, number);
             let options = client.options(matches!(op, Op::Update(_)), wait);
-            // When too many wait, the answer comes at once.
+            // Release the borrow first: if too many calls are pending, the answer is delivered synchronously.
             drop(client);
             pending.ask(op, options, waiter);
         }
@@ -148,8 +148,8 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
     None
 }
 
-/// Does a command begin as a line of HTTP does? A page on any site can have a browser send such lines here, and
-/// commands behind them. Redis ends the connection by the same words.
+/// Returns whether a command starts like a line of HTTP. Any web page can make a browser send such lines here, followed
+/// by commands. Redis closes the connection on the same words.
 fn is_http(word: &[u8]) -> bool {
     word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
 }

@@ -13,7 +13,7 @@ use super::commands::{self, Effect};
 use super::reply::Reply;
 use super::server::Server;
 
-/// Takes the next command away, if there is one: its words.
+/// Removes the next complete command from the buffer and returns its words.
 pub(super) fn next(line: &mut CommandLine, read: &mut BytesMut) -> Option<Vec<Vec<u8>>> {
     let Found { words, length } = line.next(read).ok()??;
     let words = words.into_iter().map(<[u8]>::to_vec).collect();
@@ -21,10 +21,10 @@ pub(super) fn next(line: &mut CommandLine, read: &mut BytesMut) -> Option<Vec<Ve
     Some(words)
 }
 
-/// Takes any bytes as what a client sends: once all of them, and once byte by byte, which must come to the same.
+/// Parses arbitrary bytes as client input, both at once and byte by byte, and executes the commands.
 ///
 /// # Panics
-/// When they do not, or when a command or its reply makes it panic.
+/// If the two parses disagree, or if handling a command or its reply panics.
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     let mut whole = BytesMut::from(bytes);

@@ -33,10 +33,10 @@ use rumormill_service::auth::AccessToken;
 use rumormill_service::{descriptors, tcp};
 use server::Server;
 
-/// Clients that are connected at once, at most; more are told so, and not served.
+/// Maximum number of connected clients. Further ones get an error.
 const MAX_CLIENTS: u64 = 10_000;
 
-/// Serves clients for as long as the listener lives.
+/// Serves Redis clients until the front end stops.
 pub(crate) async fn listen(
     listener: TcpListener,
     pending: Rc<PendingCalls<Bundle>>,

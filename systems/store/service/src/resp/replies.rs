@@ -17,46 +17,46 @@ use super::reply::{Reply, Version};
 use super::weight;
 use crate::pending::Answer;
 
-/// Commands that wait for their replies, at most: two chains, of which the front end has one under way.
+/// Maximum number of pending commands: two chains, one of which the front end has in flight.
 const MAX_WAITING: usize = 512;
 
-/// Bytes that they keep, at most. As answers may be longer than was guessed, it may be more: at the very worst, when
-/// short ones are followed by the longest there are, [`MAX_WAITING`] times the 2 MiB of one answer.
+/// Maximum estimated memory of the pending commands. Answers can exceed their estimate; in the worst case, when short
+/// ones are followed by the longest possible, the total is [`MAX_WAITING`] times the 2 MiB of one answer.
 const MAX_BYTES: usize = 8 << 20;
 
-/// As long as this an answer is thought to be before there was one.
+/// Initial estimate of an answer's size.
 const FIRST_GUESS: usize = 64 << 10;
 
-/// Replies in the order of their commands.
+/// The pending replies, in command order.
 pub(super) struct Replies {
-    /// The number of the first that waits.
+    /// Number of the first pending reply.
     first: Cell<u64>,
     waiting: RefCell<VecDeque<Place>>,
-    /// So many of them, the first ones, are known.
+    /// Length of the prefix that is ready to be written.
     known: Cell<usize>,
-    /// The weights of all that wait.
+    /// Total weight of the pending replies.
     bytes: Cell<usize>,
-    /// How long the next answer is thought to be: as the longest of late.
+    /// Estimated size of the next answer: a decaying maximum of recent ones.
     guess: Cell<usize>,
 }
 
-/// What stands in a reply's place.
+/// A slot in the reply queue.
 struct Place {
-    /// What it is to be written in.
+    /// The protocol version in which to encode the reply.
     version: Version,
     waits: Waits,
     weight: usize,
 }
 
-/// What a reply waits for.
+/// The state of a pending reply.
 enum Waits {
     /// The store has not answered.
     Open(Format),
-    /// It has, and an earlier command is open.
+    /// The store has answered, but an earlier command is still pending.
     Answered(Format, Box<Answer<Bundle>>),
-    /// Its turn: it depends on the answers before.
+    /// The reply is computed once all earlier commands are answered.
     Turn(fn(&mut Client) -> Reply),
-    /// Nothing: to be written.
+    /// The reply is ready.
     Known(Reply),
 }
 
@@ -66,7 +66,7 @@ impl Replies {
         Self { first, waiting, known, bytes, guess: Cell::new(FIRST_GUESS) }
     }
 
-    /// The answer to the command of this number. True when it is the first that waits, which can now be written.
+    /// Accepts the answer to this command. Returns true if it is the first in the queue, and so can be written.
     pub fn answered(&self, number: u64, answer: &mut Answered<Bundle>, client: &mut Client) -> bool {
         let index = number.wrapping_sub(self.first.get()) as usize;
         let mut waiting = self.waiting.borrow_mut();
@@ -91,7 +91,7 @@ impl Replies {
         index == 0
     }
 
-    /// What only waited for the commands before it is known, too.
+    /// Resolves the replies that waited only for earlier commands.
     fn go_on(&self, waiting: &mut VecDeque<Place>, client: &mut Client) {
         while let Some(place) = waiting.get_mut(self.known.get()) {
             let reply = match std::mem::replace(&mut place.waits, Waits::Open(Format::Plain)) {
@@ -113,25 +113,23 @@ impl Replies {
         }
     }
 
-    /// Does none wait?
     pub fn is_empty(&self) -> bool {
         self.waiting.borrow().is_empty()
     }
 
-    /// May another command be taken? Always when none waits.
+    /// Returns whether another command may be accepted. This is always true when the queue is empty.
     pub fn has_room(&self) -> bool {
         self.waiting.borrow().len() < MAX_WAITING && self.bytes.get() < MAX_BYTES
     }
 
-    /// Writes those that are known and have none before them that is not, until there are about so many bytes. False
-    /// when there are more of them.
+    /// Encodes the ready replies at the head of the queue, up to about `most` bytes. Returns false if it hit that limit.
     pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         while out.len() < most {
             let known = waiting.pop_front_if(|place| matches!(place.waits, Waits::Known(_)));
             let Some(Place { version, waits: Waits::Known(reply), weight }) = known else {
                 if waiting.is_empty() {
-                    // The next one takes the place of the first, which is still in the processor's cache.
+                    // Reset the ring buffer, so that the next reply reuses the first slot, which is still in the CPU cache.
                     waiting.clear();
                 }
                 return true;
@@ -144,19 +142,19 @@ impl Replies {
         false
     }
 
-    /// A reply that is known, behind the others.
+    /// Appends a reply that is already known.
     pub fn ready(&self, version: Version, reply: Reply) {
         let weight = weight::of_reply(&reply);
         self.push(version, Waits::Known(reply), weight);
     }
 
-    /// A reply that depends on the answers before it, behind the others.
+    /// Appends a reply that depends on the earlier answers.
     pub fn turn(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
         self.push(version, Waits::Turn(reply), weight::PLACE);
         self.go_on(&mut self.waiting.borrow_mut(), client);
     }
 
-    /// The reply to a command of so many bytes which the store is asked to carry out, behind the others: its number.
+    /// Appends a slot for the store's answer to a command of `command` bytes, and returns its number.
     pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
         self.push(version, Waits::Open(format), weight::PLACE + command + self.guess.get())
     }
@@ -189,14 +187,14 @@ mod tests {
         Client::new(Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0)), SessionId(1))
     }
 
-    /// Answers a command with so many bytes.
+    /// Answers a command with a value of this size.
     fn answer(replies: &Replies, number: u64, bytes: usize, client: &mut Client) -> bool {
         let result = Ok(Some(bundle::Answer::Kv(kv::Answer::Value(Some(vec![b'x'; bytes].into())))));
         let token = Token { time: number, ..Token::default() };
         replies.answered(number, &mut Answered { ticket: 0, session: SessionId(1), token, result }, client)
     }
 
-    /// Asks for as many as may be: how many.
+    /// Opens slots until the queue is full, and returns their numbers.
     fn fill(replies: &Replies) -> Vec<u64> {
         let ask = |_| replies.has_room().then(|| replies.open(V2, Format::Plain, 20));
         (0..100_000).map_while(ask).collect()

@@ -6,7 +6,7 @@ use redis_protocol::resp2::types::BytesFrame as Frame2;
 use redis_protocol::resp3::encode::complete::extend_encode as extend_encode_3;
 use redis_protocol::resp3::types::{BytesFrame as Frame3, FrameMap};
 
-/// A version of the protocol: a client begins with the second, and may ask for the third (HELLO 3).
+/// The protocol version. A client starts with RESP2 and can switch to RESP3 with `HELLO 3`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Version {
     #[default]
@@ -17,29 +17,24 @@ pub(crate) enum Version {
 /// A reply to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
-    /// A word such as OK.
+    /// A simple string, such as OK.
     Simple(&'static str),
-    /// What went wrong; begins with a word in capitals, ERR for most.
+    /// An error message. It starts with an upper-case code, usually ERR.
     Error(String),
-    /// A number.
     Integer(i64),
-    /// Bytes.
     Bulk(Bytes),
-    /// Nothing is there.
     Null,
-    /// Several.
     Array(Vec<Reply>),
-    /// Pairs; in the second version, one after the other.
+    /// In RESP2, a flat array of keys and values.
     Map(Vec<(Reply, Reply)>),
-    /// Each once; in the second version, an array.
+    /// In RESP2, an array.
     Set(Vec<Reply>),
 }
 
 impl Reply {
-    /// OK.
     pub(crate) const OK: Self = Self::Simple("OK");
 
-    /// Text as bytes.
+    /// Creates a bulk string from text.
     pub(crate) fn text(text: impl Into<String>) -> Self {
         Self::Bulk(Bytes::from(text.into().into_bytes()))
     }
@@ -50,9 +45,10 @@ impl Reply {
             Version::Resp2 => extend_encode_2(buffer, &self.second(), false),
             Version::Resp3 => extend_encode_3(buffer, &self.third(), false),
         };
-        // Only frames of a kind that is never made here cannot be encoded.
+        // Encoding fails only for frame types that are never built here.
         debug_assert!(written.is_ok(), "{written:?}");
-        // The library makes room by a logarithm, which finds a digit too many in 999,999,999,999,999. No reply ends in zero.
+        // The library sizes the buffer with a logarithm, which counts one digit too many in 999,999,999,999,999. No
+        // reply ends with a zero byte, so trailing ones are padding.
         while buffer.last() == Some(&0) {
             buffer.truncate(buffer.len() - 1);
         }
@@ -91,7 +87,7 @@ impl Reply {
     }
 }
 
-/// An error ends with its line.
+/// Replaces line breaks, which would end an error early.
 fn one_line(why: String) -> String {
     if why.contains(['\r', '\n']) { why.replace(['\r', '\n'], " ") } else { why }
 }

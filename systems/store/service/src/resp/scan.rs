@@ -6,7 +6,7 @@ use rumormill_store_protocol::apps::kv::{Kind, Query};
 use super::client::Client;
 use super::commands::{Effect, SYNTAX_ERROR, integer, own, query};
 
-/// What Redis takes when nothing else is said.
+/// Redis's default for COUNT.
 const USUAL_COUNT: u32 = 10;
 
 struct Options {
@@ -44,7 +44,7 @@ fn options(words: &[&[u8]]) -> Result<Options, String> {
             b"type" => {
                 let kinds = [Kind::String, Kind::Hash, Kind::Set];
                 let named = kinds.into_iter().find(|kind| kind.name().as_bytes().eq_ignore_ascii_case(value));
-                // A kind that there is not has no keys.
+                // An unknown type matches no keys.
                 kind = Some(named.unwrap_or(Kind::None));
             }
             _ => return Err(SYNTAX_ERROR.into()),

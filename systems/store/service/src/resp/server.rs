@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use rumormill_service::auth::AccessToken;
 
-/// The Redis version whose replies ours are like, for clients that look.
+/// The Redis version whose replies this server imitates, for clients that check it.
 pub(super) const REDIS_VERSION: &str = "7.0.15";
 
-/// Counts of one front end.
+/// The state that all Redis connections of a front end share.
 pub(crate) struct Server {
     started: Instant,
     address: SocketAddr,
@@ -19,35 +19,34 @@ pub(crate) struct Server {
     pub commands: Cell<u64>,
     /// The password of AUTH.
     pub token: Option<AccessToken>,
-    /// Tells how many commands wait for replies.
+    /// Returns the number of pending commands.
     waiting: Box<dyn Fn() -> usize>,
 }
 
 impl Server {
-    /// `waiting` tells how many commands wait for replies.
     pub fn new(address: SocketAddr, waiting: impl Fn() -> usize + 'static) -> Self {
         let (clients, accepted, commands) = (Cell::new(0), Cell::new(0), Cell::new(0));
         Self { started: Instant::now(), address, clients, accepted, commands, token: None, waiting: Box::new(waiting) }
     }
 
-    /// A client came: its number.
+    /// Counts a new connection and returns its number.
     pub fn came(&self) -> u64 {
         self.clients.set(self.clients.get() + 1);
         self.accepted.set(self.accepted.get() + 1);
         self.accepted.get()
     }
 
-    /// A client left.
+    /// Counts a disconnection.
     pub fn left(&self) {
         self.clients.set(self.clients.get() - 1);
     }
 
-    /// Clients that are connected.
+    /// Returns the number of connected clients.
     pub fn clients(&self) -> u64 {
         self.clients.get()
     }
 
-    /// The text of INFO.
+    /// Returns the text of INFO.
     pub fn info(&self) -> String {
         let waiting = (self.waiting)();
         let uptime = self.started.elapsed().as_secs();

@@ -8,13 +8,13 @@ use rumormill_store_protocol::apps::kv::Answer as KvAnswer;
 use super::answer::{Format, Queued};
 use super::reply::Reply;
 
-/// What each takes at least.
+/// Fixed overhead of each answer or reply.
 pub(super) const PLACE: usize = 256;
 
-/// What each item of several takes besides its bytes.
+/// Overhead of each item in a collection.
 const ITEM: usize = 64;
 
-/// The bytes of an answer. Those of ratings come to no Redis client.
+/// Estimates the size of an answer. Redis clients never get answers of the ratings.
 pub(super) fn of_answer(result: &Result<Option<BundleAnswer>, Failure>) -> usize {
     PLACE
         + match result {
@@ -41,7 +41,7 @@ pub(super) fn of_format(format: &Format) -> usize {
     commands.iter().map(|command| if let Queued::Known(reply) = command { of_reply(reply) } else { 0 }).sum()
 }
 
-/// The bytes of a reply.
+/// Estimates the size of a reply.
 pub(super) fn of_reply(reply: &Reply) -> usize {
     PLACE
         + match reply {

@@ -15,22 +15,22 @@ use super::client::Client;
 use super::replies::Replies;
 use crate::pending::Connection;
 
-/// Bytes of written replies that wait for the client to read them, at most, but for the last of them: further
-/// replies stay with [`Replies`], where they are counted, and no commands are read meanwhile.
+/// Limit on encoded replies that the client has not read, which the last reply may exceed. Further replies stay in
+/// [`Replies`], where they are counted, and no commands are read meanwhile.
 const MAX_UNREAD: usize = 1 << 20;
 
-/// One side of a connection: what the client is to be told.
+/// The sending side of a connection.
 pub(super) struct Writer {
     pub client: RefCell<Client>,
     pub replies: Replies,
-    /// Written replies that the system has not taken yet.
+    /// Encoded replies that the socket has not accepted yet.
     out: RefCell<BytesMut>,
     stream: OwnedWriteHalf,
     /// The connection's task.
     task: RefCell<Option<Waker>>,
-    /// Does it wait for replies to be written?
+    /// Whether that task waits for replies to be written.
     is_waiting: Cell<bool>,
-    /// Was it called?
+    /// Whether that task has been woken.
     is_called: Cell<bool>,
 }
 
@@ -41,7 +41,7 @@ impl Writer {
         Self { client, replies, out, stream, task, is_waiting: Cell::new(false), is_called: Cell::new(false) }
     }
 
-    /// Writes all replies that can be written. False when the client has to read some first.
+    /// Writes all ready replies. Returns false if the socket would block.
     pub fn write(&self) -> io::Result<bool> {
         let mut out = self.out.borrow_mut();
         loop {
@@ -64,13 +64,13 @@ impl Writer {
         }
     }
 
-    /// Waits until the client has read something. Safe to cancel.
+    /// Waits until the socket is writable. Safe to cancel.
     pub async fn room(&self) -> io::Result<()> {
         self.stream.writable().await
     }
 
-    /// Waits until the connection's task has something to do: the client must read, or, when `is_waiting`, replies were
-    /// written. Safe to cancel.
+    /// Waits until the connection's task has work: a write did not complete or, if `is_waiting`, replies were written.
+    /// Safe to cancel.
     pub async fn called(&self, is_waiting: bool) {
         self.is_waiting.set(is_waiting);
         poll_fn(|cx| {
@@ -93,7 +93,7 @@ impl Connection<Bundle> for Writer {
     }
 
     fn write(&self) {
-        // What went wrong happens to the task again, which ends the connection.
+        // On an error, the task retries the write, fails too, and closes the connection.
         let is_written = matches!(Self::write(self), Ok(true));
         if (!is_written || self.is_waiting.get())
             && !self.is_called.replace(true)

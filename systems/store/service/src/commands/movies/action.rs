@@ -21,9 +21,9 @@ pub(super) enum Action {
 /// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Outcome {
-    /// For a person.
+    /// Human-readable output.
     pub text: String,
-    /// For a program.
+    /// Machine-readable output.
     pub json: Value,
 }
 
@@ -36,15 +36,15 @@ pub(super) enum ActionError {
     /// Several movies have this title.
     #[error("{}", which(title, found, *total, false))]
     Several { title: String, found: Vec<(Movie, Average)>, total: u32 },
-    /// The servers.
+    /// The request to the servers failed.
     #[error(transparent)]
     Servers(#[from] ServersError),
 }
 
-/// The most characters of a title that are said again.
+/// Maximum number of characters of a title that an error repeats.
 const SHOWN: usize = 80;
 
-/// What somebody typed, in quotes, and no more of it than tells what was meant.
+/// Quotes user input, truncating it if it is long.
 fn quoted(title: &str) -> String {
     let mut shown: String = title.chars().take(SHOWN).collect();
     if shown.len() < title.len() {
@@ -74,7 +74,7 @@ pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prom
     text
 }
 
-/// The one movie that `text` means: `#` and an id, or a title with or without its year.
+/// Finds the one movie that `text` names: by `#` and an id, or by a title with or without its year.
 pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Average), ActionError> {
     let unknown = || ActionError::Unknown(text.to_string());
     let query = match text.strip_prefix('#') {
@@ -154,7 +154,7 @@ fn outcome(action: Action, movie: &Movie, user: UserId, answer: Answer) -> Resul
     })
 }
 
-/// The name of a server's state.
+/// Returns the name of a server's state.
 pub(super) fn state(service: Service) -> &'static str {
     match service {
         Service::Online => "online",
@@ -163,14 +163,14 @@ pub(super) fn state(service: Service) -> &'static str {
     }
 }
 
-/// A server's state by its name.
+/// Parses the name of a server's state.
 pub(super) fn service(text: &str) -> Option<Service> {
     [Service::Online, Service::Offline, Service::Overloaded]
         .into_iter()
         .find(|&service| state(service).eq_ignore_ascii_case(text))
 }
 
-/// Shows the servers, or switches one.
+/// Lists the servers' states, or changes one.
 pub(super) fn change(
     servers: &mut dyn Servers,
     server: Option<u32>,

@@ -22,7 +22,7 @@ use rumormill_cli::{CommandResult, Exit, Failure, output};
 /// The most ratings that are held in memory for an import. The embedded servers import more only on demand.
 const EAGER_RATINGS_MAX: u64 = 20_000;
 
-/// Does one thing, or asks what to do until told to quit.
+/// Runs one action, or the interactive shell.
 pub(super) fn movies(args: &MoviesArgs) -> CommandResult {
     let mut servers = open(args)?;
     match &args.action {
@@ -99,7 +99,7 @@ fn import(
     Ok(())
 }
 
-/// Makes a call until servers are not busy: nobody waits for an answer here but the bar.
+/// Retries a call for as long as all servers are busy. This is for imports, where no user waits for a single answer.
 fn until_taken(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result<Answer, ServersError> {
     loop {
         match call() {
@@ -145,7 +145,7 @@ fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> Com
     Ok(Exit::Success)
 }
 
-/// Makes the same call many times, and counts how many found all servers busy.
+/// Repeats a call, and counts how often all servers were busy.
 fn again(
     args: &MoviesArgs,
     servers: &mut dyn Servers,

@@ -17,7 +17,6 @@ use super::action::{self, Action, ActionError};
 use crate::movies::Servers;
 use rumormill_cli::output;
 
-/// What can be typed.
 const MENU: &str = "find      year and genres of a movie
 view      your rating of a movie
 average   the average of all ratings of a movie
@@ -26,15 +25,15 @@ delete    delete your rating of a movie
 change    show the servers, or switch one on or off
 quit      exit";
 
-/// The words that can be typed.
+/// The actions, for completion.
 const WORDS: [&str; 7] = ["find", "view", "average", "rate", "delete", "change", "quit"];
 
-/// Titles that are offered to complete what is typed, at most.
+/// Maximum number of titles offered for completion.
 const TITLES: u32 = 20;
 
 type Shared = Rc<RefCell<Box<dyn Servers>>>;
 
-/// What is asked for: it decides what completes it, and what can be recalled.
+/// The type of prompt, which selects the completion and the history.
 #[derive(Clone, Copy)]
 enum Asked {
     Word,
@@ -42,19 +41,19 @@ enum Asked {
     Number,
 }
 
-/// Why there is no answer.
+/// The reason why a prompt got no input.
 enum Unanswered {
-    /// Ctrl-C: something else is wanted.
+    /// Ctrl-C cancels the current action.
     Dropped,
-    /// Ctrl-D: nothing more will be typed.
+    /// Ctrl-D ends the input.
     Over,
 }
 
-/// A person at a prompt.
+/// The interactive shell.
 pub(super) struct Shell {
     servers: Shared,
     editor: Editor<Completion, MemHistory>,
-    /// What was typed before; the editor's own history is that of numbers, and empty.
+    /// Input histories. The editor's own history is used for numbers and stays empty.
     words: MemHistory,
     movies: MemHistory,
 }
@@ -68,11 +67,11 @@ impl Shell {
         Ok(Self { servers, editor, words: MemHistory::new(), movies: MemHistory::new() })
     }
 
-    /// Asks until the person wants no more.
+    /// Prompts for actions until the user quits.
     pub fn run(mut self, user: Option<u64>) {
         let Ok(user) = user.map_or_else(|| self.user(), |id| Ok(UserId(id))) else { return };
         output::line(MENU);
-        // Ctrl-C drops what was begun; where nothing was, it leaves.
+        // Ctrl-C cancels an action, and exits at this prompt.
         while let Ok(word) = self.ask("action: ", Asked::Word) {
             if let Err(Unanswered::Over) = self.obey(&word, user) {
                 return;
@@ -96,7 +95,7 @@ impl Shell {
         }
     }
 
-    /// A line that is not blank.
+    /// Reads a line that is not blank.
     fn ask(&mut self, prompt: &str, asked: Asked) -> Result<String, Unanswered> {
         if let Some(completion) = self.editor.helper_mut() {
             completion.asked = asked;
@@ -104,14 +103,14 @@ impl Shell {
         self.swap_history(asked);
         let line = self.read(prompt);
         if let (Ok(line), Asked::Word | Asked::Movie) = (&line, asked) {
-            // Without its history a line is still a line.
+            // The line is usable even if it cannot be added to the history.
             let _ = self.editor.add_history_entry(line);
         }
         self.swap_history(asked);
         line
     }
 
-    /// Gives the editor the history of what is asked for, or takes it back.
+    /// Swaps this prompt's history into or out of the editor.
     fn swap_history(&mut self, asked: Asked) {
         match asked {
             Asked::Word => mem::swap(self.editor.history_mut(), &mut self.words),
@@ -145,7 +144,7 @@ impl Shell {
         }
     }
 
-    /// A movie, asked for until there is one; none when the servers are busy or the person chose none.
+    /// Prompts for a movie. Returns `None` if the servers are busy or no movie matches.
     fn movie(&mut self) -> Result<Option<Movie>, Unanswered> {
         let text = self.ask("movie: ", Asked::Movie)?;
         let result = action::movie(&mut **self.servers.borrow_mut(), &text);
@@ -205,7 +204,7 @@ impl Shell {
     }
 }
 
-/// Completes words and titles.
+/// Completes actions and titles.
 struct Completion {
     servers: Shared,
     asked: Asked,
@@ -227,7 +226,7 @@ impl Completer for Completion {
                     Ok(Answer::Titles(titles)) => {
                         titles.iter().map(|it| rumormill_core::escape::terminal(it).to_string()).collect()
                     }
-                    // Busy servers complete nothing.
+                    // There are no completions while the servers are busy.
                     _ => Vec::new(),
                 }
             }

@@ -193,7 +193,7 @@ pub(crate) struct ServeArgs {
     pub(crate) dir: PathBuf,
 }
 
-/// How long a lease is; `None`: there are none.
+/// The duration of a lease. `None` disables leases.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lease(pub(crate) Option<Duration>);
 

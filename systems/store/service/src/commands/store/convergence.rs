@@ -8,16 +8,16 @@ use serde::Deserialize;
 
 use rumormill_cli::bar::Bar;
 
-/// How often the front end is asked.
+/// Interval between status requests.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
 /// How long to wait without progress before assuming that a replica is down or too slow.
 const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The longest that an answer may take; a front end waits two seconds for a replica that does not answer.
+/// Timeout of a request. A front end waits two seconds for an unresponsive replica.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most bytes of an answer.
+/// Maximum size of a response.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 /// The response of `GET /v1/replicas`.
@@ -30,7 +30,7 @@ struct ReplicaList {
 struct Replica {
     replica: u32,
     reached: bool,
-    /// None when nobody could be asked.
+    /// `None` if no replica was reached.
     #[serde(default)]
     member: Option<bool>,
     #[serde(default)]
@@ -45,10 +45,10 @@ struct ClockEntry {
     executed: u64,
 }
 
-/// Updates of each line: whose it is, and in which of its lives.
+/// The number of updates per stream, by replica and incarnation.
 type Counts = BTreeMap<(Option<u32>, u32), u64>;
 
-/// What all replicas shall have executed: what any of them holds at the beginning.
+/// The updates that every replica must execute: those that any replica holds at the start.
 struct Goal(Counts);
 
 impl Goal {
@@ -65,7 +65,7 @@ impl Goal {
         self.0.values().sum()
     }
 
-    /// How much of it a replica has executed.
+    /// Returns the number of these updates that a replica has executed.
     fn executed(&self, replica: &Replica) -> u64 {
         let of = |line: &ClockEntry| {
             self.0.get(&(line.replica, line.incarnation)).map_or(0, |most| line.executed.min(*most))
@@ -73,7 +73,7 @@ impl Goal {
         replica.lines.iter().map(of).sum()
     }
 
-    /// The numbers of the replicas that lack some of it.
+    /// Returns the numbers of the replicas that have not executed all of them.
     fn lacking(&self, told: &[Replica]) -> Vec<u32> {
         let lacks = |replica: &&Replica| !replica.reached || self.executed(replica) < self.total();
         told.iter().filter(lacks).map(|replica| replica.replica).collect()
@@ -84,7 +84,7 @@ impl Goal {
 /// numbers of the replicas that are behind; they catch up by gossip later.
 ///
 /// # Errors
-/// When the front end does not answer for as long, or not as one.
+/// If the front end gives no valid response for that long.
 pub(super) fn await_convergence(http: SocketAddr, bar: &Bar) -> anyhow::Result<Vec<u32>> {
     await_convergence_within(http, bar, STALL_TIMEOUT)
 }
@@ -95,7 +95,7 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
     let (mut goal, mut most, mut changed) = (None, 0, Instant::now());
     loop {
         match replicas(&agent, http) {
-            // It may be on its way back.
+            // The front end may be restarting.
             Err(error) if changed.elapsed() >= stall_timeout => return Err(error),
             Err(_) => {}
             Ok(told) => {
@@ -120,7 +120,7 @@ fn replicas(agent: &ureq::Agent, http: SocketAddr) -> anyhow::Result<Vec<Replica
     let mut answer = agent.get(format!("http://{http}/v1/replicas")).call()?;
     let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec()?;
     let ReplicaList { mut replicas } = serde_json::from_slice(&body)?;
-    // Spares get nothing until they are added.
+    // Spares receive no updates until they are added.
     replicas.retain(|replica| replica.member != Some(false));
     Ok(replicas)
 }
@@ -134,7 +134,7 @@ mod tests {
 
     use super::*;
 
-    /// A front end that gives these answers one after the other, and the last one from then on; `None` hangs up.
+    /// Starts a mock front end that sends these responses in turn and then repeats the last. `None` drops the connection.
     fn front(answers: Vec<Option<Value>>) -> SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
@@ -152,7 +152,7 @@ mod tests {
         address
     }
 
-    /// Replicas that have executed so many of the first one's line; `None` is not reached.
+    /// Builds the status of replicas that have executed these numbers of replica 1's updates. `None` is unreachable.
     fn told(executed: &[Option<u64>]) -> Option<Value> {
         let held = executed.iter().flatten().max();
         let replica = |(executed, number): (&Option<u64>, u32)| match executed {

@@ -22,7 +22,7 @@ const FRONT_ENDS: u32 = 1;
 /// The longest lease: an eviction waits until it has expired.
 const LEASE_MOST_MS: u64 = 60_000;
 
-/// The store in `folder`: the one that is there, or a new one.
+/// Opens the store in `folder`, creating it if there is none.
 pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let file = folder.join(CLUSTER_FILE);
     let cluster = if file.exists() { go_on(&file, args, ports)? } else { create(folder, args, ports)? };
@@ -30,7 +30,7 @@ pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::R
     Ok(cluster)
 }
 
-/// The store that is there, as it was but for what is said now: how it works may change, who is in it may not.
+/// Resumes an existing store. The arguments may change its settings, but not its nodes.
 fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::read(file)?;
     let there = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
@@ -52,8 +52,7 @@ fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluste
     Ok(cluster)
 }
 
-/// Where all reach each other: as before, but for ports that another program has taken since. As nobody of the store runs,
-/// all of them hear of it.
+/// Reassigns node addresses whose ports another program has taken. No node is running, so all will read the change.
 fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     let Cluster { replicas, front_ends, spares, .. } = cluster;
     for place in [replicas, front_ends, spares].into_iter().flatten() {
@@ -64,8 +63,8 @@ fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Where clients find the front ends: as before, except where the first one is told another address. All of it
-/// must be free, which it is not while the store runs.
+/// Applies a new client address of the first front end, and checks that all client addresses are free, which they are
+/// not while the store runs.
 fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     if let Some(first) = cluster.front_ends.first_mut() {
         for (place, wanted) in [(&mut first.http, args.http), (&mut first.redis, args.redis)] {
@@ -84,7 +83,7 @@ fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// How the store works: as before, but for what is said.
+/// Applies the arguments to the previous settings.
 fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Settings> {
     let span = |said: Option<Duration>, before| said.map_or(before, |span| span.as_millis() as u64);
     let settings = Settings {
@@ -130,8 +129,8 @@ fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Clu
     lay_out(folder, counts, [args.http, args.redis], settings, ports)
 }
 
-/// Creates the folders and keys of so many replicas, front ends and spares. The first front end gets these addresses for
-/// HTTP and Redis.
+/// Creates the folders and keys of the given numbers of replicas, front ends and spares. The first front end gets
+/// `first_addresses` for HTTP and Redis.
 pub(super) fn lay_out(
     folder: &Path,
     [count, front_end_count, spare_count]: [u32; 3],
@@ -165,7 +164,7 @@ pub(super) fn any() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, 0).into()
 }
 
-/// Can clients be served at this address? With port 0: at any of its ports.
+/// Checks that this address can be bound. With port 0, any port will do.
 fn can_listen(wanted: SocketAddr, option: &str) -> anyhow::Result<()> {
     TcpListener::bind(wanted)
         .map(drop)

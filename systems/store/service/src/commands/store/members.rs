@@ -12,17 +12,14 @@ use super::args::{ChangeArgs, StatusArgs};
 use super::server::Server;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// What takes longer is talked about meanwhile.
+/// A change that takes longer than this prints a progress note.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// What becomes of a replica.
+/// The type of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verb {
-    /// It becomes a member.
     Add,
-    /// It is let go.
     Remove,
-    /// The others go on without it.
     Evict,
 }
 
@@ -54,14 +51,14 @@ impl Verb {
     }
 }
 
-/// Changes who is a member, and waits until it is done.
+/// Requests a membership change and waits for its completion.
 pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
     let (server, number) = (Server::find(&args.server)?, args.number);
     let (tell, told) = mpsc::channel();
     thread::Builder::new()
         .name("change".into())
         .spawn(move || {
-            // Nobody listens any more when the program ends.
+            // The receiver is gone if the program is exiting.
             let _ = tell.send(server.put(&format!("/v1/replicas/{number}/member"), &verb.body()));
         })
         .map_err(Failure::run)?;
@@ -79,7 +76,7 @@ pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Shows how far each replica and spare is.
+/// Prints the status of each replica and spare.
 pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let server = Server::find(&args.server)?;
     let mut told = server.get("/v1/replicas")?;
@@ -113,7 +110,7 @@ fn comparison(contents: &Value) -> String {
     }
 }
 
-/// For fuzzing: shows bytes as an answer of a front end.
+/// For fuzzing: formats bytes as a front end's status response.
 pub(super) fn fuzz(bytes: &[u8]) {
     let told: Value = serde_json::from_slice(bytes).unwrap_or_default();
     let _ = table(told["replicas"].as_array().map_or(&[][..], Vec::as_slice)).to_string();
@@ -135,7 +132,7 @@ fn table(rows: &[Value]) -> Table {
     table
 }
 
-/// Numbers of peers are small, and counts have commas.
+/// Formats a number with thousands separators, which peer numbers are too small to get.
 fn number(value: &Value) -> String {
     value.as_u64().map_or_else(|| "-".into(), output::count)
 }
@@ -148,7 +145,7 @@ fn member(row: &Value) -> String {
     }
 }
 
-/// Does it answer calls? In the word that says most.
+/// Returns the most significant reason why a replica serves no calls, or else its service state.
 fn service(row: &Value) -> String {
     let word = if row["member"] == json!(false) {
         "spare"
@@ -164,7 +161,7 @@ fn service(row: &Value) -> String {
     word.into()
 }
 
-/// All that it has executed, of all lines, whenever that was.
+/// Formats the total number of updates that a replica has executed, in all streams and across restarts.
 fn executed(row: &Value) -> String {
     let lines = row["lines"].as_array().map_or(&[][..], Vec::as_slice);
     output::count(lines.iter().filter_map(|line| line["executed"].as_u64()).fold(0, u64::saturating_add))

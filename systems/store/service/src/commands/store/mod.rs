@@ -16,7 +16,7 @@ pub(crate) use args::StoreCommand;
 use members::Verb;
 use rumormill_cli::CommandResult;
 
-/// Does what a `store` command says.
+/// Runs a `store` subcommand.
 pub(super) fn store(command: &StoreCommand) -> CommandResult {
     match command {
         StoreCommand::Up(args) => up::up(args),
@@ -33,7 +33,7 @@ pub(super) fn store(command: &StoreCommand) -> CommandResult {
     }
 }
 
-/// For fuzzing: reads bytes as what a front end answers.
+/// For fuzzing: parses bytes as a front end's response.
 pub(crate) fn fuzz(bytes: &[u8]) {
     members::fuzz(bytes);
 }

@@ -54,8 +54,8 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
         token::protect(&folder)?;
         super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| who.1.contains(&place.number)));
     }
-    // One thread: the two that a core could run would only hand each other the same work. And no `LocalSet`, whose
-    // tasks wake each other by way of the system.
+    // One thread, because two would only pass the same work back and forth. No `LocalSet`, whose tasks wake each other
+    // through the operating system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
     let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args, on_start));
     match done {

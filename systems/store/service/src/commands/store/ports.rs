@@ -9,30 +9,30 @@ use std::ops::Range;
 
 use anyhow::Context as _;
 
-/// Below those that systems pick from: 32,768 and up on Linux, 49,152 and up elsewhere.
+/// Below the ephemeral ports, which start at 32,768 on Linux and at 49,152 elsewhere.
 const RANGE: Range<u16> = 21_000..32_000;
 
-/// The ports of one store. They are even; holding the UDP port above each keeps other stores away while this lives.
+/// The ports of one store. They are even, and holding the next UDP port reserves each against other stores until drop.
 pub(super) struct Ports {
-    /// Where the search begins.
+    /// The port at which the search starts.
     first: u16,
     claims: Vec<UdpSocket>,
 }
 
 impl Ports {
-    /// None yet. The search begins anywhere, so that it seldom meets the ports of a store that rests.
+    /// Starts the search at a random port, so that it rarely takes the ports of a stopped store.
     pub(super) fn new() -> Self {
         let offset = RandomState::new().hash_one(()) % RANGE.len() as u64;
         Self { first: RANGE.start + offset as u16, claims: Vec::new() }
     }
 
-    /// `wanted`, with a port that is free for both TCP and UDP in place of port 0.
+    /// Returns `wanted`, replacing port 0 with a port that is free for both TCP and UDP.
     pub(super) fn choose(&mut self, wanted: SocketAddr) -> anyhow::Result<SocketAddr> {
         if wanted.port() != 0 {
             return Ok(wanted);
         }
         let free = (self.first..RANGE.end).chain(RANGE.start..self.first).find_map(|port| {
-            // The claim comes first: even trying a port would take it from its store for a moment.
+            // Claim before probing: a probe would briefly take the port from the store that owns it.
             let (claim, address) = (claim(port)?, SocketAddr::new(wanted.ip(), port));
             (TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()).then_some((claim, address))
         });
@@ -42,13 +42,13 @@ impl Ports {
         Ok(address)
     }
 
-    /// Keeps other stores from a port that this one has.
+    /// Reserves a port that this store already has.
     pub(super) fn keep(&mut self, address: SocketAddr) {
         self.claims.extend(claim(address.port()));
     }
 }
 
-/// `None` when the port is claimed already, or is none that stores choose.
+/// Reserves a port. Returns `None` if it is already reserved, or is not one that stores choose.
 fn claim(port: u16) -> Option<UdpSocket> {
     let is_chosen = RANGE.contains(&port) && port.is_multiple_of(2);
     is_chosen.then(|| UdpSocket::bind((Ipv4Addr::LOCALHOST, port + 1)).ok())?

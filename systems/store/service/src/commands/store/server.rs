@@ -10,10 +10,10 @@ use serde_json::Value;
 use super::args::ServerArgs;
 use rumormill_cli::{Failure, token};
 
-/// The longest that an answer may take: a change of the members waits for leases to end.
+/// Timeout of a request. It is long because a membership change waits for leases to expire.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The most bytes of an answer.
+/// Maximum size of a response.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 /// A front end of a running store.
@@ -23,10 +23,10 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// The front end that the arguments name, or that of the only store on this machine.
+    /// Finds the front end that the arguments name, or that of the only store on this machine.
     ///
     /// # Errors
-    /// When none is named and there is not exactly one store, or what is named is no address.
+    /// If the address is invalid, or if none is given and there is not exactly one store.
     pub(super) fn find(args: &ServerArgs) -> Result<Self, Failure> {
         let stores = running_stores();
         let url = match &args.server {
@@ -38,18 +38,16 @@ impl Server {
         if let Some(folder) = stores.iter().find(is_it).and_then(|store| store.folder.as_deref()) {
             token::adopt(folder)?;
         }
-        // Why something is refused stands in the body.
+        // An error response has its reason in the body.
         let config = ureq::Agent::config_builder().http_status_as_error(false);
         let config = config.timeout_global(Some(TIMEOUT)).timeout_connect(Some(Duration::from_secs(5))).proxy(None);
         Ok(Self { url, agent: ureq::Agent::from(config.middleware(token::send).build()) })
     }
 
-    /// Its address.
     pub(super) fn url(&self) -> &str {
         &self.url
     }
 
-    /// Asks for something.
     pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
         self.understood(self.agent.get(format!("{}{path}", self.url)).call())
     }
@@ -63,13 +61,12 @@ impl Server {
         }
     }
 
-    /// Asks for a change.
     pub(super) fn put(&self, path: &str, body: &Value) -> Result<Value, Failure> {
         let request = self.agent.put(format!("{}{path}", self.url)).header("Content-Type", "application/json");
         self.understood(request.send(body.to_string()))
     }
 
-    /// What it answered. A request that makes no sense is a mistake of whoever typed it.
+    /// Parses a response. Statuses 400 and 404 count as errors in the user's input.
     fn understood(&self, answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Result<Value, Failure> {
         let url = &self.url;
         let mut answer = answer.map_err(|error| Failure::Run(anyhow!("{url} does not respond: {error}")))?;
@@ -88,7 +85,7 @@ impl Server {
     }
 }
 
-/// An address without what a person may write after it.
+/// Validates and normalizes a front end's URL.
 fn checked(text: &str) -> anyhow::Result<String> {
     let url = if text.contains("://") { text.to_string() } else { format!("http://{text}") };
     let url = url.trim_end_matches('/').to_string();
@@ -99,14 +96,14 @@ fn checked(text: &str) -> anyhow::Result<String> {
     Ok(url)
 }
 
-/// The stores of this user on this machine.
+/// Returns this user's running stores on this machine.
 fn running_stores() -> Vec<RunningService> {
     let mut services = running_services(&announcements());
     services.retain(|service| service.kind == ServiceKind::Store);
     services
 }
 
-/// The address of the only store there is.
+/// Returns the URL of the only running store.
 fn only(stores: &[RunningService]) -> anyhow::Result<String> {
     match stores {
         [] => {

@@ -22,7 +22,7 @@ use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::temp_dir::Folder;
 use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
-/// What `--json` says, on one line, when all is ready.
+/// The line that `--json` prints once the store is ready.
 #[derive(Serialize)]
 struct Up<'a> {
     dir: &'a Path,
@@ -32,13 +32,13 @@ struct Up<'a> {
     spares: Vec<&'a Ready>,
 }
 
-/// What to fill the store with, read before anything is started.
+/// The data to import, which is read before any process starts.
 struct Filling {
     data: Spool,
     bar: Bar,
 }
 
-/// Starts a store and keeps it up until a person stops it.
+/// Starts a store and supervises it until it is interrupted.
 pub(super) fn up(args: &UpArgs) -> CommandResult {
     let fleeting = Folder::of(args.dir.as_deref(), "store").map_err(Failure::run)?;
     let folder = fleeting.path().to_path_buf();
@@ -83,7 +83,7 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
         cluster.founded = true;
         cluster.write(&file).map_err(Failure::run)?;
     }
-    // From now on it can be watched, also how it takes in data.
+    // Announce the store before the import, so that the lab can show it.
     let announcement = announce(&supervisor.ready(), replicas, folder);
     if let Some(filling) = filling {
         let ready = supervisor.ready();
@@ -105,8 +105,8 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
     Ok(Exit::Interrupted)
 }
 
-/// Has the store take in movies and ratings through its first front end, and waits until every replica has them;
-/// on a thread of its own: processes that die meanwhile are started again.
+/// Imports movies and ratings through the first front end, and waits until every replica has them. This runs on its
+/// own thread, so that the supervisor keeps restarting processes meanwhile.
 async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result<()> {
     let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end cannot import data")?;
     let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
@@ -114,7 +114,7 @@ async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, &data, &bar));
         let settled =
             filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
-        // Who was asked to end meanwhile does not listen.
+        // The receiver is gone after an interrupt.
         let _ = tell.send(settled);
     })?;
     for replica in told.await?? {
@@ -123,7 +123,7 @@ async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result
     Ok(())
 }
 
-/// Lets labs of this user find the store, for as long as what it returns lives.
+/// Makes the store discoverable by this user's labs until the returned value is dropped.
 fn announce(ready: &[Ready], replicas: u32, folder: &Path) -> Option<Announcement> {
     let front_ends = ready.iter().filter_map(|ready| ServiceAddress::of_listener(ready.http?));
     announce::announce(&RunningService {

@@ -16,9 +16,9 @@ use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row, UserId};
 
 pub(crate) use spool::Spool;
 
-/// The file with the catalogue.
+/// The name of the catalogue's file.
 pub const MOVIES: &str = "movies.csv";
-/// The file with the ratings.
+/// The name of the ratings' file.
 pub const RATINGS: &str = "ratings.csv";
 
 /// A catalogue and its ratings.
@@ -30,7 +30,7 @@ pub struct Data {
     pub ratings: Vec<Row>,
 }
 
-/// How much there is, for a person to see that all is well.
+/// Counts with which a user can check the data.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Summary {
     /// Movies.
@@ -43,11 +43,11 @@ pub struct Summary {
     pub ratings: usize,
     /// Users who rated.
     pub users: usize,
-    /// Ratings of movies that are not in the catalogue: they are seen once it has them.
+    /// Ratings of unknown movies, which become visible once the catalogue has those.
     pub strangers: usize,
 }
 
-/// Why the data cannot be read.
+/// The reason why the data cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DataError {
@@ -56,29 +56,29 @@ pub enum DataError {
     File {
         /// Its path.
         file: String,
-        /// What the system says.
+        /// The underlying error.
         error: io::Error,
     },
-    /// The first line does not name a column.
+    /// The header lacks a required column.
     #[error("{file}, line 1: expected a column named {column}; the columns are {found}")]
     Column {
         /// The file's path.
         file: String,
         /// The column that is missing.
         column: &'static str,
-        /// What the first line says.
+        /// The header that was found.
         found: String,
     },
-    /// A line is not as it must be.
+    /// A line is invalid.
     #[error("{file}, line {line}: expected {expected}, found {found}")]
     Line {
         /// The file's path.
         file: String,
-        /// Which line, from 1.
+        /// The 1-based line number.
         line: u64,
-        /// What should be there.
+        /// The expected content.
         expected: &'static str,
-        /// What is there.
+        /// The actual content.
         found: String,
     },
 }
@@ -110,7 +110,7 @@ impl Data {
         Ok(Self { movies, ratings })
     }
 
-    /// How much there is.
+    /// Counts the movies, ratings and users.
     #[must_use]
     pub fn summary(&self) -> Summary {
         let known: BTreeSet<MovieId> = self.movies.iter().map(|movie| movie.id).collect();

@@ -22,7 +22,7 @@ const FLAGS: &str = "Action Adventure Animation Children's Comedy Crime Document
                      Musical Mystery Romance Sci-Fi Thriller War Western";
 const FIRST_FLAG: usize = 6;
 
-/// What MovieLens writes where there are no genres.
+/// MovieLens's placeholder for an empty list of genres.
 const NO_GENRES: &str = "(no genres listed)";
 
 /// The most rows above the header.

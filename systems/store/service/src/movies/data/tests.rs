@@ -24,7 +24,7 @@ fn ratings(text: &str) -> Result<Vec<Row>, String> {
     read.map(|()| ratings).map_err(|error| error.to_string())
 }
 
-/// All of it in a store.
+/// Imports the data into an empty state.
 fn imported(data: &Data) -> Ratings {
     let mut state = Ratings::default();
     for (nth, update) in (1..).zip(imports(data.movies.clone(), data.ratings.clone())) {
@@ -127,7 +127,7 @@ fn a_folder_is_read_with_its_progress() {
     assert_eq!(last.0, last.1);
 }
 
-/// MovieLens' data may not be shipped; where it is, beside the checkout, all of it must be read.
+/// The MovieLens data cannot be redistributed, so this test runs only if a copy lies beside the checkout.
 #[test]
 fn all_of_movielens_is_read_and_averages_are_exact() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/data/movielens-latest-small");
