@@ -13,7 +13,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[repr(Rust, packed(8))]
 pub struct SessionId(pub u128);
 
-/// Human-readable formats get a number. Binary formats get raw bytes, since a random varint is no shorter and is slower.
+/// Human-readable formats get a number. Binary formats get raw bytes, since a random varint is no shorter and is
+/// slower.
 impl Serialize for SessionId {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if serializer.is_human_readable() {

@@ -38,8 +38,9 @@ impl<A: Workload> Launch for Store<A> {
         peer
     }
 
-    /// Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and `evict 2`. Front ends accept
-    /// the application's operations, such as `set x 5`, optionally after `forced` or `immediate`. Both accept `status`.
+    /// Replicas accept `online`, `offline`, `overloaded`, `gossip`, `add 6`, `remove 2` and `evict 2`. Front ends
+    /// accept the application's operations, such as `set x 5`, optionally after `forced` or `immediate`. Both accept
+    /// `status`.
     fn request(text: &str) -> Option<Request<A>> {
         let mut words = text.split_whitespace();
         let (first, second, third) = (words.next()?, words.next(), words.next());

@@ -1,5 +1,5 @@
-//! Soak test: after up to a million updates from many sessions through three gossiping replicas, only the written values
-//! remain in memory. It runs in its own process because it measures that process's memory.
+//! Soak test: after up to a million updates from many sessions through three gossiping replicas, only the written
+//! values remain in memory. It runs in its own process because it measures that process's memory.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, VecDeque};

@@ -1,6 +1,6 @@
 //! The causal store as real servers: replicas, front ends that speak HTTP and the Redis protocol, and their supervisor.
-//! Linking this crate registers the store's protocol, experiments, commands, status view and paper reproduction with the
-//! workbench.
+//! Linking this crate registers the store's protocol, experiments, commands, status view and paper reproduction with
+//! the workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod admin;

@@ -64,8 +64,8 @@ impl Replica {
     /// the cluster file. `founding` means that the store has never run before.
     ///
     /// # Errors
-    /// When the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a store
-    /// of one replica: in any other it is set aside, and the replica recovers from the others.
+    /// When the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a
+    /// store of one replica: in any other it is set aside, and the replica recovers from the others.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
@@ -142,8 +142,8 @@ pub(crate) enum OnDamage {
     Refuse,
 }
 
-/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. Without those, it would
-/// take its empty disk for a lost one after a crash.
+/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. Without those, it
+/// would take its empty disk for a lost one after a crash.
 async fn boot(
     settings: &NodeSettings,
     config: Config,

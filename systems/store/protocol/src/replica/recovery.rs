@@ -1,7 +1,8 @@
 //! Persistence and crash recovery: writes accepted updates to disk and restores the replica from it at boot.
 //!
-//! A disk may be older than it looks: restored from a copy, or with a truncated journal. Every start therefore begins a new
-//! incarnation, so that no update number is used twice, and the updates that the disk lacks return by gossip or a snapshot.
+//! A disk may be older than it looks: restored from a copy, or with a truncated journal. Every start therefore begins a
+//! new incarnation, so that no update number is used twice, and the updates that the disk lacks return by gossip or a
+//! snapshot.
 
 use rumormill_core::Context;
 use std::time::Duration;

@@ -72,8 +72,8 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `dearer` times
-    /// as much.
+    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `dearer`
+    /// times as much.
     fn holds(shared: fn(u32) -> u32, dearer: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();

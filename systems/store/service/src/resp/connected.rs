@@ -135,8 +135,8 @@ fn name_of(order: Order) -> &'static str {
     ORDERS.iter().find(|(_, other)| *other == order).map_or("", |(name, _)| name)
 }
 
-/// `SESSION GET` returns this connection's token, and `SESSION SET token` continues from another's. `SESSION ORDER name`
-/// sets the order of later commands; without a name it returns the current order.
+/// `SESSION GET` returns this connection's token, and `SESSION SET token` continues from another's.
+/// `SESSION ORDER name` sets the order of later commands; without a name it returns the current order.
 pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
         (b"get", []) => Ok(Effect::Turn(|client| Reply::text(client.token.to_string()))),

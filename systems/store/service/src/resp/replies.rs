@@ -122,14 +122,16 @@ impl Replies {
         self.waiting.borrow().len() < MAX_WAITING && self.bytes.get() < MAX_BYTES
     }
 
-    /// Encodes the ready replies at the head of the queue, up to about `most` bytes. Returns false if it hit that limit.
+    /// Encodes the ready replies at the head of the queue, up to about `most` bytes. Returns false if it hit that
+    /// limit.
     pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         while out.len() < most {
             let known = waiting.pop_front_if(|place| matches!(place.waits, Waits::Known(_)));
             let Some(Place { version, waits: Waits::Known(reply), weight }) = known else {
                 if waiting.is_empty() {
-                    // Reset the ring buffer, so that the next reply reuses the first slot, which is still in the CPU cache.
+                    // Reset the ring buffer, so that the next reply reuses the first slot, which is still in the CPU
+                    // cache.
                     waiting.clear();
                 }
                 return true;

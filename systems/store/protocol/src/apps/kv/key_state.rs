@@ -100,7 +100,8 @@ impl KeyState {
         while let Some((stamp, _)) = expiry.writes.pop_before(floor) {
             note(stamp);
         }
-        // Cells are compacted one by one, so their state before `floor` cannot be replayed. The deadline applies after it.
+        // Cells are compacted one by one, so their state before `floor` cannot be replayed. The deadline applies after
+        // it.
         if replayed.deadline.is_some() {
             expiry.writes.insert(beginning(floor), replayed.deadline);
             note(beginning(floor));

@@ -134,7 +134,8 @@ mod tests {
 
     use super::*;
 
-    /// Starts a mock front end that sends these responses in turn and then repeats the last. `None` drops the connection.
+    /// Starts a mock front end that sends these responses in turn and then repeats the last. `None` drops the
+    /// connection.
     fn front(answers: Vec<Option<Value>>) -> SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();

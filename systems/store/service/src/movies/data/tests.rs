@@ -146,8 +146,8 @@ fn all_of_movielens_is_read_and_averages_are_exact() {
     assert!(matches!(state.query(&Query::Find("Emma (1996)".into())), Answer::Movies { total: 2, .. }));
 }
 
-/// Generated files with the irregularities of ml-latest-small: quoted and accented titles, titles without a year or with a
-/// trailing space, a repeated title, unrated movies, and gaps between the ids.
+/// Generated files with the irregularities of ml-latest-small: quoted and accented titles, titles without a year or
+/// with a trailing space, a repeated title, unrated movies, and gaps between the ids.
 #[test]
 fn all_of_a_generated_data_set_is_read_and_averages_are_exact() {
     let movie = |nth: u32| {
