@@ -116,7 +116,7 @@ impl Progress {
     /// rejection is stale.
     pub fn record_rejection(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
-            Mode::Probe { .. } => prev_index + 1 != self.next,
+            Mode::Probe { .. } => prev_index != self.next - 1,
             Mode::Stream => prev_index >= self.next,
         };
         if is_old || prev_index <= self.matched {

@@ -16,11 +16,13 @@ fn entry() -> impl Strategy<Value = Entry<u64>> {
         any::<u64>().prop_map(Payload::Command),
         members().prop_map(Payload::Members),
     ];
-    (any::<u64>(), payload).prop_map(|(term, payload)| Entry { term, payload })
+    (prop_oneof![0..3_u64, any::<u64>()], payload).prop_map(|(term, payload)| Entry { term, payload })
 }
 
 fn body() -> impl Strategy<Value = Body<u64>> {
-    let numbers = || (any::<u64>(), any::<u64>(), any::<u64>(), any::<u64>());
+    // Small numbers match the group's rounds, indices and terms, and the largest one provokes overflows.
+    let number = || prop_oneof![4 => 0..4_u64, 1 => Just(u64::MAX), 1 => any::<u64>()];
+    let numbers = || (number(), number(), number(), number());
     prop_oneof![
         Just(Body::Hello),
         Just(Body::TakeOver),
