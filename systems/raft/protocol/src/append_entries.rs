@@ -73,6 +73,7 @@ impl<C: Command> Raft<C> {
         }
         let (commit, end) = (append.commit, append.end().max(compacted));
         if self.store_entries(cx, append) {
+            debug_assert!(end <= self.log.last_index(), "a follower acknowledges only entries that it has");
             // Entries beyond `end` may differ from the leader's, so they must not be committed.
             self.commit_to(
                 cx,
@@ -113,6 +114,7 @@ impl<C: Command> Raft<C> {
                 None if index <= self.log.snapshot_metadata().index => continue,
                 None => {}
             }
+            debug_assert_eq!(index - 1, self.log.last_index(), "an entry is stored at the leader's index");
             self.log.append(cx, entry);
         }
         if cx.config.has(InjectedBug::AlwaysTruncates) {
@@ -123,6 +125,8 @@ impl<C: Command> Raft<C> {
 
     /// Advances the commit index to `index` and reports each newly committed entry.
     pub(super) fn commit_to(&mut self, cx: &mut Context<'_, Self>, index: u64) {
+        debug_assert!(self.commit <= self.log.last_index(), "committed entries are never truncated");
+        debug_assert!(self.commit >= self.log.snapshot_metadata().index, "only committed entries are compacted");
         while self.commit < index {
             let at = self.commit + 1;
             let Some(entry) = self.log.entry(at) else { return };

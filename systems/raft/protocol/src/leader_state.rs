@@ -85,6 +85,7 @@ impl LeaderState {
 
     /// Records that a quorum has acknowledged this round, and drops earlier rounds.
     pub fn record_ack(&mut self, round: u64) {
+        debug_assert!(round <= self.round, "only a round that has begun extends the lease");
         while self.rounds.get(1).is_some_and(|&(next, _)| next <= round) {
             self.rounds.pop_front();
         }

@@ -24,6 +24,9 @@
 //! until then. A leader counts itself towards a quorum at once, because an entry cannot leave it, and so cannot be
 //! acknowledged, before its own write completes.
 //!
+//! **Assertions.** Debug assertions state the invariants of a single member. They hold for any message, any disk and
+//! any injected bug. The guarantees of the group are the properties of [`ReplicatedLog`].
+//!
 //! **Bounds.** Messages in flight to a follower: [`Config::window`], each of at most [`Config::batch_bytes`].
 //! Uncommitted entries: [`Config::uncommitted_max`]. Pending ReadIndex requests: [`READ_INDEX_MAX`]. Members:
 //! [`MEMBERS_MAX`]. The log grows until the layer above [compacts](Request::Compact) it.

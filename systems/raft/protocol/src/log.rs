@@ -158,6 +158,7 @@ impl<C: Command> Log<C> {
 
     /// Removes the entries from `index` on.
     pub fn truncate(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
+        debug_assert!(index > self.mark.index, "compacted entries are never truncated");
         while self.last_index() >= index && !self.slots.is_empty() {
             cx.forget(&key_of(self.last_index()));
             self.slots.pop_back();
@@ -184,6 +185,7 @@ impl<C: Command> Log<C> {
 
     /// Persists the snapshot metadata, then deletes the entries that it covers.
     fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
+        debug_assert!(mark.index > self.mark.index, "a snapshot is replaced only by a later one");
         cx.persist(SNAPSHOT_METADATA, &encode(&mark));
         let covered = (mark.index - self.mark.index).min(self.slots.len() as u64);
         for offset in 1..=covered {

@@ -96,6 +96,11 @@ impl<C: Command> Raft<C> {
     }
 
     fn append_members(&mut self, cx: &mut Context<'_, Self>, members: Vec<Member>) {
+        debug_assert!(!self.is_changing(cx), "at most one change is uncommitted");
+        debug_assert!(
+            matches!(&self.state, State::Leader(lead) if self.commit >= lead.first),
+            "a leader commits an entry of its term before it changes the configuration"
+        );
         cx.note(format_args!("changes the configuration to {members:?}"));
         self.append(cx, Payload::Members(members));
         self.track_members(cx);

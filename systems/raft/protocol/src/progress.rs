@@ -77,6 +77,7 @@ impl Progress {
         match &mut self.mode {
             Mode::Probe { waits } => *waits = true,
             Mode::Stream => {
+                debug_assert!(self.under_way.back() < Some(&last), "the messages in flight are in log order");
                 self.under_way.push_back(last);
                 self.next = last + 1;
             }

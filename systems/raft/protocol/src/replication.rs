@@ -32,6 +32,7 @@ impl<C: Command> Raft<C> {
 
     /// Appends an entry of the current term.
     pub(super) fn append(&mut self, cx: &mut Context<'_, Self>, payload: Payload<C>) {
+        debug_assert!(matches!(self.state, State::Leader(_)), "only the leader creates entries");
         self.log.append(cx, Entry { term: self.vote.term, payload });
     }
 
@@ -104,6 +105,8 @@ impl<C: Command> Raft<C> {
         let State::Leader(lead) = &mut self.state else { return };
         let round = lead.round();
         let Some(follower) = lead.followers.get_mut(&member) else { return };
+        debug_assert!(follower.matched < follower.next, "the next index is beyond the match index");
+        debug_assert!(follower.next - 1 <= self.log.last_index(), "a leader never truncates its log");
         let prev_index = (follower.next - 1).max(self.log.snapshot_metadata().index);
         let entries = if with_entries { self.log.batch(prev_index + 1, cx.config.batch_bytes) } else { Vec::new() };
         if !entries.is_empty() {
@@ -184,6 +187,7 @@ impl<C: Command> Raft<C> {
             None => 0,
         });
         let quorum_index = majority(matched.collect());
+        debug_assert!(quorum_index <= last, "no match index is beyond the leader's log");
         // An entry of an earlier term can be overwritten even if a quorum has stored it (figure 3.7).
         let is_own = self.log.term_at(quorum_index) == Some(self.vote.term);
         if quorum_index > self.commit && (is_own || cx.config.flaw == Some(InjectedBug::CountsOldTerms)) {

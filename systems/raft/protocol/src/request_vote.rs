@@ -124,6 +124,7 @@ impl<C: Command> Raft<C> {
 
     /// Becomes the leader of the current term and appends a no-op entry.
     fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
+        debug_assert_eq!(self.vote.candidate, Some(self.me(cx.me)), "a leader has voted for itself in its term");
         let lead = LeaderState::new(self.log.last_index() + 1, cx.now);
         self.set_state(cx, State::Leader(Box::new(lead)));
         self.set_leader(cx, Some(self.me(cx.me)));
@@ -144,6 +145,8 @@ impl<C: Command> Raft<C> {
         if self.vote == vote {
             return;
         }
+        debug_assert!(term >= self.vote.term, "the term never decreases");
+        debug_assert!(term > self.vote.term || self.vote.candidate.is_none(), "a member votes once in a term");
         self.vote = vote;
         match cx.config.flaw {
             Some(InjectedBug::ForgetsVotes) => Vote { candidate: None, ..vote }.save(cx),
