@@ -171,6 +171,7 @@ impl KeyStore {
 
     fn record(&self, cx: &mut Context<'_, Dht>, key: Id) -> Option<Record> {
         let cached = self.held.get(&key).cloned();
+        debug_assert!(cached.is_none() || self.index.contains_key(&key), "every cached key is in the index");
         if cached.is_some() || !self.index.contains_key(&key) {
             return cached;
         }
@@ -248,6 +249,11 @@ impl KeyStore {
         });
         let before = record.versions.clone();
         let changed = change(&mut record.versions, Actor::holder(record.actor.0 ^ self.epoch));
+        // A record that was read back from a damaged disk may be inconsistent to begin with.
+        if cfg!(debug_assertions) && before.is_consistent() {
+            debug_assert!(record.versions.is_consistent(), "the causal context includes every sibling");
+            debug_assert!(record.versions.descends_from(&before), "a replica never forgets a write that it has seen");
+        }
         if record.versions.is_empty() {
             self.drop(cx, key);
         } else if record.versions != before {

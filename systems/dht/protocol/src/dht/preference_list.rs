@@ -41,6 +41,7 @@ impl Routes {
 
     /// Caches an owner's preference list, and evicts the routes that end within its range.
     pub(super) fn learn(&mut self, list: PreferenceList) {
+        debug_assert!(list.is_sound(), "a cached list begins with the owner of its range");
         let upto = list.range.upto;
         let inside: Vec<Id> =
             list.range.intervals().flat_map(|interval| self.0.range(interval)).map(|(upto, _)| *upto).collect();

@@ -467,6 +467,19 @@ impl Versions {
             && self.siblings.iter().all(may_be)
     }
 
+    /// Whether actors and siblings are in order, and the causal context includes the dot of every written value.
+    /// Otherwise a merge would keep overwritten values, and a write could reuse a dot.
+    pub(super) fn is_consistent(&self) -> bool {
+        self.seen.0.is_sorted_by(|one, next| one.actor < next.actor)
+            && self.siblings.is_sorted_by(|one, next| one.dot < next.dot)
+            && self.siblings().all(|sibling| self.seen.has(sibling.dot))
+    }
+
+    /// Whether the causal context includes that of `earlier`, or is so large that actors may have been pruned.
+    pub(super) fn descends_from(&self, earlier: &Self) -> bool {
+        self.seen.0.len() >= ACTORS_MAX || self.seen.covers(&earlier.seen)
+    }
+
     fn remember(&mut self, calls: &[CallId]) {
         for &call in calls {
             if !self.again.contains(&call) {

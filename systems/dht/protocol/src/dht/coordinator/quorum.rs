@@ -172,6 +172,7 @@ impl Dht {
         call.found.merge(versions, cx.now);
         call.prints.push(fingerprint(call.key, versions));
         call.whole += usize::from(whole);
+        debug_assert!(call.whole <= call.answered.len(), "a replica counts once towards the read quorum");
         let needed = call.needed(cx.config);
         let (in_flight, holders) = (call.pending(), cx.config.copies.min(call.nodes.len()));
         if call.whole >= needed || call.answered.len() >= holders {
@@ -219,6 +220,7 @@ impl Dht {
             }
             _ => {}
         }
+        debug_assert_eq!(call.prints.len(), call.answered.len(), "each response has its fingerprint");
         let right = fingerprint(call.key, &call.found);
         let is_holder = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
         let stale =
@@ -301,6 +303,7 @@ impl Call {
 
     /// Returns the peers that have not been contacted yet.
     fn next(&self) -> impl Iterator<Item = PeerId> {
+        debug_assert!(self.asked <= self.nodes.len(), "only nodes of the preference list are contacted");
         self.nodes.iter().skip(self.asked).map(|node| node.peer())
     }
 

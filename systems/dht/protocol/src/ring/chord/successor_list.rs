@@ -65,6 +65,8 @@ impl Neighbors {
     /// Returns the first successor, unless the node is alone.
     #[must_use]
     pub fn first(&self) -> Option<Node> {
+        // The interval from a node to itself is the whole circle, so any node would seem a nearer successor.
+        debug_assert_ne!(self.successors.first(), Some(&self.me), "a node is not its own successor");
         self.successors.first().copied()
     }
 

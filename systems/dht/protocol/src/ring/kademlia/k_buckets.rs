@@ -84,6 +84,7 @@ impl Buckets {
     /// Returns the `count` nodes nearest to a key, nearest first.
     #[must_use]
     pub fn nearest(&self, me: Node, key: Id, count: usize) -> Vec<Node> {
+        debug_assert!(self.0.is_sorted_by(|one, next| one.power < next.power), "the buckets are in order of distance");
         // The key's own bucket is nearest, then all lower buckets together, then the higher ones in order.
         let power = me.id().xor(key).power().map_or(0, |power| power as u16);
         let (below, rest) = self.0.split_at(self.0.partition_point(|bucket| bucket.power < power));
