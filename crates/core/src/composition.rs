@@ -159,6 +159,10 @@ impl Host for PrefixedHost<'_> {
         self.host.is_rolled_back(me)
     }
 
+    fn is_server(&self) -> bool {
+        self.host.is_server()
+    }
+
     fn peer_id(&self, number: u32) -> Option<PeerId> {
         self.host.peer_id(number)
     }

@@ -182,6 +182,16 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.halt(format_args!("{why}"));
     }
 
+    /// In [`Protocol::on_start`]: [halts](Context::halt) a real server if its configuration selects an injected `bug`.
+    /// Tests and experiments, also with real processes, are not affected.
+    pub fn refuse_bug_on_server(&mut self, bug: Option<impl fmt::Debug>) {
+        if let Some(bug) = bug.filter(|_| self.host.is_server()) {
+            self.halt(format_args!(
+                "the injected bug {bug:?} is only for experiments; remove it from the configuration"
+            ));
+        }
+    }
+
     /// Signs `bytes` with this peer's key.
     #[must_use]
     pub fn sign(&self, bytes: &[u8]) -> Signature {

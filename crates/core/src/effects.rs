@@ -147,6 +147,11 @@ pub trait Host {
         false
     }
 
+    /// Returns whether this is a real server: a standalone node, as opposed to a peer of a test or an experiment.
+    fn is_server(&self) -> bool {
+        false
+    }
+
     /// Returns the id of the peer with this number, if there is one.
     fn peer_id(&self, number: u32) -> Option<PeerId> {
         Some(PeerId(number.into()))

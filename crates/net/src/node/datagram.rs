@@ -122,7 +122,7 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
             let disk =
                 open_disk(|| Disk::open_checked(&settings.folder, CACHE_BYTES, false)).await?.with_inline_commits();
             let mut driver = Driver {
-                host: NodeHost::new(identity.clone(), Arc::default(), Default::default(), disk.storage().clone()),
+                host: NodeHost::new(identity.clone(), Arc::default(), Default::default(), disk.storage().clone(), true),
                 me: peer_id(address),
                 seed: super::random()?,
                 activations: 0,

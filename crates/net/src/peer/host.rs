@@ -22,11 +22,18 @@ pub(crate) struct NodeHost {
     failure: RefCell<Option<DiskError>>,
     /// The signatures of the last batch, if all were valid.
     verified: Vec<(PeerKey, Vec<u8>, Signature)>,
+    is_server: bool,
 }
 
 impl NodeHost {
-    pub fn new(identity: Identity, members: Arc<Members>, book: AddressBook, storage: StorageEngine) -> Self {
-        Self { identity, members, book, storage, failure: RefCell::default(), verified: Vec::new() }
+    pub fn new(
+        identity: Identity,
+        members: Arc<Members>,
+        book: AddressBook,
+        storage: StorageEngine,
+        is_server: bool,
+    ) -> Self {
+        Self { identity, members, book, storage, failure: RefCell::default(), verified: Vec::new(), is_server }
     }
 
     /// Verifies signatures together, which takes less than half of the time, and remembers them until the next batch.
@@ -95,6 +102,10 @@ impl Host for NodeHost {
         self.storage.is_rolled_back
     }
 
+    fn is_server(&self) -> bool {
+        self.is_server
+    }
+
     fn peer_id(&self, number: u32) -> Option<PeerId> {
         self.members.id(number)
     }
@@ -113,7 +124,7 @@ mod tests {
     fn batch_verification_accepts_no_forged_signature() {
         let (folder, identity) = (tempfile::tempdir().unwrap(), Identity::from_seed(&[1; 32]));
         let storage = Disk::open(folder.path(), CACHE_BYTES).unwrap().storage().clone();
-        let mut host = NodeHost::new(identity.clone(), Arc::default(), AddressBook::default(), storage);
+        let mut host = NodeHost::new(identity.clone(), Arc::default(), AddressBook::default(), storage, false);
         let (key, signature) = (identity.key(), identity.sign(b"signed"));
         for (last, remembered) in [(&b"signed"[..], 5), (b"forged", 0)] {
             host.verify_batch(&[&b"signed"[..], b"signed", b"signed", b"signed", last].map(|it| (key, it, signature)));

@@ -233,13 +233,21 @@ impl<P: Hosted + 'static> Peer<P> {
             emitter: emitter.clone(),
             dials: Arc::clone(&world.dials),
         })?;
+        // Only a standalone node has an application that makes requests.
+        let is_server = channel.is_some();
         let driver = Driver::new(driver::Parts {
             state: P::new_peer(&world.config, rumormill_core::Init::new(seat, identity.id(), world.seed, incarnation)),
             me: identity.id(),
             peerid: seat.peerid,
             incarnation,
             neighbors,
-            host: host::NodeHost::new(identity, Arc::clone(&world.members), book.clone(), disk.storage().clone()),
+            host: host::NodeHost::new(
+                identity,
+                Arc::clone(&world.members),
+                book.clone(),
+                disk.storage().clone(),
+                is_server,
+            ),
             world,
             book,
             disk,

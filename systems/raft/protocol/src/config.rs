@@ -22,7 +22,7 @@ pub struct Config {
     /// Maximum number of uncommitted entries. At this limit the leader refuses further commands.
     pub uncommitted_max: u64,
     /// Injected bug, so that tests and lessons can show the checkers finding it.
-    #[doc(alias = "injected_bug")]
+    #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
 }
 

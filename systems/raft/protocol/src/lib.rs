@@ -396,6 +396,7 @@ impl<C: Command> Raft<C> {
 
     /// Enters the initial role and sets the election timer.
     fn begin(&mut self, cx: &mut Context<'_, Self>) {
+        cx.refuse_bug_on_server(cx.config.flaw);
         self.commit = self.log.snapshot_metadata().index;
         if self.is_member(cx.me) {
             self.state = State::Follower;

@@ -9,6 +9,8 @@ use super::{Ack, Change};
 use rumormill_raft_protocol as raft;
 
 /// The configuration that all peers of a store share.
+///
+/// A struct literal also needs `flaw: None`. That hidden field injects a bug in experiments.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Number of initial replicas, which are the peers numbered from 1.
@@ -44,7 +46,7 @@ pub struct Config {
     /// Synthetic load of the front ends; `None` outside experiments.
     pub load: Option<Load>,
     /// Injected bug, to show that the checkers find it.
-    #[doc(alias = "injected_bug")]
+    #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
 }
 

@@ -105,6 +105,7 @@ impl<A: Application> Protocol for Store<A> {
     type Indication = Indication<A>;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.refuse_bug_on_server(cx.config.flaw);
         let (role, requests) = match self {
             Self::Replica(_) => ("replica", launch::REPLICA_REQUESTS),
             Self::FrontEnd(_) => ("front end", A::REQUESTS),

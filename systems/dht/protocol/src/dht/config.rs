@@ -58,7 +58,7 @@ pub struct Config {
     /// The first seat of an attacker. All later seats are attackers too.
     pub(super) attackers: u32,
     /// Injected bug, to show that the checks find it.
-    #[doc(alias = "injected_bug")]
+    #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
 }
 

@@ -299,6 +299,7 @@ impl Protocol for Dht {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.refuse_bug_on_server(cx.config.flaw);
         self.key_store = KeyStore::load(cx);
         self.load = load::Load::restored(cx);
         self.calls.set_first_ticket(cx.rng.next_u64() >> 8);

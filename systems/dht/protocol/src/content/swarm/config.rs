@@ -24,7 +24,7 @@ pub struct Config {
     /// A peer's upload limit in bytes per second, over all contents.
     pub upload_limit: Option<NonZeroU64>,
     /// Injected bug, to show that the checks find it.
-    #[doc(alias = "injected_bug")]
+    #[doc(hidden)]
     pub flaw: Option<InjectedBug>,
     /// In experiments, the synthetic file that the seeds have and the other peers download.
     pub(super) example: Option<Example>,

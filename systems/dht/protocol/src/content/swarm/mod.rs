@@ -197,6 +197,7 @@ impl Protocol for Swarm {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.refuse_bug_on_server(cx.config.flaw);
         self.boot(cx);
     }
 
