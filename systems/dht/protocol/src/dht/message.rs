@@ -1,5 +1,7 @@
 //! Messages between hash table nodes.
 
+use std::fmt;
+
 use rumormill_core::{Instant, PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +20,7 @@ pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and
 /// the response repeats it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// A message of the underlying ring.
     Ring(ring::Message),
@@ -195,6 +197,34 @@ impl Message {
                 | Self::Fetch { .. }
                 | Self::Take { .. }
         )
+    }
+}
+
+/// Traces show this text, so it uses the standard terms.
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        macro_rules! show {
+            ($name:literal, $($field:ident),+) => {
+                f.debug_struct($name)$(.field(stringify!($field), $field))+.finish()
+            };
+        }
+        match self {
+            Self::Ring(message) => f.debug_tuple("Ring").field(message).finish(),
+            Self::Read { ticket, key, view } => show!("Read", ticket, key, view),
+            Self::Have { ticket, copy, whole, route } => show!("ReadResponse", ticket, copy, whole, route),
+            Self::Write { ticket, key, write, others } => show!("Write", ticket, key, write, others),
+            Self::Spread { ticket, key, to } => show!("ReplicateTo", ticket, key, to),
+            Self::Keep { call, key, copy } => show!("Replicate", call, key, copy),
+            Self::Kept { ticket, seen } => show!("ReplicateAck", ticket, seen),
+            Self::Crowded { ticket } => show!("WriteRefused", ticket),
+            Self::Charge { range, whole } => show!("OwnedRange", range, whole),
+            Self::Compare { ticket, range, sum } => show!("Compare", ticket, range, sum),
+            Self::Compared { ticket, answer } => show!("CompareResponse", ticket, answer),
+            Self::Fetch { ticket, keys } => show!("Pull", ticket, keys),
+            Self::Fetched { ticket, keys, copies } => show!("PullResponse", ticket, keys, copies),
+            Self::Take { ticket, copies } => show!("Push", ticket, copies),
+            Self::Taken { ticket } => show!("PushAck", ticket),
+        }
     }
 }
 

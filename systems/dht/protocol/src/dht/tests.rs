@@ -381,3 +381,9 @@ fn the_trace_records_the_replicas_of_a_node() {
     let since = node.state.member_since.unwrap();
     assert_eq!(told(node.timer(Timer::Sync(since))), [""; 0], "nothing is new");
 }
+
+#[test]
+fn traces_show_messages_by_their_standard_names() {
+    let ack = Message::Kept { ticket: 7, seen: None };
+    assert_eq!(format!("{ack:?}"), "ReplicateAck { ticket: 7, seen: None }");
+}
