@@ -281,6 +281,10 @@ impl<T: Threading> Wire for Message<T> {
         self.0.kind()
     }
 
+    fn former_kind(&self) -> &'static str {
+        self.0.former_kind()
+    }
+
     fn community(&self) -> &'static str {
         self.0.community()
     }

@@ -20,6 +20,12 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         "message"
     }
 
+    /// Returns the kind that this one was split from after a release. Faults that name it still select the message.
+    #[doc(hidden)]
+    fn former_kind(&self) -> &'static str {
+        self.kind()
+    }
+
     /// Returns the message's community, or `""` for the protocol's default community.
     fn community(&self) -> &'static str {
         ""

@@ -29,9 +29,23 @@ pub(crate) trait RunView {
 pub(crate) enum Signal<'a> {
     Wrote,
     /// A message of this kind.
-    Sent(&'a str),
+    Sent(Kinds),
     Entered(&'a str),
     Reached(&'a str),
+}
+
+/// A message's kind, and the one that it was split from.
+#[derive(Clone, Copy)]
+pub(crate) struct Kinds {
+    pub(crate) current: &'static str,
+    pub(crate) former: &'static str,
+}
+
+/// The nemesis's choices depend on this hash, and must not change when a kind is split.
+impl std::hash::Hash for Kinds {
+    fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
+        self.former.hash(hasher);
+    }
 }
 
 /// A message in flight.
@@ -222,8 +236,10 @@ impl Director {
         let fires = |armed: &mut Armed| {
             let matches = match (&armed.trigger, signal) {
                 (Trigger::AfterWrite, Signal::Wrote) | (Trigger::BeforeSend(None), Signal::Sent(_)) => true,
-                (Trigger::BeforeSend(Some(wanted)), Signal::Sent(name))
-                | (Trigger::Entered(wanted), Signal::Entered(name))
+                (Trigger::BeforeSend(Some(wanted)), Signal::Sent(kinds)) => {
+                    wanted == kinds.current || wanted == kinds.former
+                }
+                (Trigger::Entered(wanted), Signal::Entered(name))
                 | (Trigger::Reached(wanted), Signal::Reached(name)) => wanted == name,
                 _ => false,
             };

@@ -132,6 +132,7 @@ pub trait AnyMessage<T: Threading> {
     fn as_debug(&self) -> &dyn Debug;
     fn duplicate(&self) -> Message<T>;
     fn kind(&self) -> &'static str;
+    fn former_kind(&self) -> &'static str;
     fn community(&self) -> &'static str;
     fn mentions(&self, visit: &mut dyn FnMut(PeerId));
     fn may_be_lost(&self) -> bool;
@@ -255,6 +256,10 @@ impl<P: Launch + 'static, T: Erase<P>> AnyMessage<T> for TypedMessage<P> {
 
     fn kind(&self) -> &'static str {
         self.0.kind()
+    }
+
+    fn former_kind(&self) -> &'static str {
+        self.0.former_kind()
     }
 
     fn community(&self) -> &'static str {

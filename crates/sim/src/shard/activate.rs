@@ -168,7 +168,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.tally.messages.delivered += 1;
         let trigger = self.record_delivery(trigger, from, &message);
         let sender = PeerId(u64::from(from));
-        let input = (u64::from(from), if F::Recorder::ON { message.kind() } else { "" });
+        let input = (u64::from(from), if F::Recorder::ON { message.former_kind() } else { "" });
         self.activate(trigger, Entry::Message, input, |state, cx| state.on_message(cx, sender, message));
     }
 

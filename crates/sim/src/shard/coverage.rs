@@ -66,7 +66,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         let state_before = *state;
         for effect in &self.effects {
             match effect {
-                Effect::Send { message, .. } if output.is_empty() => output = message.kind(),
+                Effect::Send { message, .. } if output.is_empty() => output = message.former_kind(),
                 Effect::Observe(observed) if observed.kind == Kind::Entered => *state = hash(&observed.name),
                 Effect::Observe(observed) if observed.name == REACHED => {
                     let declared = items.iter().position(|item| item.name == observed.text);

@@ -9,7 +9,7 @@ use rumormill_core::{Rng, Wire};
 
 use super::buffer::Effect;
 use super::{CauseOf, Shard};
-use crate::director::{Director, InFlight, RunView, Signal};
+use crate::director::{Director, InFlight, Kinds, RunView, Signal};
 use crate::event::{Event, Input, Layout};
 use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
@@ -75,7 +75,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
 
     /// Reports a sent message to the director, and records its random loss, delay or duplication as a fault.
     pub(super) fn signal_send(&mut self, packet: Packet, message: &P::Message, fate: Fate) {
-        let flight = |arrives| InFlight { from: packet.from, to: packet.to, kind: message.kind(), arrives };
+        let flight = |arrives| InFlight { from: packet.from, to: packet.to, kind: message.former_kind(), arrives };
         if let Some((itemized, latency)) = &mut self.itemized {
             let plain = latency
                 .map_or_else(|| self.network.plain_arrival(packet), |it| packet.time + rumormill_core::time::nanos(it));
@@ -99,6 +99,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Fate::Arrives(at) | Fate::Duplicated(at, _) => Some(flight(at)),
             Fate::Lost(_) => None,
         };
-        self.direct(|director, _| director.signal(packet.time, packet.from, Signal::Sent(message.kind()), flight));
+        let sent = || Signal::Sent(Kinds { current: message.kind(), former: message.former_kind() });
+        self.direct(|director, _| director.signal(packet.time, packet.from, sent(), flight));
     }
 }

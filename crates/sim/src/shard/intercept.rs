@@ -74,7 +74,8 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         }
         let selected = intercepts.rules.iter().enumerate().find_map(|(place, &rule)| {
             let (scheduled, messages, action) = rule_at(rule)?;
-            let is_kind = messages.kind.as_ref().is_none_or(|kind| kind == message.value().kind());
+            let kinds = [message.value().kind(), message.value().former_kind()];
+            let is_kind = messages.kind.as_deref().is_none_or(|kind| kinds.contains(&kind));
             (is_kind && scheduled.names(event.from)).then_some((place, scheduled.at, action))
         });
         let Some((place, since, action)) = selected else { return Some(event) };

@@ -202,12 +202,22 @@ impl<C: Command> Wire for Message<C> {
     fn kind(&self) -> &'static str {
         match &self.body {
             Body::Hello => "JoinRequest",
+            Body::Ask { beforehand: true, .. } => "PreVote",
+            Body::Vote { beforehand: true, .. } => "PreVoteResponse",
             Body::Ask { .. } => "RequestVote",
             Body::Vote { .. } => "RequestVoteResponse",
             Body::Append { entries, .. } if entries.is_empty() => "Heartbeat",
             Body::Append { .. } => "AppendEntries",
             Body::Appended { .. } | Body::Missing { .. } => "AppendEntriesResponse",
             Body::TakeOver => "TimeoutNow",
+        }
+    }
+
+    fn former_kind(&self) -> &'static str {
+        match self.body {
+            Body::Ask { .. } => "RequestVote",
+            Body::Vote { .. } => "RequestVoteResponse",
+            _ => self.kind(),
         }
     }
 

@@ -52,6 +52,10 @@ impl Wire for Message {
         }
     }
 
+    fn former_kind(&self) -> &'static str {
+        if let Self::Raft(message) = self { message.former_kind() } else { self.kind() }
+    }
+
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         match self {
             Self::Raft(message) => message.mentions(visit),

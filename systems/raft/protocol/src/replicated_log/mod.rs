@@ -192,7 +192,7 @@ impl Launch for ReplicatedLog {
             ("follower", "learner", "AppendEntries"),
             ("follower", "candidate", "ElectionTimeout"),
             ("follower", "candidate", "TimeoutNow"),
-            ("candidate", "candidate", "RequestVoteResponse"),
+            ("candidate", "candidate", "PreVoteResponse"),
             ("candidate", "leader", "RequestVoteResponse"),
             ("candidate", "follower", "AppendEntries"),
             ("candidate", "follower", "RequestVote"),

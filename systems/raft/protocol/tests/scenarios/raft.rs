@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Messages, Network, Peers, Plan, Timed};
 use rumormill_core::property::Violation;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
@@ -399,4 +399,23 @@ fn counting_old_terms_is_found() {
 #[test]
 fn reused_incarnations_are_found() {
     find_violation("reuses-incarnations");
+}
+
+#[test]
+fn faults_select_pre_votes_by_either_kind() {
+    let count_sent = |dropped: &str, kind: &str| {
+        let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
+        let mut rng = Rng::new(1);
+        let mut faults = Faults { rng: &mut rng, peers: 3, plan: Plan::default() };
+        faults.at(0.0, Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) });
+        faults.request_all(0.01, "bootstrap".into());
+        let plan = faults.end();
+        let events = finish(simulation(1, "none", scenario(&mut rng, 3, plan, short_timeouts().into()))).events;
+        let early = events.iter().filter(|event| event.time.as_secs_f64() < 2.0);
+        early.filter(|event| event.kind == Kind::Sent && event.name == kind).count()
+    };
+    for dropped in ["PreVote", "RequestVote"] {
+        assert!(count_sent(dropped, "PreVote") > 0 && count_sent(dropped, "PreVoteResponse") == 0, "{dropped}");
+    }
+    assert!(count_sent("Heartbeat", "PreVoteResponse") > 0);
 }
