@@ -7,7 +7,7 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Mess
 use rumormill_core::property::Violation;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
-use rumormill_raft_protocol::{ReplicatedLog, Role};
+use rumormill_raft_protocol::{InjectedBug, ReplicatedLog, Role};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_test_kit::seeds;
 
@@ -381,6 +381,17 @@ fn the_nemesis_finds_no_violation_without_an_injected_bug() {
         let result = Nemesis::new(seed, "none").run();
         assert_eq!(result.violations, [], "seed {seed}");
         assert_eq!(result.outcome, Outcome::Completed, "seed {seed}");
+    }
+}
+
+#[test]
+fn no_injected_bug_trips_an_assertion() {
+    for (_, bug) in InjectedBug::ALL {
+        for seed in seeds(0..4) {
+            for RunResult { violations, .. } in [run(seed, bug), Nemesis::new(seed, bug).run()] {
+                assert!(violations.iter().all(|found| found.property != "no_panic"), "{bug} {seed}: {violations:?}");
+            }
+        }
     }
 }
 
