@@ -10,6 +10,7 @@ mod drizzle;
 mod durability;
 mod history;
 mod http;
+mod injected_bugs;
 mod membership;
 mod ordering;
 mod overlay;

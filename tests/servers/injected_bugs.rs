@@ -1,0 +1,22 @@
+//! A real node refuses to run with an injected bug, also in a layer that its protocol embeds.
+
+use rumormill::core::{Launch, Parameters, Value};
+use rumormill::net::{Node, NodeSettings};
+use rumormill::protocols::raft::ReplicatedLog;
+
+use crate::support::folder;
+
+#[tokio::test]
+async fn a_node_that_embeds_raft_refuses_an_injected_bug() {
+    let parameters = [
+        ("peers", Value::Count(1)),
+        ("entries", Value::PerPeer([1].into())),
+        ("bug", Value::Text("forgets-votes".into())),
+    ];
+    let config = ReplicatedLog::config(&Parameters(parameters.map(|(name, value)| (name.into(), value)).into()));
+    let folder = folder();
+    let settings = NodeSettings::new("raft", folder.path(), 1, ([127, 0, 0, 1], 0).into());
+    let (node, _indications) = Node::<ReplicatedLog>::start_on_thread(settings, config.unwrap()).await.unwrap();
+    let error = node.ended().await.unwrap_err().to_string();
+    assert!(error.contains("the injected bug ForgetsVotes is only for experiments"), "{error}");
+}
