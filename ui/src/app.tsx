@@ -9,13 +9,13 @@ import { isGalleryAlone, LeftPanel } from "./frame/left-panel";
 import { SaveDialog } from "./frame/save";
 import { Toast } from "./frame/toast";
 import { Inspector } from "./inspector/panel";
-import { JoinDialog } from "./network/join";
-import { kindTitle } from "./services/text";
 import { JobDialogs } from "./setup/jobs";
 import { closeRun, openModel, openRun, watchRun } from "./state/open-run";
 import { leftFolded, leftTab, narrow, rightFolded } from "./state/preferences";
 import { route } from "./state/route";
 import { Strip } from "./strip/strip";
+import { JoinDialog } from "./systems/chart-network/join";
+import { kindTitle } from "./systems/services/text";
 import { stateLabel } from "./text/sentences";
 import { Tour } from "./tour/card";
 

@@ -8,8 +8,6 @@ import { GraphView } from "../graph/view";
 import { LogView } from "../log/view";
 import { MetricsView } from "../metrics/view";
 import type { RunModel } from "../model/run";
-import { networkProblem } from "../network/status";
-import { ReplicasView } from "../replicas/view";
 import { About } from "../setup/about";
 import { Gallery } from "../setup/gallery";
 import { SpacetimeView } from "../spacetime/view";
@@ -17,12 +15,14 @@ import { openModel, runError, watchRun } from "../state/open-run";
 import { route, updateRoute, VIEWS, type View } from "../state/route";
 import { isOffered } from "../state/views";
 import { StatesView } from "../states/view";
-import { StoreView } from "../store/view";
 import { SweepView } from "../sweep/view";
+import { networkProblem } from "../systems/chart-network/status";
+import { ReplicasView } from "../systems/replicas/view";
+import { StoreView } from "../systems/store/view";
+import { TrackerView } from "../systems/tracker/view";
 import { TargetsView } from "../targets/view";
 import { percent } from "../text/format";
 import { outcomeSentence } from "../text/sentences";
-import { TrackerView } from "../tracker/view";
 
 const TITLES: Record<View, string> = {
   graph: "Graph",

@@ -2,13 +2,13 @@
 
 import { LabError, lab } from "../api/client";
 import type { RunModel } from "../model/run";
-import { isNetwork } from "../network/status";
 import { inPast } from "../state/cursor";
 import { labError, loadRuns } from "../state/gallery";
 import { connectionState, openModel, runError, watchRun } from "../state/open-run";
 import { theme, toggleTheme } from "../state/preferences";
 import { runEnd } from "../state/timeline";
 import mark from "../style/mark.svg";
+import { isNetwork } from "../systems/chart-network/status";
 import { clock, exact, span } from "../text/format";
 import { runTitle, stateLabel } from "../text/sentences";
 import { helpOpen } from "./help";

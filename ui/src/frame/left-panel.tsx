@@ -1,12 +1,12 @@
 // The left panel: experiments, runs and services.
 
-import { Services } from "../services/list";
 import { Form } from "../setup/form";
 import { ExperimentMenu } from "../setup/gallery";
 import { Runs } from "../setup/runs";
 import { runs } from "../state/gallery";
 import { leftFolded, leftTab } from "../state/preferences";
 import { route } from "../state/route";
+import { Services } from "../systems/services/list";
 import { PanelToggle } from "./panel-toggle";
 
 /** The gallery takes the whole width, unless the runs or services are open beside it. */

@@ -2,12 +2,12 @@
 
 import { useEffect } from "preact/hooks";
 import type { RunModel } from "../model/run";
-import { graphedCommunities, networkProblem } from "../network/status";
 import { Dock } from "../protocol/dock";
 import { Logs } from "../protocol/logs";
 import { Spread } from "../protocol/spread";
 import { watchRun } from "../state/open-run";
 import { route, selectedPeer, updateRoute } from "../state/route";
+import { graphedCommunities, networkProblem } from "../systems/chart-network/status";
 import { GraphCanvas } from "./canvas";
 import { Legend } from "./legend";
 import { PeerList } from "./peer-list";

@@ -2,11 +2,11 @@
 
 import type { Run } from "../api/types";
 import type { RunModel } from "../model/run";
-import { isNetwork } from "../network/status";
 import { parameterLabel } from "../setup/field";
 import { watchRun } from "../state/open-run";
 import { leftFolded, leftTab } from "../state/preferences";
 import { adopt, canAdopt } from "../state/run-form";
+import { isNetwork } from "../systems/chart-network/status";
 import { formatParameter } from "../text/faults";
 import { exact, formatDateTime, span } from "../text/format";
 import { Faults, Parent, Violations } from "./run-plan";

@@ -1,10 +1,10 @@
 // The experiments by topic: as the landing page, and as a menu in the side panel.
 
 import type { Experiment } from "../api/types";
-import { JoinButton } from "../network/join";
 import { experiments, labError, runs } from "../state/gallery";
 import { leftFolded, leftTab } from "../state/preferences";
 import { choose, chosen, startWithDefaults } from "../state/run-form";
+import { JoinButton } from "../systems/chart-network/join";
 import { ExperimentThumbnail } from "./thumbnail";
 import { firstSentence } from "./thumbnail-model";
 

@@ -1,7 +1,7 @@
 // Decides which views are available for a run.
 
 import type { RunModel } from "../model/run";
-import { hasReplicas } from "../replicas/model";
+import { hasReplicas } from "../systems/replicas/model";
 import type { View } from "./route";
 
 /** The failure view needs a violation and the replicas view needs replica gauges. The others are always available. */

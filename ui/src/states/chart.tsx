@@ -3,8 +3,8 @@
 
 import type { Chart, Charts } from "../api/trace";
 import type { RunModel } from "../model/run";
-import { isNetwork } from "../network/status";
 import { updateRoute } from "../state/route";
+import { isNetwork } from "../systems/chart-network/status";
 import { exact, plural } from "../text/format";
 import { statesOf } from "./charts";
 import { transitionKey } from "./flash";

@@ -1,7 +1,7 @@
 // Sentences shown on the page, such as run outcomes and validation errors.
 
 import type { FieldError, Run, TargetCount } from "../api/types";
-import { isNetwork } from "../network/status";
+import { isNetwork } from "../systems/chart-network/status";
 import { outOf, plural, quoted, span } from "./format";
 
 /** `10 of 10 peers met target "messages"`, for the least advanced target of the run. */

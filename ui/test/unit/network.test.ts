@@ -1,7 +1,7 @@
 // Tests of runs that record a statechart network.
 
 import { expect, it } from "vitest";
-import { graphedCommunities, networkProblem } from "../../src/network/status";
+import { graphedCommunities, networkProblem } from "../../src/systems/chart-network/status";
 import { line } from "./log-line";
 import { modelOf } from "./run-model";
 

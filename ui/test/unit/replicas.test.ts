@@ -3,10 +3,15 @@
 import { describe, expect, it } from "vitest";
 import type { GaugeRow } from "../../src/api/types";
 import { Gauges } from "../../src/model/gauges";
-import { hasReplicas, lagOf, replicasOf } from "../../src/replicas/model";
-import { responseText } from "../../src/replicas/responses";
-import { cellSentence, lagSentence, streamName, streamTitle } from "../../src/replicas/text";
 import { isOffered } from "../../src/state/views";
+import { hasReplicas, lagOf, replicasOf } from "../../src/systems/replicas/model";
+import { responseText } from "../../src/systems/replicas/responses";
+import {
+  cellSentence,
+  lagSentence,
+  streamName,
+  streamTitle,
+} from "../../src/systems/replicas/text";
 import { modelOf } from "./run-model";
 
 const NAMES = [

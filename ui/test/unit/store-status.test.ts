@@ -1,12 +1,12 @@
 // Tests of deriving a running store's progress and rates from successive status polls.
 
 import { describe, expect, it } from "vitest";
-import type { ServiceInfo } from "../../src/api/services";
-import type { ReplicaStatus, StreamStatus } from "../../src/api/stores";
-import { lagOf } from "../../src/replicas/model";
-import { ago } from "../../src/services/text";
-import { StoreHistory, type StoreState, spanOf, WINDOW_MS } from "../../src/store/model";
-import { pathsOf } from "../../src/store/sparkline";
+import { lagOf } from "../../src/systems/replicas/model";
+import type { ServiceInfo } from "../../src/systems/services/api";
+import { ago } from "../../src/systems/services/text";
+import type { ReplicaStatus, StreamStatus } from "../../src/systems/store/api";
+import { StoreHistory, type StoreState, spanOf, WINDOW_MS } from "../../src/systems/store/model";
+import { pathsOf } from "../../src/systems/store/sparkline";
 import {
   addCommand,
   describeChanges,
@@ -15,7 +15,7 @@ import {
   spareText,
   statusText,
   unknownSentence,
-} from "../../src/store/text";
+} from "../../src/systems/store/text";
 
 const line = (
   replica: number | null,

@@ -1,12 +1,16 @@
 // Tests of a tracker overlay's layout, node labels and change announcements.
 
 import { describe, expect, it } from "vitest";
-import type { NodeStatus, OverlayStatus } from "../../src/api/trackers";
 import { Status } from "../../src/model/peers";
-import { OverlayGraphModel } from "../../src/tracker/graph-model";
-import { overlayLayout, pathCosts } from "../../src/tracker/layout";
-import { arranged, shortener } from "../../src/tracker/model";
-import { describeChanges, describeMembershipEvent, overlaySentence } from "../../src/tracker/text";
+import type { NodeStatus, OverlayStatus } from "../../src/systems/tracker/api";
+import { OverlayGraphModel } from "../../src/systems/tracker/graph-model";
+import { overlayLayout, pathCosts } from "../../src/systems/tracker/layout";
+import { arranged, shortener } from "../../src/systems/tracker/model";
+import {
+  describeChanges,
+  describeMembershipEvent,
+  overlaySentence,
+} from "../../src/systems/tracker/text";
 
 const node = (port: number, more: Partial<NodeStatus> = {}): NodeStatus => ({
   ...{ node: `127.0.0.1:${port}`, standing: "alive", silent_s: 20 },

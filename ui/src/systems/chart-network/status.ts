@@ -1,0 +1,31 @@
+// Helpers for runs that record a statechart network, including problems such as a lost broker or a wrong key.
+
+import type { LogLine } from "../../api/types";
+import { isGap } from "../../model/log-buffer";
+import type { RunModel } from "../../model/run";
+
+/** Returns whether a run records a statechart network. Its communities are charts, and its peers have names. */
+export function isNetwork({ mode, experiment }: { mode: string; experiment: string }): boolean {
+  return mode === "reporter" && experiment === "snoop";
+}
+
+/** Returns the communities that get separate graphs. A network has none, because messages cross between charts. */
+export function graphedCommunities({
+  run,
+  communities,
+}: Pick<RunModel, "run" | "communities">): string[] {
+  return isNetwork(run) ? [] : communities;
+}
+
+/** Returns the network's current problem, if any. A rejected message counts only while no peer has appeared. */
+export function networkProblem(model: RunModel): string | null {
+  if (!isNetwork(model.run)) return null;
+  const last = (...names: string[]) =>
+    model.logBuffer.entries.findLast(
+      (entry): entry is LogLine =>
+        !isGap(entry) && entry.peer === 0 && entry.kind === "note" && names.includes(entry.name),
+    );
+  const lastStatus = last("away", "here");
+  if (lastStatus?.name === "away") return lastStatus.text;
+  return (model.size === 0 && last("refused")?.text) || null;
+}

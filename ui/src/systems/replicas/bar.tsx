@@ -1,0 +1,53 @@
+// A replica's progress in one update stream. Executed updates are solid, received ones are hatched, and those that
+// only other replicas have are empty.
+
+import { exact } from "../../text/format";
+import type { Cell } from "./model";
+
+/** Up to this many updates get a segment each. More would look like hatching in a short bar. */
+const FIELDS_MAX = 12;
+
+interface Props {
+  cell: Cell;
+  most: number;
+  label: string;
+  /** The stream's name, if there is no column header for it. */
+  name?: string | undefined;
+}
+
+export function ReplicaBar({ cell, most, label, name }: Props) {
+  const share = (count: number) => (most > 0 ? `${(100 * count) / most}%` : "0%");
+  const lacks = most - cell.held;
+  const lacking = lacks > 0 ? `−${exact(lacks)}` : "";
+  return (
+    <div class="replica-cell" title={label}>
+      {name && (
+        <span class="replica-short" aria-hidden="true">
+          <span class="quiet">{name}</span>
+          {lacking ? (
+            <span class="replica-lack number">{lacking}</span>
+          ) : (
+            <span class="number">{exact(most)}</span>
+          )}
+        </span>
+      )}
+      <div
+        class="replica-bar"
+        role="img"
+        aria-label={label}
+        data-fields={most > 0 && most <= FIELDS_MAX}
+        style={{ "--fields": most }}
+      >
+        <i class="held" style={{ width: share(cell.held) }} />
+        <i class="executed" style={{ width: share(cell.executed) }} />
+      </div>
+      {!name && (
+        <span class="replica-counts number" aria-hidden="true">
+          {exact(cell.held)}
+          <span class="quiet">/{exact(most)}</span>
+          <span class="replica-lack">{lacking}</span>
+        </span>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,156 @@
+// Derives each replica's progress from its gauges. For each update stream, the replica timestamp counts the updates
+// received and the value timestamp counts those executed.
+
+import type { Gauges } from "../../model/gauges";
+
+/** An update stream: the updates that one incarnation of a replica accepted, or the forced updates. */
+export interface UpdateStream {
+  /** The store's name for it: `1`, `1.3fa` for a later incarnation of replica 1, or `F` for forced updates. */
+  slot: string;
+  /** The originating replica, or null for forced updates. */
+  replica: string | null;
+  /** The incarnation, or null for the first. */
+  incarnation: string | null;
+  /** The highest number of updates that any member has received. */
+  most: number;
+}
+
+/** A replica's progress in one stream. */
+export interface Cell {
+  held: number;
+  executed: number;
+}
+
+/** The progress of one replica. */
+export interface Row {
+  peer: number;
+  /** One cell per stream, in the same order. */
+  cells: Cell[];
+  /** Number of updates in its log and of sessions in its call table, or null if not reported. */
+  log: number | null;
+  calls: number | null;
+  /** The last reported service state. */
+  service: "online" | "offline" | "overloaded";
+  /** Whether it has reported nothing since it started. */
+  silent: boolean;
+  /** False for a spare or a removed replica. */
+  member: boolean;
+}
+
+export interface Replicas {
+  lines: UpdateStream[];
+  rows: Row[];
+}
+
+const HELD = "replica timestamp ";
+const EXECUTED = "value timestamp ";
+const FORCED = "F";
+/** The entry that counts retired streams instead of updates. */
+const RETIRED = "E";
+
+/** Returns whether these gauge names identify a peer as a replica. */
+function isReplica(names: ReadonlySet<string>): boolean {
+  if (names.has("log") && names.has("calls")) return true;
+  for (const name of names) if (name.startsWith(HELD) || name.startsWith(EXECUTED)) return true;
+  return false;
+}
+
+/** Returns whether any peer of the run reports replication progress. */
+export function hasReplicas(gauges: Gauges): boolean {
+  return gauges.sources().some(([, names]) => isReplica(names));
+}
+
+/** Returns the progress of all replicas at the cursor. */
+export function replicasOf(gauges: Gauges): Replicas {
+  const peers = gauges.sources().filter(([, names]) => isReplica(names));
+  const slots = new Set<string>();
+  for (const [, names] of peers)
+    for (const name of names) {
+      const slot = slotOf(name);
+      if (slot !== null && slot !== RETIRED) slots.add(slot);
+    }
+  const members = peers.map(([peer]) => peer).filter((peer) => isMember(gauges.of(peer)));
+  for (const slot of slots)
+    if (members.some((peer) => isRetired(gauges.of(peer), slot))) slots.delete(slot);
+  const mosts = [...slots].map((slot) => ({
+    ...streamOf(slot),
+    most: Math.max(0, ...members.map((peer) => cellOf(gauges.of(peer), slot).held)),
+  }));
+  // A stream that no member holds either starts after the cursor or has been retired.
+  const lines = mosts.filter(({ most }) => most > 0).sort(compareStreams);
+  return { lines, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), lines)) };
+}
+
+/** Counts only grow, so a reported zero marks a retired stream. A replica that is down may still list it. */
+const isRetired = (values: ReadonlyMap<string, number>, slot: string) =>
+  values.get(HELD + slot) === 0;
+
+/** Spares and removed replicas report `member` as 0. */
+const isMember = (values: ReadonlyMap<string, number>) => values.get("member") !== 0;
+
+function slotOf(name: string): string | null {
+  const prefix = [HELD, EXECUTED].find((prefix) => name.startsWith(prefix));
+  return prefix === undefined ? null : name.slice(prefix.length);
+}
+
+function streamOf(slot: string): Omit<UpdateStream, "most"> {
+  if (slot === FORCED) return { slot, replica: null, incarnation: null };
+  const [replica = slot, incarnation = null] = slot.split(".");
+  return { slot, replica, incarnation };
+}
+
+/** Orders streams by replica and then by incarnation, with forced updates last. */
+export function compareStreams(a: UpdateStream, b: UpdateStream): number {
+  if (a.replica === null || b.replica === null)
+    return Number(a.replica === null) - Number(b.replica === null);
+  const byReplica = a.replica.localeCompare(b.replica, "en", { numeric: true });
+  return byReplica || (a.incarnation ?? "").localeCompare(b.incarnation ?? "", "en");
+}
+
+function cellOf(values: ReadonlyMap<string, number>, slot: string): Cell {
+  const executed = values.get(EXECUTED + slot) ?? 0;
+  // An executed update has also been received. A snapshot reports both counts at once.
+  return { held: Math.max(values.get(HELD + slot) ?? 0, executed), executed };
+}
+
+function rowOf(
+  peer: number,
+  values: ReadonlyMap<string, number>,
+  lines: readonly UpdateStream[],
+): Row {
+  const cells = lines.map(({ slot }) => cellOf(values, slot));
+  const service = values.get("offline")
+    ? "offline"
+    : values.get("overloaded")
+      ? "overloaded"
+      : "online";
+  return {
+    ...{ peer, cells, service, silent: values.size === 0 },
+    ...{ log: values.get("log") ?? null, calls: values.get("calls") ?? null },
+    member: isMember(values),
+  };
+}
+
+/** Replication lag across the members. */
+export interface Lag {
+  /** Number of updates that at least one replica has received. */
+  all: number;
+  /** The replicas that are missing updates, with counts. */
+  missing: [peer: number, updates: number][];
+  /** The replicas that have received updates but not executed them, with counts. */
+  pending: [peer: number, updates: number][];
+}
+
+/** Computes the replication lag, ignoring replicas that are not members. */
+export function lagOf({ lines, rows }: Replicas): Lag {
+  const all = lines.reduce((sum, { most }) => sum + most, 0);
+  const missing: Lag["missing"] = [];
+  const pending: Lag["pending"] = [];
+  for (const { peer, cells } of rows.filter(({ member }) => member)) {
+    const held = cells.reduce((sum, cell) => sum + cell.held, 0);
+    const executed = cells.reduce((sum, cell) => sum + cell.executed, 0);
+    if (held < all) missing.push([peer, all - held]);
+    if (executed < held) pending.push([peer, held - executed]);
+  }
+  return { all, missing, pending };
+}

@@ -1,0 +1,70 @@
+// Fetches the manual and planned requests up to the cursor, and the peers' responses.
+
+import { useEffect, useState } from "preact/hooks";
+import { lab } from "../../api/client";
+import type { LogLine } from "../../api/types";
+import type { RunModel } from "../../model/run";
+import { cursor, inPast } from "../../state/cursor";
+
+const LINES = 12;
+const DEBOUNCE_MS = 120;
+/** Polling interval while the run is in progress. */
+const POLL_INTERVAL_MS = 500;
+
+/** Log filters that match requests and responses in the trace. */
+const REQUESTS = { kind: "fault", text: " asked: " };
+const RESPONSES = { kind: "indicated" };
+
+/** Returns the most recent requests and responses, newest first. */
+export function useResponses(model: RunModel): readonly LogLine[] {
+  const [lines, setLines] = useState<readonly LogLine[]>([]);
+  const run = model.run.id;
+  const at = inPast.value ? cursor.value?.event : null;
+  const isStatic = model.present.state === "ended" || inPast.value;
+  useEffect(() => {
+    const stop = new AbortController();
+    const before = at ? { before: at.id } : {};
+    const load = () =>
+      Promise.all(
+        [REQUESTS, RESPONSES].map((of) =>
+          lab.log(run, { ...of, limit: LINES, ...before }, stop.signal),
+        ),
+      )
+        .then((pages) => {
+          // `before` excludes the event at the cursor itself.
+          const here = at && isRequestOrResponse(at) ? [at] : [];
+          const all = [...pages.flatMap((page) => page.events), ...here];
+          setLines(newestFirst(all).slice(0, LINES));
+        })
+        // The header reports connection errors. Keep the previous data.
+        .catch(() => undefined);
+    const first = setTimeout(() => void load(), isStatic ? DEBOUNCE_MS : 0);
+    const timer = isStatic ? undefined : setInterval(load, POLL_INTERVAL_MS);
+    return () => {
+      stop.abort();
+      clearTimeout(first);
+      clearInterval(timer);
+    };
+  }, [run, isStatic, at?.id]);
+  return lines;
+}
+
+export function isRequestOrResponse({ kind, text }: Pick<LogLine, "kind" | "text">): boolean {
+  return kind === RESPONSES.kind || (kind === REQUESTS.kind && text.includes(REQUESTS.text));
+}
+
+/** Sorts newest first. At equal times, a response counts as newer than a request. */
+export function newestFirst(lines: readonly LogLine[]): LogLine[] {
+  const rank = ({ kind }: LogLine) => Number(kind === RESPONSES.kind);
+  return [...lines].sort((a, b) => b.t - a.t || rank(b) - rank(a) || b.peer - a.peer);
+}
+
+/** Wrapper variants that are stripped from the applications' responses. */
+const WRAPPED = /^(?:Ok|Some|Kv|Ratings)\((.*)\)$/;
+
+/** Extracts the result from a response. The ticket and token remain visible in the event itself. */
+export function responseText({ text, name }: Pick<LogLine, "text" | "name">): string {
+  let words = /\bresult: (.*?)(?:, token: .*| \}\]\))?$/.exec(text)?.[1] ?? (text || name);
+  for (let inner = WRAPPED.exec(words); inner?.[1]; inner = WRAPPED.exec(words)) words = inner[1];
+  return words;
+}

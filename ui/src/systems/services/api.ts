@@ -1,0 +1,33 @@
+// API for the services (stores and trackers) that the lab knows on this machine.
+
+import { post, request } from "../../api/client";
+
+export type ServiceKind = "store" | "tracker";
+
+export interface ServiceInfo {
+  kind: ServiceKind;
+  /** The first address, as host:port. */
+  address: string;
+  addresses: string[];
+  /** Details reported by the service. Null if it was added manually by address. */
+  pid: number | null;
+  folder: string | null;
+  about: string | null;
+}
+
+/** A service's current status, or the reason why it is unreachable. */
+export interface StatusReply<Report> {
+  address: string;
+  answers: boolean;
+  why: string | null;
+  told: Report | null;
+}
+
+const serviceUrl = (address: string) => `/api/services/${encodeURIComponent(address)}`;
+
+export const services = {
+  list: () => request<{ services: ServiceInfo[] }>("/api/services").then((a) => a.services),
+  watch: (kind: ServiceKind, address: string) =>
+    request<{ address: string }>("/api/services", post({ kind, address })).then((a) => a.address),
+  forget: (address: string) => request<unknown>(serviceUrl(address), { method: "DELETE" }),
+};

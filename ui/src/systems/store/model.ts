@@ -1,0 +1,266 @@
+// Tracks a running store from successive status polls: each replica's progress and its rates per second.
+
+import { type Cell, compareStreams, type Row, type UpdateStream } from "../replicas/model";
+import type { Availability, ReplicaStatus, StreamStatus } from "./api";
+
+/** Length of the rate history. */
+export const WINDOW_MS = 180_000;
+/** Minimum time range drawn, so that the first few seconds do not fill the chart. */
+const SPAN_MIN_MS = 30_000;
+/** Maximum number of samples per replica: one per second of the window, plus some slack. */
+const SAMPLES_MAX = 200;
+/** Polls closer together than this update the progress but not the rates. */
+const APART_MS = 500;
+/** Barriers are usually brief, so a replica is shown as blocked only after this many consecutive polls. */
+const STOPS_SHOWN = 2;
+/** How long a restart is mentioned. */
+const FRESH_MS = 60_000;
+
+/** The counters that are shown as rates. */
+export const COUNTERS = ["gossip_sent", "gossip_received", "executed", "queries"] as const;
+export type Counter = (typeof COUNTERS)[number];
+
+/** A replica's rates per second over the interval that ends at `at`. Null where unknown. */
+export interface RateSample {
+  at: number;
+  rates: Record<Counter, number | null>;
+}
+
+/** A replica's displayed status. A spare has no data and serves no calls until it is added. */
+export type DisplayStatus =
+  | "not reached"
+  | "spare"
+  | "offline"
+  | "overloaded"
+  | "catching up"
+  | "out of touch"
+  | "stopped"
+  | "online";
+
+export interface StoreRow extends Row {
+  reached: boolean;
+  standing: DisplayStatus;
+  /** Rejects calls because it does not have a member's state. */
+  fenced: boolean;
+  /** Number of updates it must still execute to reach the others' position at the time it returned. */
+  behind: number;
+  waiting: number;
+  /** The times of the last successful poll and of a recently detected restart, or null. */
+  seen: number | null;
+  again: number | null;
+  /** The latest rates, and the samples in the window, oldest first. */
+  now: RateSample["rates"] | null;
+  samples: readonly RateSample[];
+}
+
+/** The state of a store at the latest poll. */
+export interface StoreState {
+  at: number;
+  lines: UpdateStream[];
+  rows: StoreRow[];
+  /** The primary for forced updates according to most replicas, or null if none reports one. */
+  primary: number | null;
+}
+
+const UNKNOWN: RateSample["rates"] = {
+  ...{ gossip_sent: null, gossip_received: null },
+  ...{ executed: null, queries: null },
+};
+
+interface ReplicaHistory {
+  /** The last status received. */
+  status: ReplicaStatus | null;
+  at: number | null;
+  reached: boolean;
+  /** The last known membership. */
+  member: boolean;
+  /** Number of consecutive polls at which it was blocked at a barrier. */
+  stops: number;
+  /** The baseline status for the next rates, and its time. */
+  counted: { status: ReplicaStatus; at: number } | null;
+  again: number | null;
+  /** The catch-up target per stream: the others' position at the time it returned. */
+  goal: Map<string, number> | null;
+  samples: RateSample[];
+}
+
+export class StoreHistory {
+  private readonly histories = new Map<number, ReplicaHistory>();
+  private order: number[] = [];
+  private at = 0;
+
+  /** Adds the statuses from a poll that was sent at `sentAt`, in milliseconds. */
+  record(sentAt: number, replicas: readonly ReplicaStatus[]): void {
+    this.at = sentAt;
+    this.order = [...new Set(replicas.map(({ replica }) => replica))].sort((a, b) => a - b);
+    for (const replica of this.histories.keys())
+      if (!this.order.includes(replica)) this.histories.delete(replica);
+    const most = mostOf(replicas.flatMap((one) => (isIn(one) ? one.lines : [])));
+    for (const status of replicas) this.remember(sentAt, status, most);
+  }
+
+  /** Marks all replicas as unreachable. Rates restart afterwards, and returning replicas must catch up. */
+  pause(): void {
+    for (const history of this.histories.values())
+      Object.assign(history, { reached: false, counted: null });
+  }
+
+  private remember(sentAt: number, status: ReplicaStatus, most: Map<string, number>): void {
+    const at = sentAt + (status.after_ms ?? 0);
+    const history = this.histories.get(status.replica) ?? newHistory();
+    this.histories.set(status.replica, history);
+    // A membership change invalidates the replica's history.
+    const isMember = status.member ?? history.member;
+    if (isMember !== history.member) Object.assign(history, newHistory(), { member: isMember });
+    if (!status.reached) {
+      history.reached = false;
+      history.counted = null;
+      note(history, { at, rates: UNKNOWN });
+      return;
+    }
+    const before = history.status;
+    history.stops = status.stopped ? history.stops + 1 : 0;
+    const restarted = before !== null && COUNTERS.some((key) => status[key] < before[key]);
+    if (restarted) history.again = at;
+    if (restarted) history.counted = null;
+    // A replica that restarts, returns or first appears fenced must catch up with the others.
+    const isBack = before === null ? status.fenced : !history.reached;
+    if (restarted || isBack) history.goal = most;
+    if (history.goal && lacking(status, history.goal) === 0) history.goal = null;
+    count(history, status, at);
+    Object.assign(history, { status, at, reached: true });
+  }
+
+  /** Returns the store's current state, with the last known status of unreachable replicas. */
+  now(): StoreState | null {
+    if (this.order.length === 0) return null;
+    const histories = this.order.map((replica) => [replica, this.histories.get(replica)] as const);
+    const status = histories.flatMap(([, history]) => (history?.member && history.status) || []);
+    const lines = streamsOf(status.flatMap((one) => one.lines));
+    const rows = histories.map(([replica, history]) =>
+      rowOf(replica, history ?? newHistory(), lines, this.at),
+    );
+    return { at: this.at, lines, rows, primary: primaryOf(status) };
+  }
+}
+
+/** Returns the time range of the sparklines, which grows with the available samples. */
+export function spanOf({ at, rows }: StoreState): number {
+  const first = Math.min(at, ...rows.map(({ samples }) => samples[0]?.at ?? at));
+  return Math.min(WINDOW_MS, Math.max(SPAN_MIN_MS, at - first));
+}
+
+function newHistory(): ReplicaHistory {
+  const nothing = { status: null, at: null, counted: null, again: null, goal: null };
+  return { ...nothing, reached: false, member: true, stops: 0, samples: [] };
+}
+
+/** Returns whether a replica's status counts toward the store's progress. */
+const isIn = ({ reached, member }: ReplicaStatus) => reached && member !== false;
+
+/** Adds a rate sample for the interval since the previous one. */
+function count(history: ReplicaHistory, status: ReplicaStatus, at: number): void {
+  const { counted } = history;
+  if (counted && at - counted.at < APART_MS) return;
+  const rates = counted ? ratesOf(counted.status, status, (at - counted.at) / 1000) : UNKNOWN;
+  note(history, { at, rates });
+  history.counted = { status, at };
+}
+
+function note({ samples }: ReplicaHistory, sample: RateSample): void {
+  samples.push(sample);
+  while (samples.length > SAMPLES_MAX || (samples[0]?.at ?? sample.at) < sample.at - WINDOW_MS)
+    samples.shift();
+}
+
+/** Returns the store's name for a stream: `1`, `1.3fa` for a later incarnation, or `F` for forced updates. */
+function streamKey({ replica, forced, incarnation }: StreamStatus): string {
+  if (forced) return "F";
+  const suffix = incarnation === 0 ? "" : `.${incarnation.toString(16)}`;
+  return `${replica ?? "gone"}${suffix}`;
+}
+
+/** Identifies the entry that counts retired streams instead of updates. */
+const isRetiredCounter = ({ replica, forced, incarnation }: StreamStatus) =>
+  replica === null && !forced && incarnation === 1;
+
+function mostOf(lines: readonly StreamStatus[]): Map<string, number> {
+  const most = new Map<string, number>();
+  for (const line of lines) {
+    if (isRetiredCounter(line)) continue;
+    const slot = streamKey(line);
+    most.set(slot, Math.max(most.get(slot) ?? 0, line.held));
+  }
+  return most;
+}
+
+function streamsOf(status: readonly StreamStatus[]): UpdateStream[] {
+  const lines = new Map<string, UpdateStream>();
+  for (const [slot, most] of mostOf(status)) {
+    const of = status.find((line) => streamKey(line) === slot);
+    const replica = slot === "F" ? null : String(of?.replica ?? "a removed replica");
+    const incarnation = of?.incarnation ? of.incarnation.toString(16) : null;
+    if (most > 0) lines.set(slot, { slot, replica, incarnation, most });
+  }
+  return [...lines.values()].sort(compareStreams);
+}
+
+/** Returns the number of updates of a catch-up target that a replica has not executed. */
+function lacking(status: ReplicaStatus, goal: ReadonlyMap<string, number>): number {
+  const executed = new Map(status.lines.map((line) => [streamKey(line), line.executed]));
+  let sum = 0;
+  for (const [slot, most] of goal) sum += Math.max(0, most - (executed.get(slot) ?? 0));
+  return sum;
+}
+
+function ratesOf(a: ReplicaStatus, b: ReplicaStatus, seconds: number): RateSample["rates"] {
+  const of = (key: Counter) => (b[key] - a[key]) / seconds;
+  return {
+    ...{ gossip_sent: of("gossip_sent"), gossip_received: of("gossip_received") },
+    ...{ executed: of("executed"), queries: of("queries") },
+  };
+}
+
+function rowOf(
+  peer: number,
+  history: ReplicaHistory,
+  lines: readonly UpdateStream[],
+  now: number,
+): StoreRow {
+  const { status, reached, samples } = history;
+  const cells: Cell[] = lines.map(({ slot }) => {
+    const line = status?.lines.find((one) => streamKey(one) === slot);
+    return { held: line?.held ?? 0, executed: line?.executed ?? 0 };
+  });
+  const service: Availability = status?.service ?? "online";
+  const behind = history.goal && status ? lacking(status, history.goal) : 0;
+  const fenced = status?.fenced ?? false;
+  const isFresh = history.again !== null && now - history.again < FRESH_MS;
+  return {
+    ...{ peer, cells, service, reached, behind, fenced, silent: status === null },
+    ...{ member: history.member, standing: displayStatusOf(history, behind) },
+    ...{ log: status?.log ?? null, calls: status?.sessions ?? null, waiting: status?.waiting ?? 0 },
+    ...{ seen: history.at, again: isFresh ? history.again : null },
+    ...{ now: reached ? (samples.at(-1)?.rates ?? null) : null, samples },
+  };
+}
+
+function displayStatusOf(
+  { member, reached, status, stops }: ReplicaHistory,
+  behind: number,
+): DisplayStatus {
+  if (!member) return "spare";
+  if (!reached || status === null) return "not reached";
+  if (status.service !== "online") return status.service ?? "online";
+  if (behind > 0 || status.fenced) return "catching up";
+  if (status.out_of_touch) return "out of touch";
+  return stops >= STOPS_SHOWN ? "stopped" : "online";
+}
+
+function primaryOf(status: readonly ReplicaStatus[]): number | null {
+  const votes = new Map<number, number>();
+  for (const { primary } of status)
+    if (primary !== null) votes.set(primary, (votes.get(primary) ?? 0) + 1);
+  const [most] = [...votes].sort((a, b) => b[1] - a[1]);
+  return most?.[0] ?? null;
+}

@@ -1,0 +1,168 @@
+// The table of a store's replicas: progress, availability and spares.
+
+import { useState } from "preact/hooks";
+import { LabError } from "../../api/client";
+import { showError } from "../../frame/toast";
+import { columnsOf, StreamCells, StreamHeaders } from "../replicas/streams";
+import { services } from "../services/state";
+import { type Availability, stores as api } from "./api";
+import type { StoreRow, StoreState } from "./model";
+import { addCommand, detailText, spareText, statusText } from "./text";
+
+/** Props shared by a store's tables. */
+export interface Props {
+  address: string;
+  now: StoreState;
+  /** Polls the store immediately. */
+  refresh: () => void;
+  /** Whether the store is responding. */
+  live: boolean;
+}
+
+export function Progress(props: Props) {
+  const { now } = props;
+  const members = now.rows.filter(({ member }) => member);
+  const spares = now.rows.filter(({ member }) => !member);
+  return (
+    <table class="replicas-table store-table progress" aria-label="Replica progress">
+      <colgroup>
+        <col class="column-name" />
+        <col class="column-switch" />
+      </colgroup>
+      <thead>
+        <tr>
+          <th scope="col">Replica</th>
+          <th scope="col">Availability</th>
+          <StreamHeaders lines={now.lines} />
+        </tr>
+      </thead>
+      <tbody>
+        {members.map((row) => (
+          <ProgressRow key={row.peer} row={row} {...props} />
+        ))}
+      </tbody>
+      {spares.length > 0 && (
+        <tbody class="spares" aria-label="Spares">
+          {spares.map((row) => (
+            <SpareRow key={row.peer} row={row} {...props} />
+          ))}
+        </tbody>
+      )}
+    </table>
+  );
+}
+
+function ProgressRow({ row, ...props }: Props & { row: StoreRow }) {
+  const { now } = props;
+  return (
+    <tr
+      class="store-row"
+      data-testid={`replica-${row.peer}`}
+      data-standing={row.standing}
+      data-reached={row.reached}
+      data-away={!row.reached}
+      data-service={row.service}
+      data-held={row.cells.map(({ held }) => held).join()}
+      data-executed={row.cells.map(({ executed }) => executed).join()}
+    >
+      <th scope="row">
+        <Name row={row} now={now} />
+      </th>
+      <td>
+        <Switch row={row} {...props} />
+      </td>
+      <StreamCells of={String(row.peer)} row={row} lines={now.lines} />
+    </tr>
+  );
+}
+
+/** A spare has no progress to show, so its row shows the command that adds it. */
+function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
+  return (
+    <tr
+      class="store-row"
+      data-testid={`replica-${row.peer}`}
+      data-standing={row.standing}
+      data-reached={row.reached}
+    >
+      <th scope="row">
+        <span class="store-name">
+          replica {row.peer}
+          <span class="standing" data-standing={row.standing}>
+            {statusText(row)}
+          </span>
+        </span>
+      </th>
+      <td colSpan={1 + columnsOf(now.lines)}>
+        {spareText(row)}
+        {row.reached && row.fenced && (
+          <>
+            : <code>{addCommand(row.peer, address, services.value ?? [])}</code>
+          </>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+/** A replica's name, status and details. */
+function Name({ row, now }: { row: StoreRow; now: StoreState }) {
+  const aside = detailText(row, now.at, now.primary);
+  return (
+    <>
+      <span class="store-name">
+        replica {row.peer}
+        <span class="standing" data-standing={row.standing}>
+          {statusText(row)}
+        </span>
+      </span>
+      {aside && (
+        <span
+          class="store-aside quiet number"
+          title={row.peer === now.primary ? "The primary orders forced updates" : undefined}
+        >
+          {aside}
+        </span>
+      )}
+    </>
+  );
+}
+
+const SERVICES: [Availability, string, string][] = [
+  ["online", "Online", "Serves calls"],
+  ["offline", "Offline", "Serves no calls, but still gossips"],
+  ["overloaded", "Overloaded", "Rejects calls as overloaded"],
+];
+
+/** Switches a replica between online, offline and overloaded. */
+function Switch({ address, row, refresh, live }: Props & { row: StoreRow }) {
+  const [busy, setBusy] = useState(false);
+  const change = async (service: Availability) => {
+    setBusy(true);
+    try {
+      await api.switch(address, row.peer, service);
+    } catch (error) {
+      showError(error instanceof LabError ? error.sentence : String(error));
+    }
+    setBusy(false);
+    refresh();
+  };
+  return (
+    <fieldset class="segments" aria-label={`Availability of replica ${row.peer}`}>
+      {SERVICES.map(([service, text, what]) => (
+        <button
+          type="button"
+          key={service}
+          title={what}
+          data-text={text}
+          data-testid={`replica-${row.peer}-${service}`}
+          aria-pressed={row.reached && row.service === service}
+          disabled={busy || !row.reached || !live}
+          onClick={() => void change(service)}
+        >
+          {text}
+        </button>
+      ))}
+    </fieldset>
+  );
+}

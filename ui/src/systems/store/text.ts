@@ -1,0 +1,72 @@
+// Text that describes a running store.
+
+import { exact, plural } from "../../text/format";
+import type { ServiceInfo } from "../services/api";
+import { ago } from "../services/text";
+import type { StoreRow } from "./model";
+
+/** Labels for the states whose internal name is not the standard term. */
+const LABELS: Partial<Record<StoreRow["standing"], string>> = {
+  "not reached": "unreachable",
+  "out of touch": "isolated",
+  stopped: "blocked",
+};
+
+/** Returns a replica's status label. An online replica is "up", because its switch already says "Online". */
+export function statusText({ standing }: StoreRow): string {
+  return standing === "online" ? "up" : (LABELS[standing] ?? standing);
+}
+
+/** Returns the details shown with a replica's status, if any. */
+export function detailText(row: StoreRow, now: number, primary: number | null): string {
+  const parts = row.peer === primary ? ["primary"] : [];
+  if (!row.reached)
+    parts.push(row.seen === null ? "never seen" : `last seen ${ago(now - row.seen)}`);
+  else if (row.behind > 0) parts.push(`${plural(row.behind, "update")} behind`);
+  else if (row.standing === "stopped") parts.push("waiting at a barrier");
+  else if (row.fenced || row.standing === "out of touch") parts.push("rejects calls");
+  else if (row.again !== null) parts.push(`restarted ${ago(now - row.again)}`);
+  return parts.join(" · ");
+}
+
+/** Formats a rate, or returns "" if it is unknown. */
+export function formatRate(value: number | null): string {
+  if (value === null) return "";
+  return value < 10 ? `${value === 0 ? "0" : value.toFixed(1)}/s` : `${exact(Math.round(value))}/s`;
+}
+
+/** Describes the status changes between two polls, for screen readers. */
+export function describeChanges(
+  before: readonly StoreRow[] | null,
+  now: readonly StoreRow[],
+): string | null {
+  if (before === null) return null;
+  const was = new Map(before.map((row) => [row.peer, row.standing]));
+  const changed = now.filter((row) => was.has(row.peer) && was.get(row.peer) !== row.standing);
+  if (changed.length === 0) return null;
+  return changed.map(changeSentence).join(" ");
+}
+
+function changeSentence({ peer, standing }: StoreRow): string {
+  return `Replica ${peer} is ${standing === "spare" ? "a spare" : (LABELS[standing] ?? standing)}.`;
+}
+
+/** Names the members that have never reported, which the summary omits. */
+export function unknownSentence(members: readonly StoreRow[]): string {
+  const silent = members.filter((row) => row.silent).map(({ peer }) => peer);
+  if (silent.length === 0) return "";
+  return `No status from ${silent.length === 1 ? "replica" : "replicas"} ${silent.join(", ")}.`;
+}
+
+/** Describes the state of a spare. */
+export function spareText({ reached, fenced }: StoreRow): string {
+  if (!reached) return "not responding";
+  return fenced ? "has no data until it is added" : "removed, but not yet aware of it";
+}
+
+/** Returns the command that adds a spare. It needs `--server` unless this is the machine's only store. */
+export function addCommand(replica: number, address: string, all: readonly ServiceInfo[]): string {
+  const here = all.filter(({ kind, pid }) => kind === "store" && pid !== null);
+  const isOnly = here.length === 1 && here[0]?.addresses.includes(address);
+  return `rumormill store add ${replica}${isOnly ? "" : ` --server http://${address}`}`;
+}
