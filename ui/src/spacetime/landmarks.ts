@@ -67,7 +67,7 @@ export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   const paused = new Map<number, Span[]>();
   for (const event of [...faults].sort(inTime)) {
     if (event.name !== "pause" && event.name !== "resume") continue;
-    for (const peer of named(event)) {
+    for (const peer of listedPeers(event)) {
       const spans = paused.get(peer) ?? [];
       paused.set(peer, spans);
       const last = spans.at(-1);
@@ -79,9 +79,12 @@ export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   return paused;
 }
 
-/** Returns the event's own peer, or the numbers in a text such as "peers 2, 3 and 5 pause". */
-function named(event: LogLine): number[] {
+/**
+ * Returns the event's own peer, or the numbers in a text such as "peers 2, 3 and 5 pause". A long list ends with a
+ * count ("and 11 more"), which is not a peer.
+ */
+function listedPeers(event: LogLine): number[] {
   if (event.peer > 0) return [event.peer];
-  const list = /^peers? (\d+(?:(?:, | and )\d+)*) /.exec(event.text)?.[1];
+  const list = /^peers? (\d+(?:(?:, | and )\d+)*) (?!more )/.exec(event.text)?.[1];
   return list ? list.split(/, | and /).map(Number) : [];
 }

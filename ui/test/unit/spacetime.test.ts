@@ -226,6 +226,12 @@ describe("landmarks", () => {
     expect([...spans.keys()]).toEqual([2, 3, 5]);
     expect(spans.get(3)).toEqual([[1, 2]]);
   });
+
+  it("do not take the count that ends a long list for a peer", () => {
+    const text = "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more pause";
+    const spans = pausedSpans([line({ peer: 0, kind: "fault", name: "pause", text })]);
+    expect([...spans.keys()]).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+  });
 });
 
 describe("rows", () => {
