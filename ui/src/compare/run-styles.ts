@@ -4,7 +4,7 @@ import { kindColor } from "../graph/colors";
 
 const DASHES = ["", "7 3", "2 3", "8 3 2 3", "4 2", "1 3", "10 4", "5 2 1 2"];
 
-/** Maximum number of runs in a comparison. */
+/** Maximum number of runs in a comparison. The lab enforces the same limit. */
 export const RUNS_MAX = 8;
 
 export function runColor(place: number, dark: boolean): string {

@@ -4,6 +4,7 @@ import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
 import type { Run } from "../api/types";
+import { RUNS_MAX } from "../compare/run-styles";
 import { labError, loadRuns, runs } from "../state/gallery";
 import { closeRun } from "../state/open-run";
 import { go, route, runRoute } from "../state/route";
@@ -12,14 +13,12 @@ import { describeSize, stateLabel } from "../text/sentences";
 import { JobList } from "./job-list";
 
 /** The runs selected for comparison, in order of selection. */
-const chosen = signal<string[]>([]);
+export const chosen = signal<string[]>([]);
 
-/** More runs would be hard to distinguish in a comparison. */
-const COMPARED_MAX = 6;
-
-function choose(id: string, on: boolean): void {
+/** Selects or deselects a run. Past the limit, the earliest selection is dropped. */
+export function choose(id: string, on: boolean): void {
   const others = chosen.peek().filter((one) => one !== id);
-  chosen.value = on ? [...others, id].slice(-COMPARED_MAX) : others;
+  chosen.value = on ? [...others, id].slice(-RUNS_MAX) : others;
 }
 
 /** Number of rows shown initially, and added by "Show more". */

@@ -1,9 +1,14 @@
-// Tests of experiment thumbnails, seed ranges and value lists.
+// Tests of experiment thumbnails, seed ranges, value lists and the run list.
 
 import { describe, expect, it } from "vitest";
 import type { Experiment, Param } from "../../src/api/types";
 import { listedPoints, seedRange } from "../../src/setup/ranges";
 import { firstSentence, thumbnailOf, topologyOf } from "../../src/setup/thumbnail-model";
+import { stubBrowser } from "./fake-browser";
+
+// The run list reads browser globals on import.
+stubBrowser({});
+const { choose, chosen } = await import("../../src/setup/runs");
 
 function experiment(of: Partial<Experiment>): Experiment {
   return {
@@ -82,5 +87,14 @@ describe("job forms", () => {
     expect(listedPoints(choice, "a,c")).toEqual({ problem: 'values: "c" is not one of a, b' });
     const span: Param = { name: "s", kind: "span", default: "1s" };
     expect(listedPoints(span, "1s, 5s")).toEqual({ points: ["1s", "5s"] });
+  });
+});
+
+describe("the run list", () => {
+  it("selects up to eight runs for comparison, and then drops the earliest", () => {
+    for (const id of "abcdefgh") choose(id, true);
+    expect(chosen.value.join("")).toBe("abcdefgh");
+    choose("i", true);
+    expect(chosen.value.join("")).toBe("bcdefghi");
   });
 });
