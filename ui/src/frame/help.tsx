@@ -75,8 +75,10 @@ export function Help() {
           Messages flow from the wide end to the pointed end. Width is logarithmic in the message
           count, colour shows the message kind, and opacity halves with each second of run time.
         </dd>
-        <dt>comet</dt>
-        <dd>A message in flight. A lost message stops halfway and turns red.</dd>
+        <dt>particle</dt>
+        <dd>
+          A message in flight, drawn as a moving dot. A lost message stops halfway and turns red.
+        </dd>
         <dt>line, circle</dt>
         <dd>
           The neighbors that each peer reports. On a key ring, the blue arc is the range owned by
