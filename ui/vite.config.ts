@@ -1,25 +1,25 @@
 import { loadEnv } from "vite";
 import { defineConfig } from "vitest/config";
 
-// The lab that the development server forwards to, "rumormill lab", and its token.
+// The address and token of the "rumormill lab" that the development server proxies to.
 const env = loadEnv("", ".", "RUMORMILL_");
 const lab = env["RUMORMILL_LAB"] ?? "http://127.0.0.1:7117";
 const token = env["RUMORMILL_TOKEN"];
-// The lab answers its own page only: what is forwarded says that it comes from there.
+// The lab rejects cross-origin requests, so proxied requests carry its own origin.
 const headers = { origin: lab, ...(token ? { authorization: `Bearer ${token}` } : {}) };
 
 export default defineConfig({
-  // Relative addresses: the lab may serve the page from anywhere.
+  // Relative URLs let the lab serve the page under any path.
   base: "./",
   build: {
     target: "es2022",
     outDir: "../crates/lab/dist",
     emptyOutDir: true,
     sourcemap: false,
-    // A data: address would need a hole in the lab's content security policy.
+    // A data: URL would need an exception in the lab's content security policy.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    // What is bundled is others' work too: their notices go where their code goes.
+    // Ships the licence notices of the bundled dependencies.
     license: { fileName: "licenses.md" },
   },
   server: { proxy: { "/api": { target: lab, ws: true, changeOrigin: true, headers } } },
