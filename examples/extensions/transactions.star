@@ -1,6 +1,6 @@
 # The coordinator crashes: at a fixed time, or in the simulator at each point of its log.
 
-# Just before each record is durable, and for the two that a message follows, just after.
+# Crash points: just before each log record is durable, and just before the prepare and decision messages are sent.
 MOMENTS = [reached("begin"), before_send("prepare"), reached("decide"), before_send("decision"), reached("end")]
 
 def kills(p):
