@@ -13,6 +13,7 @@
 //! The general problem is NP-complete, so the search may exceed its memory limit ([`REMEMBERED_MAX`]). The verdict is
 //! then undecided.
 
+mod deprecated;
 mod keys;
 mod model;
 mod search;
@@ -23,8 +24,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill_core::Instant;
 
+#[allow(deprecated)]
+pub use self::deprecated::{Counter, CounterOperation, Register, RegisterOperation};
 pub use self::keys::{Cell, Keys};
-pub use self::model::{Counter, CounterOperation, Model, Register, RegisterOperation};
+pub use self::model::Model;
 pub use self::search::REMEMBERED_MAX;
 use self::search::search;
 pub(crate) use self::search::{Found, search_within};

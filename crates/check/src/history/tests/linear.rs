@@ -6,10 +6,7 @@ use rumormill_core::Instant;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialConsistencyTester, SequentialSpec};
 
 use super::random::reads_and_writes;
-use crate::history::linear::{
-    Counter, CounterOperation, Model, Register, RegisterOperation, Timed, immediate_linearizability, linearizability,
-    linearizability_of,
-};
+use crate::history::linear::{Model, Timed, immediate_linearizability, linearizability, linearizability_of};
 use crate::history::{Builder, History, Kind, Operation, OperationId, Order, Value, Verdict, causal};
 
 fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
@@ -282,12 +279,14 @@ fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
 }
 
 #[test]
+#[allow(deprecated, reason = "tests the deprecated models")]
 fn the_register_and_counter_models_are_checked() {
     fn holds<M: Model>(model: &M, operations: Vec<M::Operation>) -> bool {
         linearizability_of(model, &timed(operations)).holds()
     }
-    use CounterOperation::{Add, Total};
-    use RegisterOperation::{Read, Write};
+    use crate::history::linear::CounterOperation::{Add, Total};
+    use crate::history::linear::RegisterOperation::{Read, Write};
+    use crate::history::linear::{Counter, Register};
     let value = || Some(Value::from("a"));
     assert!(holds(&Register, vec![Read(None), Write(value()), Read(value()), Write(None), Read(None)]));
     assert!(!holds(&Register, vec![Write(value()), Read(None)]));
