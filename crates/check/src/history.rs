@@ -43,7 +43,7 @@ use thiserror::Error;
 
 /// The operations of client sessions, and optional information about the replicas that served them.
 ///
-/// All times are on the run's clock.
+/// All times are on the run's clock. For transactions and failed operations, see [`crate::jepsen::History`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct History {

@@ -97,7 +97,9 @@ pub struct BadInput {
     pub(super) text: String,
 }
 
-/// The operations of all clients.
+/// The operations of all clients, with any function and value, ordered by the indexes of their events.
+///
+/// For sessions, replicas and causal consistency, see [`crate::history::History`].
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// The operations in the order of their invocations.
