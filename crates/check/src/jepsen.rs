@@ -1,8 +1,8 @@
 //! Histories in Jepsen's format, and checkers for Jepsen's models.
 //!
 //! [`History::read`] parses a file, and a [`Checker`] analyzes it. `rumormill check`, `rumormill maelstrom` and
-//! simulations ([`Workload`]) all use these checkers. The guide "Checking histories" (`docs/histories.md`) defines each
-//! model and anomaly.
+//! simulations ([`Checker::property`]) all use these checkers. The guide "Checking histories" (`docs/histories.md`)
+//! defines each model and anomaly.
 
 mod checker;
 mod counter_and_bank;

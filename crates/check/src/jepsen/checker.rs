@@ -35,6 +35,18 @@ pub struct Checker {
     pub limit_scale: usize,
 }
 
+/// Parses a model's name, followed by consistency models: `list-append snapshot-isolation`.
+impl std::str::FromStr for Checker {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut words = text.split_whitespace();
+        let checker = Self::new(words.next().unwrap_or_default().parse()?);
+        let consistency = words.map(str::parse).collect::<Result<Vec<_>, _>>()?;
+        Ok(if consistency.is_empty() { checker } else { Self { consistency, ..checker } })
+    }
+}
+
 impl Checker {
     /// Creates a checker with the default options.
     #[must_use]

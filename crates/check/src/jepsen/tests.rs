@@ -28,10 +28,12 @@ fn concurrent(txns: &[&str]) -> History {
     events(&all("invoke").chain(all("ok")).collect::<Vec<_>>().join("|"))
 }
 
-fn anomalies(workload: &str, history: &History) -> Vec<String> {
-    let (model, consistency) = workload.split_once(' ').unwrap_or((workload, "strict-serializable"));
-    let checker = Checker { consistency: vec![consistency.parse().unwrap()], ..Checker::new(model.parse().unwrap()) };
-    let analysis = checker.check(history).unwrap();
+fn checker(text: &str) -> Checker {
+    text.parse().unwrap()
+}
+
+fn anomalies(model: &str, history: &History) -> Vec<String> {
+    let analysis = checker(model).check(history).unwrap();
     assert!(analysis.is_valid().is_some(), "{analysis:?}");
     analysis.anomalies.into_iter().map(|anomaly| anomaly.name).collect()
 }

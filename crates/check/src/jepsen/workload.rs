@@ -8,57 +8,34 @@ use serde::Deserialize;
 
 use super::{Checker, Datum, History, Model, Outcome, RAISE_LIMIT};
 
-/// Random operations of a model, and the property that checks their history.
-///
-/// The text of a call is `#7 {"f":"write","value":7}`. Its [result](rumormill_core::Context::complete) is
-/// `{"type":"ok","value":7}` or `{"type":"fail"}`.
-#[derive(Clone, Debug)]
-pub struct Workload {
-    checker: Checker,
-}
-
-/// Parses a model's name, followed by consistency models: `list-append snapshot-isolation`.
-impl std::str::FromStr for Workload {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let mut words = text.split_whitespace();
-        let name = words.next().unwrap_or_default();
-        let mut checker = Checker::new(name.parse()?);
-        let consistency = words.map(str::parse).collect::<Result<Vec<_>, _>>()?;
-        if !consistency.is_empty() {
-            checker.consistency = consistency;
-        }
-        Ok(Self { checker })
-    }
-}
-
-impl Workload {
-    /// Draws the text of a call: see [`Launch::operation`](rumormill_core::Launch::operation).
+impl Model {
+    /// Draws the text of a call for [`Launch::operation`](rumormill_core::Launch::operation), such as
+    /// `#7 {"f":"write","value":7}`. Its [result](rumormill_core::Context::complete) is `{"type":"ok","value":7}` or
+    /// `{"type":"fail"}`.
     #[must_use]
-    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
+    pub fn draw(self, rng: &mut Rng, id: u64) -> String {
         let (unique, is_read) = (Datum::Int(id as i64), rng.chance(0.5));
         let mut below = |bound| rng.below(bound) as i64;
-        let (f, value) = match self.checker.model {
-            Model::Register if !is_read => ("write", unique),
-            Model::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
-            Model::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
-            Model::Kv => {
+        let (f, value) = match self {
+            Self::Register if !is_read => ("write", unique),
+            Self::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
+            Self::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
+            Self::Kv => {
                 let text = Datum::Text(format!("{id};").into());
                 let (f, value) =
                     if is_read { ("get", Datum::Nil) } else { (["put", "append"][below(2) as usize], text) };
                 (f, Datum::list([below(3).into(), value]))
             }
-            Model::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
-            Model::MultiRegister => {
+            Self::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
+            Self::MultiRegister => {
                 let steps = (0..=below(3)).map(|_| {
                     let (f, value) = if below(2) == 0 { ("read", Datum::Nil) } else { ("write", below(5).into()) };
                     Datum::list([f.into(), below(3).into(), value])
                 });
                 ("txn", Datum::list(steps))
             }
-            Model::RwRegister | Model::ListAppend => {
-                let write = if self.checker.model == Model::ListAppend { "append" } else { "w" };
+            Self::RwRegister | Self::ListAppend => {
+                let write = if self == Self::ListAppend { "append" } else { "w" };
                 let steps = (0..=below(4)).map(|step| {
                     let key = Datum::Int(id as i64 / 16 + below(3));
                     let (f, value) =
@@ -68,8 +45,8 @@ impl Workload {
                 ("txn", Datum::list(steps))
             }
             _ if is_read => ("read", Datum::Nil),
-            Model::Counter => ("add", (1 + below(5)).into()),
-            Model::Bank => {
+            Self::Counter => ("add", (1 + below(5)).into()),
+            Self::Bank => {
                 let (from, distance, amount) = (below(4), 1 + below(3), 1 + below(5));
                 let fields = [("from", from), ("to", (from + distance) % 4), ("amount", amount)];
                 ("transfer", Datum::map(fields.map(|(name, value)| (name, value.into()))))
@@ -78,11 +55,14 @@ impl Workload {
         };
         format!("#{id} {}", serde_json::json!({ "f": f, "value": value }))
     }
+}
 
-    /// The property that the history is valid. Its name is `linearizable` or `valid_history`, depending on the model.
+impl Checker {
+    /// The property that the clients' history is valid. Its name is `linearizable` or `valid_history`, depending on the
+    /// model.
     #[must_use]
     pub fn property<P: Protocol>(&self) -> Property<P> {
-        let checker = self.checker.clone();
+        let checker = self.clone();
         let (name, about) = match checker.model {
             Model::Register | Model::CasRegister | Model::MultiRegister | Model::Kv | Model::Mutex => {
                 ("linearizable", "every operation appears to take effect at one instant between its call and its reply")
@@ -94,6 +74,32 @@ impl Workload {
             history: History::default(),
             is_decided: false,
         })
+    }
+}
+
+/// A [`Checker`] for a simulation.
+#[derive(Clone, Debug)]
+pub struct Workload(Checker);
+
+impl std::str::FromStr for Workload {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        text.parse().map(Self)
+    }
+}
+
+impl Workload {
+    /// See [`Model::draw`].
+    #[must_use]
+    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
+        self.0.model.draw(rng, id)
+    }
+
+    /// See [`Checker::property`].
+    #[must_use]
+    pub fn property<P: Protocol>(&self) -> Property<P> {
+        self.0.property()
     }
 }
 

@@ -42,7 +42,7 @@ fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option
 
 /// Three clients of a store that sometimes works on an old state, loses a reply, or reports a failure wrongly.
 pub(super) fn random_history(name: &str, seed: u64) -> History {
-    let (workload, model) = (name.parse::<Workload>().unwrap(), name.parse().unwrap());
+    let model: Model = name.parse().unwrap();
     let (mut rng, mut history, mut states) = (Rng::new(seed), History::default(), vec![State::new()]);
     let mut results = BTreeMap::new();
     for id in 0..22 {
@@ -59,7 +59,7 @@ pub(super) fn random_history(name: &str, seed: u64) -> History {
             results.insert(process, execute(model, &mut state, &operation.f, &operation.argument));
             states.push(state);
         } else {
-            let call: Datum = serde_json::from_str(workload.draw(&mut rng, id).split_once(' ').unwrap().1).unwrap();
+            let call: Datum = serde_json::from_str(model.draw(&mut rng, id).split_once(' ').unwrap().1).unwrap();
             history.invoke(process, call.get("f").unwrap().text().unwrap(), call.get("value").unwrap().clone(), 0);
         }
     }
@@ -86,7 +86,7 @@ fn the_checkers_agree_with_brute_force() {
     let linear = ["cas-register", "register", "multi-register", "kv", "mutex"].map(|name| (name, strict));
     let txns = [strict, "serializable"].into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
     for (name, level) in linear.into_iter().chain(txns) {
-        let checker = Checker { consistency: vec![level.parse().unwrap()], ..Checker::new(name.parse().unwrap()) };
+        let checker: Checker = format!("{name} {level}").parse().unwrap();
         let is_valid = |history: &History| {
             let operations: Vec<_> = history.operations.iter().filter(|it| it.outcome != Outcome::Fail).collect();
             has_order(checker.model, &State::new(), &operations, level == strict)

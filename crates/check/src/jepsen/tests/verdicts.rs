@@ -1,7 +1,7 @@
 //! A history that is not understood or exercises nothing is never valid, and well-formed files load.
 
 use super::super::*;
-use super::{events, read, sequential};
+use super::{checker, events, read, sequential};
 
 /// Returns the verdict, followed by all messages.
 fn verdict(checker: &Checker, history: Result<History, String>) -> String {
@@ -19,12 +19,6 @@ fn verdict(checker: &Checker, history: Result<History, String>) -> String {
 fn assert_verdict(checker: &Checker, history: Result<History, String>, expected: &str) {
     let (actual, (start, part)) = (verdict(checker, history), expected.split_once(':').unwrap());
     assert!(actual.starts_with(start) && actual.contains(part.trim()), "expected {expected}, but it is {actual}");
-}
-
-/// Parses a model's name, and a consistency model after it.
-fn checker(text: &str) -> Checker {
-    let (model, consistency) = text.split_once(' ').unwrap_or((text, "strict-serializable"));
-    Checker { consistency: vec![consistency.parse().unwrap()], ..Checker::new(model.parse().unwrap()) }
 }
 
 /// Formats events `process type f fields`, separated by `|`, as EDN.
