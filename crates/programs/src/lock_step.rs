@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use rumormill_check::jepsen::Workload;
+use rumormill_check::jepsen::Checker;
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 
 use crate::Invocation;
@@ -32,7 +32,7 @@ pub struct Host {
     hello: Hello,
     warnings: Vec<String>,
     reports_evidence: bool,
-    workload: Option<Workload>,
+    workload: Option<Checker>,
     /// In milliseconds.
     timeout: Arc<AtomicU64>,
     /// A child is idle while only this list refers to it.

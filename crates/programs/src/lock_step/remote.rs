@@ -243,7 +243,7 @@ impl Launch for Remote {
 
     fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
         if !config.host.hello.draws_operations {
-            return Some(config.host.workload.as_ref()?.draw(rng, id));
+            return Some(config.host.workload.as_ref()?.model.draw(rng, id));
         }
         match config.object.call(&Command::Operation { config: config.object.handle, random: rng.clone(), id }) {
             Ok(Reply::Operation(text, next)) => {
