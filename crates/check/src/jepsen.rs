@@ -34,6 +34,7 @@ pub use read::{BYTES_MAX, fuzz};
 pub use syntax::DEPTH_MAX;
 pub use timeline::timeline;
 pub use txn::Consistency;
+#[allow(deprecated)]
 pub use workload::Workload;
 
 /// The maximum number of operations of a witness that an explanation lists.

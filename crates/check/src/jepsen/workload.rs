@@ -1,5 +1,7 @@
 //! Jepsen's models as workloads of a simulation.
 
+#![allow(deprecated, reason = "implements the deprecated `Workload`")]
+
 use rumormill_core::plan::words::REQUEST;
 use rumormill_core::property::{Evidence, Monitor, Property};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
@@ -78,6 +80,7 @@ impl Checker {
 }
 
 /// A [`Checker`] for a simulation.
+#[deprecated(note = "parse a `Checker`, and use `Model::draw` and `Checker::property`")]
 #[derive(Clone, Debug)]
 pub struct Workload(Checker);
 
