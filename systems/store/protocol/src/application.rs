@@ -186,17 +186,17 @@ impl Changed {
         self.keys.pop_first()
     }
 
-    pub(super) fn note_all(&mut self) {
+    pub(super) fn track_all(&mut self) {
         self.noted = Noted::All;
     }
 
     /// Tracks changes only of keys up to and including `last`.
-    pub(super) fn note_upto(&mut self, last: Vec<u8>) {
+    pub(super) fn track_upto(&mut self, last: Vec<u8>) {
         self.noted = Noted::Upto(last);
     }
 
     /// Stops tracking changes and discards the recorded keys.
-    pub(super) fn note_nothing(&mut self) {
+    pub(super) fn track_nothing(&mut self) {
         self.noted = Noted::Nothing;
         self.keys.clear();
     }

@@ -77,7 +77,7 @@ struct Writer<'a, A: Workload> {
 impl<'a, A: Workload> Writer<'a, A> {
     fn new(mut entries: Vec<&'a Entry<A>>, replicas: &[&Replica<A>]) -> Self {
         entries.sort_by_key(|entry| entry.operation);
-        let ended: RetiredIncarnations = replicas.iter().flat_map(|replica| replica.ended().iter()).collect();
+        let ended: RetiredIncarnations = replicas.iter().flat_map(|replica| replica.retired().iter()).collect();
         let ends = entries.iter().filter_map(|entry| entry.end.as_ref());
         let named = ends.flat_map(|end| end.label.parts().map(|(slot, _)| slot));
         let slots: BTreeSet<Slot> = named.chain(ended.iter().map(|ended| ended.slot)).collect();
@@ -138,7 +138,7 @@ impl<'a, A: Workload> Writer<'a, A> {
     fn label(&self, timestamp: &Timestamp) -> Label {
         let mut counts = vec![0; self.slots.len()];
         let mut timestamp = timestamp.clone();
-        self.ended.spell_out(&mut timestamp, self.ended.after(0));
+        self.ended.expand(&mut timestamp, self.ended.after(0));
         for (slot, count) in timestamp.parts() {
             if let Some(&place) = self.slots.get(&slot) {
                 counts[place] = count;

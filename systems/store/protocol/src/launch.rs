@@ -11,7 +11,7 @@ use super::{AdminCommand, ClientCall, Config, Order, Request, Service, SessionId
 const TYPED: SessionId = SessionId(0);
 
 /// Timeout of a typed call.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) const REPLICA_REQUESTS: &[(&str, &str)] = &[
     ("gossip", "Gossip now"),
@@ -85,6 +85,6 @@ fn call<A: Workload>(text: &str) -> Option<Request<A>> {
         order,
         wait: true,
         op,
-        patience: PATIENCE,
+        patience: TIMEOUT,
     }]))
 }

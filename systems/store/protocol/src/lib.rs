@@ -127,7 +127,7 @@ impl<A: Application> Protocol for Store<A> {
             (Self::Replica(replica), Message::WantPiece { from: line, snapshot, place }) => {
                 replica.on_chunk_request(cx, from, (line, snapshot), &place);
             }
-            (Self::Replica(replica), Message::Piece(piece)) => replica.on_chunk(cx, from, piece),
+            (Self::Replica(replica), Message::Piece(chunk)) => replica.on_chunk(cx, from, chunk),
             (Self::Replica(replica), Message::Manage { ticket, errand }) => replica.on_manage(cx, from, ticket, errand),
             (Self::Replica(replica), Message::Council(message)) => replica.on_consensus_message(cx, from, *message),
             (Self::Replica(replica), Message::Stop(round)) => replica.on_stop(cx, from, round),
@@ -140,7 +140,7 @@ impl<A: Application> Protocol for Store<A> {
             // A replica that wants to join sends its request to every peer, including front ends.
             (Self::FrontEnd(_), Message::Council(_)) => {}
             (Self::FrontEnd(front), Message::Told { ticket, result, status }) => {
-                if front.hear_change(cx, (from, ticket), result, &status) {
+                if front.on_admin_response(cx, (from, ticket), result, &status) {
                     return;
                 }
                 cx.indicate(Indication::Told { ticket, result, status });

@@ -74,7 +74,7 @@ impl<A: Application> LogCommand<A> {
     pub fn time(&self) -> Option<u64> {
         match self {
             Self::Forced(ordered) => Some(ordered.time),
-            Self::Round(minutes) => minutes.updates.iter().map(|update| update.time).min(),
+            Self::Round(result) => result.updates.iter().map(|update| update.time).min(),
             Self::Over(_) | Self::Admit(_) => None,
         }
     }

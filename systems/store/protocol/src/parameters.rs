@@ -52,7 +52,7 @@ impl Config {
             retry_after: read.span("retry_after", Duration::from_millis(250), Duration::from_millis(1))?,
             overload: read.share("overload", 0.0)?,
             load: Some(read.load(front_ends)?),
-            flaw: read.flaw()?,
+            flaw: read.injected_bug()?,
         })
     }
 }
@@ -72,9 +72,9 @@ impl Reader<'_> {
         self.0.0.contains_key(name)
     }
 
-    fn count(&self, name: &str, usual: u64, range: std::ops::RangeInclusive<u64>) -> Result<u64, ParameterError> {
+    fn count(&self, name: &str, default: u64, range: std::ops::RangeInclusive<u64>) -> Result<u64, ParameterError> {
         let name = declared_name(self.0, name);
-        let count = if self.has(name) { self.0.count(name)? } else { usual };
+        let count = if self.has(name) { self.0.count(name)? } else { default };
         if range.contains(&count) {
             return Ok(count);
         }
@@ -85,25 +85,25 @@ impl Reader<'_> {
         Err(ParameterError::Range { name: name.into(), why })
     }
 
-    fn share(&self, name: &str, usual: f64) -> Result<f64, ParameterError> {
-        let share = if self.has(name) { self.0.number(name)? } else { usual };
+    fn share(&self, name: &str, default: f64) -> Result<f64, ParameterError> {
+        let share = if self.has(name) { self.0.number(name)? } else { default };
         if (0.0..=1.0).contains(&share) {
             return Ok(share);
         }
         Err(ParameterError::Range { name: name.into(), why: format!("{share} is not between 0 and 1") })
     }
 
-    fn span(&self, name: &str, usual: Duration, least: Duration) -> Result<Duration, ParameterError> {
+    fn span(&self, name: &str, default: Duration, least: Duration) -> Result<Duration, ParameterError> {
         let name = declared_name(self.0, name);
-        let span = if self.has(name) { self.0.span(name)? } else { usual };
+        let span = if self.has(name) { self.0.span(name)? } else { default };
         if span >= least {
             return Ok(span);
         }
         Err(ParameterError::Range { name: name.into(), why: format!("must be at least {least:?}") })
     }
 
-    fn text(&self, name: &str, usual: &'static str) -> Result<&str, ParameterError> {
-        if self.has(name) { self.0.text(name) } else { Ok(usual) }
+    fn text(&self, name: &str, default: &'static str) -> Result<&str, ParameterError> {
+        if self.has(name) { self.0.text(name) } else { Ok(default) }
     }
 
     /// Reads the acknowledgement level `ack`. With `f+1`, `f` is the number of replicas that may be lost.
@@ -149,7 +149,7 @@ impl Reader<'_> {
     }
 
     /// Reads `bug`: the name of an injected bug, or `none`.
-    fn flaw(&self) -> Result<Option<InjectedBug>, ParameterError> {
+    fn injected_bug(&self) -> Result<Option<InjectedBug>, ParameterError> {
         let parameter = declared_name(self.0, "bug");
         let name = self.text(parameter, "none")?;
         if name == "none" {
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_declared_has_its_usual_value() {
+    fn undeclared_parameters_get_their_defaults() {
         let config = config(&[("peers", Value::Count(5))]).unwrap();
         assert_eq!((config.replicas, config.front_ends, config.spares), (3, 2, 0));
         assert_eq!((config.ack, config.lease, config.flaw), (Ack::Fsync, None, None));
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_understood() {
+    fn declared_parameters_are_parsed() {
         let text = |text: &str| Value::Text(text.into());
         let peers = ("peers", Value::Count(9));
         let config = config(&[
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_names_its_parameter() {
+    fn an_invalid_value_is_reported_with_its_parameter() {
         let text = |text: &str| Value::Text(text.into());
         let wrong: [(&str, Value, &str); 8] = [
             ("replicas", Value::Count(0), "replicas: 0 is not between 1 and 64"),

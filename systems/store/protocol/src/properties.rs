@@ -8,7 +8,7 @@ use super::{Store, Workload, client_history};
 type Check = fn(&History) -> Verdict;
 
 /// The name, description and checker of each guarantee.
-const PROMISES: [(&str, &str, Check); 11] = [
+const GUARANTEES: [(&str, &str, Check); 11] = [
     (
         "causal",
         "no session sees an effect before its cause, and concurrent writes are resolved in one way",
@@ -33,7 +33,7 @@ const PROMISES: [(&str, &str, Check); 11] = [
 /// Returns all properties. They are checked at the end of a run against the front ends' histories, whose times come
 /// from the front ends' clocks, so `linearizable` is meaningful only without clock skew.
 pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
-    let promised = PROMISES.map(|(name, about, check)| {
+    let promised = GUARANTEES.map(|(name, about, check)| {
         Property::eventually(name, about, move |world: &World<'_, Store<A>>| {
             let (history, ids_in_trace) = client_history::history(world);
             check(&history).naming(|id| ids_in_trace.get(&id).copied())

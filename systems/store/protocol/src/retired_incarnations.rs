@@ -81,7 +81,7 @@ impl RetiredIncarnations {
     }
 
     /// Returns whether a timestamp covers the first `count` updates of a stream, or all of it if it is retired.
-    pub(super) fn names(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
+    pub(super) fn covers_entry(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
         let named = timestamp.get(slot);
         named >= count
             || self.get(slot).is_some_and(|ended| named >= ended.last || timestamp.get(Slot::RETIRED) >= ended.nth)
@@ -89,11 +89,11 @@ impl RetiredIncarnations {
 
     /// Returns whether `have` covers all updates of `need` that are not lost, in any representation.
     pub(super) fn covers(&self, have: &Timestamp, need: &Timestamp) -> bool {
-        have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.names(have, slot, count))
+        have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.covers_entry(have, slot, count))
     }
 
     /// Adds explicit entries for those of `slots` that the timestamp covers only by its count of retired incarnations.
-    pub(super) fn spell_out(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
+    pub(super) fn expand(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
         let passed = timestamp.get(Slot::RETIRED);
         for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
             timestamp.raise(ended.slot, ended.last);
@@ -108,7 +108,7 @@ impl RetiredIncarnations {
 
     /// Replaces a dependency's entries for the first `passed` retired incarnations with a count. The dependency may
     /// grow, which is harmless because all of these updates are available.
-    pub(super) fn shorten_need(&self, need: &mut Timestamp, passed: u64) {
+    pub(super) fn shorten_dependency(&self, need: &mut Timestamp, passed: u64) {
         if self.is_empty() {
             return;
         }
@@ -186,16 +186,16 @@ mod tests {
 
     proptest! {
         #[test]
-        fn one_covers_another_when_it_names_all_of_it(have in timestamps(), need in timestamps()) {
+        fn covering_is_independent_of_the_representation(have in timestamps(), need in timestamps()) {
             let names_all = meaning(&have).iter().zip(meaning(&need)).all(|(have, need)| *have >= need);
             let passed = have.get(Slot::RETIRED) >= need.get(Slot::RETIRED);
             prop_assert_eq!(lines().covers(&have, &need), names_all && passed);
         }
 
         #[test]
-        fn other_forms_mean_the_same(timestamp in timestamps()) {
+        fn expanding_and_shortening_preserve_the_set_of_updates(timestamp in timestamps()) {
             let (mut long, mut short) = (timestamp.clone(), timestamp.clone());
-            lines().spell_out(&mut long, all());
+            lines().expand(&mut long, all());
             lines().shorten(&mut short);
             prop_assert_eq!(meaning(&long), meaning(&timestamp));
             prop_assert_eq!(meaning(&short), meaning(&timestamp));
@@ -204,9 +204,9 @@ mod tests {
         }
 
         #[test]
-        fn a_short_need_asks_for_no_less(need in timestamps(), passed in 0..=3_u64) {
+        fn a_shortened_dependency_covers_the_original(need in timestamps(), passed in 0..=3_u64) {
             let mut short = need.clone();
-            lines().shorten_need(&mut short, passed);
+            lines().shorten_dependency(&mut short, passed);
             prop_assert!(lines().covers(&short, &need));
             prop_assert!(short.get(Slot::RETIRED) <= passed.max(need.get(Slot::RETIRED)));
             prop_assert!((1..=passed).all(|number| short.get(slot(number)) == 0));
@@ -214,24 +214,24 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_stays_in_a_need() {
+    fn shortening_a_dependency_keeps_lost_updates() {
         let mut need: Timestamp = [(slot(1), 3)].into_iter().collect();
-        lines().shorten_need(&mut need, 3);
+        lines().shorten_dependency(&mut need, 3);
         assert_eq!(need.get(slot(1)), 3);
     }
 
     #[test]
-    fn one_line_ends_once() {
+    fn conflicting_retirements_are_ignored() {
         let mut known = lines();
         known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 1 });
         known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 7 });
         known.learn(RetiredIncarnation { slot: slot(7), last: 9, nth: 3 });
         assert!(known.iter().eq(lines().iter()));
-        assert!((1..9).all(|nth| known.nth(nth).is_none_or(|ended| ended.nth == nth)), "else who counts comes round");
+        assert!((1..9).all(|nth| known.nth(nth).is_none_or(|ended| ended.nth == nth)), "positions and entries agree");
     }
 
     #[test]
-    fn only_so_many_are_remembered() {
+    fn only_the_latest_retirements_are_remembered() {
         let many = MAX_RETIRED as u64 + 10;
         let lines: RetiredIncarnations =
             (1..=many).map(|nth| RetiredIncarnation { slot: slot(nth), last: 1, nth }).collect();

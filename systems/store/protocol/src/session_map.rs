@@ -14,7 +14,7 @@ use super::SessionId;
 /// A map from sessions to values.
 #[derive(Clone, Debug)]
 pub(super) struct BySession<T> {
-    things: HashTable<(SessionId, T)>,
+    entries: HashTable<(SessionId, T)>,
     order: BTreeSet<SessionId>,
 }
 
@@ -26,28 +26,28 @@ fn hash(id: SessionId) -> u64 {
 
 impl<T> Default for BySession<T> {
     fn default() -> Self {
-        Self { things: HashTable::new(), order: BTreeSet::new() }
+        Self { entries: HashTable::new(), order: BTreeSet::new() }
     }
 }
 
 impl<T> BySession<T> {
     pub(super) fn len(&self) -> usize {
-        self.things.len()
+        self.entries.len()
     }
 
     #[inline]
     pub(super) fn get(&self, id: SessionId) -> Option<&T> {
-        self.things.find(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
+        self.entries.find(hash(id), |(other, _)| *other == id).map(|(_, value)| value)
     }
 
     #[inline]
     pub(super) fn get_mut(&mut self, id: SessionId) -> Option<&mut T> {
-        self.things.find_mut(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
+        self.entries.find_mut(hash(id), |(other, _)| *other == id).map(|(_, value)| value)
     }
 
     pub(super) fn get_or_insert_with(&mut self, id: SessionId, make: impl FnOnce() -> T) -> &mut T {
         let order = &mut self.order;
-        let entry = self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other));
+        let entry = self.entries.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other));
         let made = entry.or_insert_with(|| {
             order.insert(id);
             (id, make())
@@ -55,18 +55,18 @@ impl<T> BySession<T> {
         &mut made.into_mut().1
     }
 
-    pub(super) fn insert(&mut self, id: SessionId, thing: T) {
-        match self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other)) {
-            Entry::Occupied(mut before) => before.get_mut().1 = thing,
+    pub(super) fn insert(&mut self, id: SessionId, value: T) {
+        match self.entries.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other)) {
+            Entry::Occupied(mut before) => before.get_mut().1 = value,
             Entry::Vacant(place) => {
                 self.order.insert(id);
-                place.insert((id, thing));
+                place.insert((id, value));
             }
         }
     }
 
     pub(super) fn remove(&mut self, id: SessionId) -> Option<T> {
-        let found = self.things.find_entry(hash(id), |(other, _)| *other == id).ok()?;
+        let found = self.entries.find_entry(hash(id), |(other, _)| *other == id).ok()?;
         self.order.remove(&id);
         Some(found.remove().0.1)
     }
@@ -82,7 +82,7 @@ impl<T> BySession<T> {
 impl<T: Serialize> Serialize for BySession<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.len()))?;
-        self.after(None).try_for_each(|(id, thing)| map.serialize_entry(&id, thing))?;
+        self.after(None).try_for_each(|(id, value)| map.serialize_entry(&id, value))?;
         map.end()
     }
 }
@@ -97,25 +97,25 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map_in_order(steps in prop::collection::vec((0..20_u128, prop::option::of(0..9_u8)), 0..200)) {
-            let (mut things, mut model) = (BySession::default(), BTreeMap::new());
-            for (number, thing) in steps {
+        fn a_session_map_behaves_like_an_ordered_map(steps in prop::collection::vec((0..20_u128, prop::option::of(0..9_u8)), 0..200)) {
+            let (mut entries, mut model) = (BySession::default(), BTreeMap::new());
+            for (number, value) in steps {
                 // Ids whose halves have the same XOR have the same hash.
                 let id = SessionId(number << 64 | number);
-                match thing {
-                    Some(thing) => {
-                        things.insert(id, thing);
-                        model.insert(id, thing);
+                match value {
+                    Some(value) => {
+                        entries.insert(id, value);
+                        model.insert(id, value);
                     }
-                    None => prop_assert_eq!(things.remove(id), model.remove(&id)),
+                    None => prop_assert_eq!(entries.remove(id), model.remove(&id)),
                 }
-                prop_assert_eq!((things.get(id), things.len()), (model.get(&id), model.len()));
+                prop_assert_eq!((entries.get(id), entries.len()), (model.get(&id), model.len()));
             }
-            prop_assert!(things.after(None).eq(model.iter().map(|(&id, thing)| (id, thing))));
+            prop_assert!(entries.after(None).eq(model.iter().map(|(&id, value)| (id, value))));
             let middle = SessionId(10 << 64 | 10);
-            let after = model.iter().filter(|(id, _)| **id > middle).map(|(&id, thing)| (id, thing));
-            prop_assert!(things.after(Some(middle)).eq(after));
-            prop_assert_eq!(postcard::to_stdvec(&things).unwrap(), postcard::to_stdvec(&model).unwrap());
+            let after = model.iter().filter(|(id, _)| **id > middle).map(|(&id, value)| (id, value));
+            prop_assert!(entries.after(Some(middle)).eq(after));
+            prop_assert_eq!(postcard::to_stdvec(&entries).unwrap(), postcard::to_stdvec(&model).unwrap());
         }
     }
 }

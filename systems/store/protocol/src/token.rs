@@ -95,14 +95,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_token_comes_back_from_its_text(token in tokens()) {
+        fn a_token_round_trips_through_its_text(token in tokens()) {
             let text = token.to_string();
             prop_assert!(text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)), "{text}");
             prop_assert_eq!(text.parse(), Ok(token));
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in ".{0,300}", body in "[A-Za-z0-9_-]{0,300}") {
+        fn parsing_never_panics(text in ".{0,300}", body in "[A-Za-z0-9_-]{0,300}") {
             let _ = text.parse::<Token>();
             let _ = format!("rm1.{body}").parse::<Token>();
         }
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_token_is_refused() {
+    fn malformed_tokens_are_rejected() {
         let whole = Token { label: Timestamp::new(), time: 7 }.to_string();
         assert_eq!(whole, "rm1.AAc");
         let refused = [

@@ -238,20 +238,20 @@ mod tests {
         }
 
         #[test]
-        fn the_order_is_that_of_the_parts(a in timestamps(), b in timestamps()) {
+        fn timestamps_are_compared_entry_by_entry(a in timestamps(), b in timestamps()) {
             let parts = (0..6).map(slot).all(|slot| b.get(slot) <= a.get(slot));
             prop_assert_eq!(a.covers(&b), parts);
             prop_assert_eq!(a == b, a.partial_cmp(&b) == Some(Ordering::Equal));
         }
 
         #[test]
-        fn a_timestamp_travels(a in timestamps()) {
+        fn a_timestamp_round_trips_through_its_encoding(a in timestamps()) {
             let bytes = postcard::to_stdvec(&a).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Timestamp>(&bytes).unwrap(), a);
         }
 
         #[test]
-        fn other_forms_are_refused(parts in prop::collection::vec((0..4_u64, 0..3_u64), 0..5)) {
+        fn non_canonical_encodings_are_rejected(parts in prop::collection::vec((0..4_u64, 0..3_u64), 0..5)) {
             let parts: Vec<(Slot, u64)> = parts.into_iter().map(|(number, count)| (slot(number), count)).collect();
             let bytes = postcard::to_stdvec(&parts).unwrap();
             match postcard::from_bytes::<Timestamp>(&bytes) {

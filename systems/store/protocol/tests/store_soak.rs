@@ -40,7 +40,7 @@ const CHECKPOINT_AFTER: u64 = 1 << 20;
 
 /// Upper bound on the Raft log, which grows by one entry per round. It is compacted to 1,024 entries at a checkpoint
 /// once it has twice as many.
-const MAX_COUNCIL: usize = 3_000;
+const MAX_RAFT_ENTRIES: usize = 3_000;
 
 /// The id of the front end that the test plays.
 const FRONT: PeerId = PeerId(9);
@@ -88,13 +88,13 @@ impl Cluster {
         let mut cluster = Self { now: Instant::ZERO, replicas, timers, set: 0, answers, primary: None };
         for place in 0..3 {
             let effects = cluster.replicas[place].start();
-            cluster.carry_out(place, effects);
+            cluster.deliver(place, effects);
         }
         cluster
     }
 
     /// Delivers messages between the replicas until none remain.
-    fn carry_out(&mut self, place: usize, effects: Effects) {
+    fn deliver(&mut self, place: usize, effects: Effects) {
         let mut open = VecDeque::from([(place, effects)]);
         while let Some((from, effects)) = open.pop_front() {
             for effect in effects {
@@ -119,13 +119,13 @@ impl Cluster {
     }
 
     /// Advances time and fires the due timers.
-    fn pass(&mut self, span: Duration) {
+    fn advance_time(&mut self, span: Duration) {
         let until = self.now + span;
         while let Some(next) = self.timers.first_entry().filter(|next| next.key().0 <= until) {
             let ((now, _), (place, timer)) = next.remove_entry();
             self.be_at(now);
             let effects = self.replicas[place].timer(timer);
-            self.carry_out(place, effects);
+            self.deliver(place, effects);
         }
         self.be_at(until);
     }
@@ -138,13 +138,13 @@ impl Cluster {
     /// Returns the index of the primary.
     fn primary(&mut self) -> Option<usize> {
         let effects = self.replicas[0].request(Request::Status);
-        self.carry_out(0, effects);
+        self.deliver(0, effects);
         self.primary.map(|primary| primary.0 as usize - 1)
     }
 
     fn call(&mut self, place: usize, calls: Calls<KeyValue>) {
         let effects = self.replicas[place].message(FRONT, Message::Calls(calls));
-        self.carry_out(place, effects);
+        self.deliver(place, effects);
     }
 
     fn inner(&self, place: usize) -> &Replica<KeyValue> {
@@ -168,7 +168,7 @@ impl Cluster {
     }
 
     /// Asserts that at quiescence only the written values remain in memory, and little more on disk.
-    fn assert_settled(&self) {
+    fn assert_quiescent(&self) {
         let digest = self.inner(0).value().digest();
         for place in 0..3 {
             let replica = self.inner(place);
@@ -178,7 +178,7 @@ impl Cluster {
             let bytes = self.bytes_on_disk(place);
             assert!(bytes < 3 * CHECKPOINT_AFTER, "replica {place}: {bytes} bytes on disk");
             let council = self.on_disk(place, "council/");
-            assert!(council < MAX_COUNCIL, "replica {place}: {council} in the council's log");
+            assert!(council < MAX_RAFT_ENTRIES, "replica {place}: {council} entries in the Raft log");
         }
     }
 }
@@ -221,7 +221,7 @@ impl Callers {
     }
 
     /// Merges the answers' labels into their groups.
-    fn hear(&mut self, answers: Vec<(Reply<KeyValue>, Timestamp)>) {
+    fn record_answers(&mut self, answers: Vec<(Reply<KeyValue>, Timestamp)>) {
         for (reply, label) in answers {
             assert!(reply.result.is_ok(), "{reply:?}");
             self.answered += 1;
@@ -231,22 +231,22 @@ impl Callers {
 
     fn half(&mut self, cluster: &mut Cluster) {
         for _ in 0..rounds() {
-            cluster.pass(ROUND);
+            cluster.advance_time(ROUND);
             // Each generation calls a different replica, so it depends on the group's updates at the previous one.
             let shift = (self.round / GENERATION) as usize;
             for group in 0..3 {
                 let calls = self.calls(cluster.now, group, Order::Causal, UPDATES);
                 cluster.call((group + shift) % 3, calls);
             }
-            let primary = cluster.primary().expect("nobody falls silent, so there is a primary");
+            let primary = cluster.primary().expect("no replica fails, so there is a primary");
             let calls = self.calls(cluster.now, 3, Order::Forced, 1);
             cluster.call(primary, calls);
-            self.hear(std::mem::take(&mut cluster.answers));
+            self.record_answers(std::mem::take(&mut cluster.answers));
             self.round += 1;
         }
         // Wait until the last calls have left the call tables.
-        cluster.pass(3 * DELTA + Duration::from_secs(15));
-        self.hear(std::mem::take(&mut cluster.answers));
+        cluster.advance_time(3 * DELTA + Duration::from_secs(15));
+        self.record_answers(std::mem::take(&mut cluster.answers));
         assert_eq!(self.answered, self.made, "every call is answered, once");
     }
 }
@@ -259,16 +259,16 @@ fn resident() -> Option<u64> {
 }
 
 #[test]
-fn nothing_is_left_of_many_updates_but_what_they_wrote() {
+fn memory_and_disk_use_stay_bounded_after_many_updates() {
     let mut cluster = Cluster::new();
-    cluster.pass(Duration::from_secs(10));
+    cluster.advance_time(Duration::from_secs(10));
     let mut callers = Callers { round: 0, seen: Default::default(), made: 0, answered: 0 };
     callers.half(&mut cluster);
-    cluster.assert_settled();
+    cluster.assert_quiescent();
     let memory = resident();
     callers.half(&mut cluster);
     assert_eq!(callers.made, 2 * rounds() * 100);
-    cluster.assert_settled();
+    cluster.assert_quiescent();
     if let (Some(before), Some(after)) = (memory, resident()) {
         println!("{before} KiB after the first half, {after} KiB after the second");
         assert!(after * 100 <= before * 115, "{before} KiB after the first half, {after} KiB after the second");

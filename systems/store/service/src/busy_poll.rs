@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_polls_seldom_while_that_is_in_vain_and_always_once_it_pays() {
+    async fn polling_backs_off_while_it_fails_and_resumes_once_it_succeeds() {
         let mut busy_poll = BusyPoll::new(Duration::from_micros(1));
         assert_eq!(polls(&mut busy_poll, 1_024, false).await, [0, 2, 6, 14, 30, 62, 126, 254, 510, 766, 1_022]);
         polls(&mut busy_poll, 512, true).await;
@@ -80,12 +80,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn without_time_it_never_polls() {
+    async fn a_zero_limit_disables_polling() {
         assert!(polls(&mut BusyPoll::new(Duration::ZERO), 3, true).await.is_empty());
     }
 
     #[tokio::test]
-    async fn sockets_are_served_meanwhile() {
+    async fn sockets_are_served_while_polling() {
         let (mut client, server) = UnixStream::pair().unwrap();
         server.set_nonblocking(true).unwrap();
         let server = tokio::net::UnixStream::from_std(server).unwrap();

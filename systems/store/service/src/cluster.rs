@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_replicas_acknowledge_than_there_are() {
+    fn an_ack_level_that_needs_more_replicas_than_exist_is_rejected() {
         let cluster = |ack| cluster(Settings { ack, ..Settings::default() }, Vec::new());
         assert_eq!(cluster(Ack::Replicas(2)).unwrap().settings.ack, Ack::Replicas(2));
         let why = cluster(Ack::Replicas(3)).unwrap_err();
@@ -388,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn front_ends_live_with_the_replicas_that_they_ask_first() {
+    fn front_ends_share_a_process_with_their_preferred_replica() {
         let mut cluster = cluster(Settings::default(), Vec::new()).unwrap();
         (cluster.front_ends, cluster.spares) = ((4..=7).map(place).collect(), vec![place(8)]);
         let numbers = |apart| -> Vec<Vec<u32>> {
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_from_before_there_were_spares_is_read() {
+    fn a_cluster_file_without_the_newer_fields_is_accepted() {
         let new = cluster(Settings::default(), Vec::new()).unwrap();
         let mut old = serde_json::to_value(&new).unwrap();
         assert_eq!(old.get("spares"), None);
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn disks_of_another_version_are_not_taken_for_lost() {
+    fn a_store_with_an_unsupported_disk_format_is_rejected() {
         let new = cluster(Settings::default(), Vec::new()).unwrap();
         let mut old = serde_json::to_value(Cluster { founded: true, ..new }).unwrap();
         assert!(Cluster::parse(&old.to_string()).is_ok());
@@ -418,14 +418,14 @@ mod tests {
     }
 
     #[test]
-    fn a_front_end_polls_for_no_more_than_a_moment() {
+    fn the_busy_poll_duration_is_limited() {
         let cluster = |busy_poll_us| cluster(Settings { busy_poll_us, ..Settings::default() }, Vec::new());
         assert!(cluster(0).is_ok() && cluster(1_000).is_ok());
         assert_eq!(cluster(1_001).unwrap_err(), "busy_poll_us: must be at most 1000");
     }
 
     #[test]
-    fn a_lease_that_nobody_could_keep_is_refused() {
+    fn a_lease_too_short_to_renew_is_rejected() {
         let cluster = |lease_ms| cluster(Settings { lease_ms, ..Settings::default() }, Vec::new());
         assert_eq!(cluster(Some(2_000)).unwrap().config(false).lease, Some(Duration::from_secs(2)));
         let why = cluster(Some(1_999)).unwrap_err();

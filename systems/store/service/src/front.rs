@@ -15,7 +15,7 @@ use tokio::task::{JoinHandle, spawn_local};
 use crate::busy_poll::BusyPoll;
 use crate::cluster::Cluster;
 use crate::pending::PendingCalls;
-use crate::replica::{Neighbors, ServeError, settings, tell};
+use crate::replica::{Neighbors, ServeError, log_indication, settings};
 use crate::{http, resp};
 
 /// A running front end.
@@ -48,17 +48,17 @@ impl FrontEnd {
         let is_alone = neighbors.is_empty();
         let (node, mut indications) = Node::start_beside(neighbors, settings, cluster.config(false)).await?;
         let pending = Rc::new(PendingCalls::new(node.clone(), is_alone));
-        let (hands_in, hands_out) = (Rc::clone(&pending), Rc::clone(&pending));
+        let (submitter, dispatcher) = (Rc::clone(&pending), Rc::clone(&pending));
         let redis_calls = Rc::clone(&pending);
         let mut busy_poll = BusyPoll::new(Duration::from_micros(cluster.settings.busy_poll_us));
         let tasks = vec![
-            spawn_local(async move { hands_in.submit_batches().await }),
+            spawn_local(async move { submitter.submit_batches().await }),
             spawn_local(async move {
                 while let Some(indication) = indications.recv().await {
-                    if let Some(other) = hands_out.dispatch(indication) {
-                        tell(&other);
+                    if let Some(other) = dispatcher.dispatch(indication) {
+                        log_indication(&other);
                     }
-                    busy_poll.until(|| hands_out.waiting() > 0).await;
+                    busy_poll.until(|| dispatcher.waiting() > 0).await;
                 }
             }),
             spawn_local(async move {

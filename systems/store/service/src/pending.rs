@@ -91,11 +91,11 @@ pub(crate) struct PendingCalls<A: Application> {
     closed: RefCell<Vec<SessionId>>,
     /// Administrative requests in flight, by ticket.
     admin_requests: RefCell<BTreeMap<u64, oneshot::Sender<AdminReply>>>,
-    errand: Cell<u64>,
+    next_ticket: Cell<u64>,
     /// Notified when a call or a close is queued.
-    news: Notify,
+    queued: Notify,
     /// Whether calls are delayed to form larger batches.
-    gathers: bool,
+    batches: bool,
     /// Whether no call of the last batch has been answered yet.
     is_waiting: Cell<bool>,
     /// Notified when one is.
@@ -103,8 +103,8 @@ pub(crate) struct PendingCalls<A: Application> {
 }
 
 impl<A: Application> PendingCalls<A> {
-    /// Creates a table for this front end. Set `gathers` if its replicas are remote, so that messages are expensive.
-    pub fn new(node: NodeHandle<Store<A>>, gathers: bool) -> Self {
+    /// Creates a table for this front end. Set `batches` if its replicas are remote, so that messages are expensive.
+    pub fn new(node: NodeHandle<Store<A>>, batches: bool) -> Self {
         Self {
             node,
             waiting: RefCell::default(),
@@ -112,9 +112,9 @@ impl<A: Application> PendingCalls<A> {
             asked: RefCell::default(),
             closed: RefCell::default(),
             admin_requests: RefCell::default(),
-            errand: Cell::new(0),
-            news: Notify::new(),
-            gathers,
+            next_ticket: Cell::new(0),
+            queued: Notify::new(),
+            batches,
             is_waiting: Cell::new(false),
             answered: Notify::new(),
         }
@@ -127,7 +127,7 @@ impl<A: Application> PendingCalls<A> {
         let mut asked = self.asked.borrow_mut();
         asked.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
         if asked.len() == 1 {
-            self.news.notify_one();
+            self.queued.notify_one();
         }
     }
 
@@ -137,7 +137,7 @@ impl<A: Application> PendingCalls<A> {
         // Dropping the request is safe, because a front end evicts idle sessions when it has too many.
         if closed.len() < MAX_WAITING {
             closed.push(session);
-            self.news.notify_one();
+            self.queued.notify_one();
         }
     }
 
@@ -149,7 +149,7 @@ impl<A: Application> PendingCalls<A> {
     /// Sends an administrative command to a replica. Returns `None` if it does not exist or does not respond.
     pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<AdminReply> {
         let replica = self.node.id_of(replica)?;
-        let ticket = self.errand.replace(self.errand.get() + 1);
+        let ticket = self.next_ticket.replace(self.next_ticket.get() + 1);
         let (answer, answered) = oneshot::channel();
         // Tickets increase, so the first entry is the oldest request.
         if self.admin_requests.borrow().len() >= MAX_ADMIN_REQUESTS {
@@ -195,9 +195,9 @@ impl<A: Application> PendingCalls<A> {
     /// Submits calls to the front end in batches, until the front end stops.
     pub async fn submit_batches(&self) {
         loop {
-            self.news.notified().await;
+            self.queued.notified().await;
             while !self.asked.borrow().is_empty() || !self.closed.borrow().is_empty() {
-                if self.gathers && self.is_waiting.get() {
+                if self.batches && self.is_waiting.get() {
                     let _ = timeout(BATCH_DELAY, self.an_answer()).await;
                 }
                 let (batch, closed) = self.next();
@@ -246,7 +246,7 @@ impl<A: Application> PendingCalls<A> {
         self.is_waiting.set(false);
         self.answered.notify_one();
         // Write at the end, so that the replies to one client go out together.
-        let mut lines = Vec::new();
+        let mut connections = Vec::new();
         for answered in &mut answers {
             let place = usize::try_from(answered.ticket).ok();
             let waiter = place.and_then(|place| self.waiting.borrow_mut().get_mut(place)?.take());
@@ -255,10 +255,10 @@ impl<A: Application> PendingCalls<A> {
                 if let Err(failure) = &mut answered.result {
                     *failure = self.by_number(*failure);
                 }
-                lines.extend(waiter.complete(answered));
+                connections.extend(waiter.complete(answered));
             }
         }
-        lines.iter().for_each(|line| line.write());
+        connections.iter().for_each(|connection| connection.write());
         None
     }
 
@@ -281,7 +281,9 @@ impl<A: Application> Waiter<A> {
     /// Delivers a response. Returns the connection if it now has replies to write.
     fn complete(self, answered: &mut Answered<A>) -> Option<Rc<dyn Connection<A>>> {
         match self {
-            Self::Connection(line, number) => line.upgrade().filter(|line| line.answered(number, answered)),
+            Self::Connection(connection, number) => {
+                connection.upgrade().filter(|connection| connection.answered(number, answered))
+            }
             Self::Once(sender) => {
                 // The receiver may have stopped waiting.
                 let _ = sender.send(Answer::take(answered));
@@ -323,15 +325,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_session_that_ends_with_its_only_call_does_not_stay() {
+    async fn a_session_closed_right_after_its_only_call_is_not_leaked() {
         let folder = tempfile::tempdir().unwrap();
         let cluster = cluster(folder.path());
         let scenario = async {
             let settings = settings(&cluster, folder.path(), &cluster.front_ends[0]);
             let (node, mut indications) = Node::<Store<Bundle>>::start(settings, cluster.config(false)).await.unwrap();
             let pending = Rc::new(PendingCalls::new(node.clone(), true));
-            let hands_in = Rc::clone(&pending);
-            let hands_in = spawn_local(async move { hands_in.submit_batches().await });
+            let submitter = Rc::clone(&pending);
+            let submitter = spawn_local(async move { submitter.submit_batches().await });
             let op = Op::Query(bundle::Query::Kv(kv::Query::Size));
             let timeout = Duration::from_millis(20);
             let (session, seen, order) = (SessionId(7), None, Order::Causal);
@@ -349,7 +351,7 @@ mod tests {
             };
             assert_eq!((status.calls, status.waiting, pending.waiting()), (0, 0, 0));
             node.stop().await.unwrap();
-            hands_in.abort();
+            submitter.abort();
         };
         LocalSet::new().run_until(scenario).await;
     }

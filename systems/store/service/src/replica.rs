@@ -104,7 +104,7 @@ impl Replica {
         let admin = tokio::task::spawn_local(admin::serve(node.clone(), cluster.clone()));
         tokio::task::spawn_local(async move {
             while let Some(indication) = indications.recv().await {
-                tell(&indication);
+                log_indication(&indication);
             }
         });
         Ok(Self { node, admin })
@@ -168,7 +168,7 @@ pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeS
 }
 
 /// Logs an indication of a replica or a front end.
-pub(crate) fn tell(indication: &Indication<Bundle>) {
+pub(crate) fn log_indication(indication: &Indication<Bundle>) {
     match indication {
         Indication::Misbehaved { peer, why } => tracing::warn!(%peer, why, "a peer misbehaved"),
         other => tracing::info!(?other, "reported"),

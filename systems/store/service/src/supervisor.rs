@@ -21,7 +21,7 @@ use crate::replica::OnDamage;
 const READY_WITHIN: Duration = Duration::from_secs(20);
 
 /// Time that a process has to exit gracefully.
-const LEAVE_WITHIN: Duration = Duration::from_secs(5);
+const EXIT_WITHIN: Duration = Duration::from_secs(5);
 
 /// Initial delay before restarting a process. It doubles after each failed restart.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
@@ -112,7 +112,7 @@ impl Supervisor {
         let mut supervisor = Self { ready: Arc::default(), stop, monitors: Vec::new() };
         let (mut children, mut failed) = (Vec::new(), Vec::new());
         for (places, mut child) in started {
-            match are_ready(cluster, &places, &mut child).await {
+            match await_ready(cluster, &places, &mut child).await {
                 Ok(ready) => supervisor.note(ready),
                 Err(error) if spec.founding || !is_replica(cluster, &places[0]) => return Err(error),
                 Err(error) => {
@@ -128,16 +128,16 @@ impl Supervisor {
                 log("no replica starts, so nothing was changed; repair one, or use `rumormill store restore`");
                 return Err(error);
             }
-            let again = launch(&spec, cluster, &places).await;
+            let retry = launch(&spec, cluster, &places).await;
             // The store runs without a replica that still fails. Its front ends get processes of their own.
-            let orphans = if again.is_err() { places.split_off(1) } else { Vec::new() };
+            let orphans = if retry.is_err() { places.split_off(1) } else { Vec::new() };
             for front_end in orphans {
                 let (child, ready) = launch(&spec, cluster, std::slice::from_ref(&front_end)).await?;
                 supervisor.note(ready);
                 children.push((vec![front_end], Some(child)));
             }
-            let again = again.inspect_err(|error| log(&format!("{error}; the store runs without it")));
-            let (child, ready) = again.ok().unzip();
+            let retry = retry.inspect_err(|error| log(&format!("{error}; the store runs without it")));
+            let (child, ready) = retry.ok().unzip();
             supervisor.note(ready.unwrap_or_default());
             children.push((places, child));
         }
@@ -205,12 +205,12 @@ impl Monitor {
                     _ = self.stopped.wait_for(|stopped| *stopped) => return,
                 }
                 let mut stopped = self.stopped.clone();
-                let again = tokio::select! {
-                    again = self.again() => again,
+                let restart = tokio::select! {
+                    restart = self.restart() => restart,
                     // A process that is still starting has no work that needs a graceful stop.
                     _ = stopped.wait_for(|stopped| *stopped) => return,
                 };
-                match again {
+                match restart {
                     Ok(child) => {
                         pause = PAUSE_MIN;
                         break Some(child);
@@ -224,7 +224,7 @@ impl Monitor {
         }
     }
 
-    async fn again(&self) -> Result<Child, SupervisorError> {
+    async fn restart(&self) -> Result<Child, SupervisorError> {
         // A store is bootstrapped only once, so a restart never bootstraps.
         let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
         let (child, ready) = launch(&spec, &self.cluster, &self.places).await?;
@@ -265,7 +265,7 @@ async fn launch(
     places: &[Place],
 ) -> Result<(Child, Vec<Ready>), SupervisorError> {
     let mut child = spawn(spec, cluster, places, OnDamage::Recover)?;
-    are_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
+    await_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
 }
 
 /// Starts a process for the first of these nodes and the front ends that follow it.
@@ -293,7 +293,7 @@ fn spawn(
 }
 
 /// Waits for the readiness reports of all nodes in a process.
-async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
+async fn await_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
     let not = |how: String| SupervisorError::NotReady { who: who(cluster, places), how };
     let stdout = child.stdout.take().ok_or_else(|| not("it has no output".into()))?;
     let most = MAX_LINE_BYTES * places.len() as u64;
@@ -303,7 +303,7 @@ async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Re
         match timeout(READY_WITHIN, lines.next_line()).await {
             Err(_) => return Err(not(format!("it was not ready within {} s", READY_WITHIN.as_secs()))),
             Ok(Err(error)) => return Err(not(error.to_string())),
-            Ok(Ok(None)) => return Err(not(how_it_ended(child).await)),
+            Ok(Ok(None)) => return Err(not(describe_exit(child).await)),
             Ok(Ok(Some(line))) => {
                 let one = serde_json::from_str(&line);
                 ready.push(one.map_err(|error| not(format!("unexpected output: {error}")))?);
@@ -314,8 +314,8 @@ async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Re
 }
 
 /// Describes the exit of a process that has closed its output.
-async fn how_it_ended(child: &mut Child) -> String {
-    match timeout(LEAVE_WITHIN, child.wait()).await {
+async fn describe_exit(child: &mut Child) -> String {
+    match timeout(EXIT_WITHIN, child.wait()).await {
         Err(_) => "it printed nothing".into(),
         Ok(Err(error)) => error.to_string(),
         Ok(Ok(status)) => status.to_string(),
@@ -327,7 +327,7 @@ async fn end(mut child: Child) {
     if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(i32::try_from(pid).ok()?)) {
         let _ = kill_process(pid, Signal::TERM);
     }
-    if timeout(LEAVE_WITHIN, child.wait()).await.is_err() {
+    if timeout(EXIT_WITHIN, child.wait()).await.is_err() {
         let _ = child.kill().await;
     }
 }
@@ -358,7 +358,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_waits_for_a_process_that_comes_again_when_all_end() {
+    async fn stopping_does_not_wait_for_a_restarting_process() {
         let folder = tempfile::tempdir().unwrap();
         let (address, key) = (([127, 0, 0, 1], 9).into(), PeerKey([1; 32]));
         let place = Place { number: 1, key, address, folder: "1".into(), http: None, redis: None };
@@ -380,7 +380,7 @@ mod tests {
             let supervisor = Supervisor::start(spec, &cluster, Arc::new(move |_| told.notify_one())).await.unwrap();
             died.notified().await;
             tokio::time::sleep(3 * PAUSE_MIN).await;
-            timeout(LEAVE_WITHIN, supervisor.stop()).await.expect("it ends long before the process would be given up");
+            timeout(EXIT_WITHIN, supervisor.stop()).await.expect("it stops well before the readiness timeout");
         };
         LocalSet::new().run_until(scenario).await;
     }

@@ -219,7 +219,7 @@ mod tests {
     use crate::CallId;
 
     #[test]
-    fn both_are_kept_in_parts_of_one_order() {
+    fn the_parts_of_both_applications_are_ordered_and_restore_the_state() {
         let (mut rng, mut state, mut changed) = (Rng::new(7), Bundle::default(), Changed::default());
         let mut disk = BTreeMap::new();
         for nth in 1..=2_000 {
@@ -242,7 +242,7 @@ mod tests {
             parts.insert(key.clone(), state.part(&key).unwrap());
             after = Some(key);
         }
-        assert_eq!(disk, parts, "whatever changed was noted");
+        assert_eq!(disk, parts, "every change was tracked");
         let mut again = Bundle::default();
         parts.iter().for_each(|(key, value)| again.restore(key, value).unwrap());
         assert_eq!(again.digest(), state.digest());

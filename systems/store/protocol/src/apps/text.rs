@@ -65,27 +65,27 @@ pub fn key_value(text: &str) -> Result<OpOf<KeyValue>, TextError> {
 }
 
 /// A command's usage, and the parsed operation if the arguments are valid.
-type Meaning<A> = (&'static str, Option<OpOf<A>>);
+type Parsed<A> = (&'static str, Option<OpOf<A>>);
 
-fn strings(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as ClientCall, Update as Do};
+fn strings(command: &str, arguments: &[&str]) -> Parsed<KeyValue> {
+    use kv::{Query, Update};
     match (command, arguments) {
-        ("set", [key, value]) => ("", Some(Op::Update(Do::Set([(bytes(key), bytes(value))].into())))),
+        ("set", [key, value]) => ("", Some(Op::Update(Update::Set([(bytes(key), bytes(value))].into())))),
         ("set", _) => ("set KEY VALUE", None),
-        ("get", [key]) => ("", Some(Op::Query(ClientCall::Get(bytes(key))))),
+        ("get", [key]) => ("", Some(Op::Query(Query::Get(bytes(key))))),
         ("get", _) => ("get KEY", None),
-        ("del", [_, ..]) => ("", Some(Op::Update(Do::Delete(all(arguments))))),
+        ("del", [_, ..]) => ("", Some(Op::Update(Update::Delete(all(arguments))))),
         ("del", _) => ("del KEY...", None),
-        ("exists", [_, ..]) => ("", Some(Op::Query(ClientCall::Exists(all(arguments))))),
+        ("exists", [_, ..]) => ("", Some(Op::Query(Query::Exists(all(arguments))))),
         ("exists", _) => ("exists KEY...", None),
-        ("type", [key]) => ("", Some(Op::Query(ClientCall::Kind(bytes(key))))),
+        ("type", [key]) => ("", Some(Op::Query(Query::Kind(bytes(key))))),
         ("type", _) => ("type KEY", None),
-        (_, []) => ("", Some(Op::Query(ClientCall::Size))),
+        (_, []) => ("", Some(Op::Query(Query::Size))),
         _ => ("dbsize", None),
     }
 }
 
-fn numbers(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
+fn numbers(command: &str, arguments: &[&str]) -> Parsed<KeyValue> {
     let add = |key: &str, by: Option<i64>| by.map(|by| Op::Update(kv::Update::Add { key: bytes(key), by }));
     match (command, arguments) {
         ("incr", [key]) => ("", add(key, Some(1))),
@@ -102,45 +102,45 @@ fn numbers(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
     }
 }
 
-fn hashes(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as ClientCall, Update as Do};
+fn hashes(command: &str, arguments: &[&str]) -> Parsed<KeyValue> {
+    use kv::{Query, Update};
     match (command, arguments) {
         ("hset", [key, field, value]) => {
             let fields = vec![(bytes(field), bytes(value))];
-            ("", Some(Op::Update(Do::HashSet { key: bytes(key), fields })))
+            ("", Some(Op::Update(Update::HashSet { key: bytes(key), fields })))
         }
         ("hset", _) => ("hset KEY FIELD VALUE", None),
-        ("hget", [key, field]) => ("", Some(Op::Query(ClientCall::HashGet { key: bytes(key), field: bytes(field) }))),
+        ("hget", [key, field]) => ("", Some(Op::Query(Query::HashGet { key: bytes(key), field: bytes(field) }))),
         ("hget", _) => ("hget KEY FIELD", None),
         ("hdel", [key, fields @ ..]) if !fields.is_empty() => {
-            ("", Some(Op::Update(Do::HashDelete { key: bytes(key), fields: all(fields) })))
+            ("", Some(Op::Update(Update::HashDelete { key: bytes(key), fields: all(fields) })))
         }
         ("hdel", _) => ("hdel KEY FIELD...", None),
-        ("hlen", [key]) => ("", Some(Op::Query(ClientCall::HashLen(bytes(key))))),
+        ("hlen", [key]) => ("", Some(Op::Query(Query::HashLen(bytes(key))))),
         ("hlen", _) => ("hlen KEY", None),
-        (_, [key]) => ("", Some(Op::Query(ClientCall::HashAll(bytes(key))))),
+        (_, [key]) => ("", Some(Op::Query(Query::HashAll(bytes(key))))),
         _ => ("hgetall KEY", None),
     }
 }
 
-fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as ClientCall, Update as Do};
+fn sets(command: &str, arguments: &[&str]) -> Parsed<KeyValue> {
+    use kv::{Query, Update};
     match (command, arguments) {
         ("sadd", [key, members @ ..]) if !members.is_empty() => {
-            ("", Some(Op::Update(Do::SetAdd { key: bytes(key), members: all(members) })))
+            ("", Some(Op::Update(Update::SetAdd { key: bytes(key), members: all(members) })))
         }
         ("sadd", _) => ("sadd KEY MEMBER...", None),
         ("srem", [key, members @ ..]) if !members.is_empty() => {
-            ("", Some(Op::Update(Do::SetRemove { key: bytes(key), members: all(members) })))
+            ("", Some(Op::Update(Update::SetRemove { key: bytes(key), members: all(members) })))
         }
         ("srem", _) => ("srem KEY MEMBER...", None),
         ("sismember", [key, member]) => {
-            ("", Some(Op::Query(ClientCall::IsMember { key: bytes(key), member: bytes(member) })))
+            ("", Some(Op::Query(Query::IsMember { key: bytes(key), member: bytes(member) })))
         }
         ("sismember", _) => ("sismember KEY MEMBER", None),
-        ("smembers", [key]) => ("", Some(Op::Query(ClientCall::Members(bytes(key))))),
+        ("smembers", [key]) => ("", Some(Op::Query(Query::Members(bytes(key))))),
         ("smembers", _) => ("smembers KEY", None),
-        (_, [key]) => ("", Some(Op::Query(ClientCall::MemberCount(bytes(key))))),
+        (_, [key]) => ("", Some(Op::Query(Query::MemberCount(bytes(key))))),
         _ => ("scard KEY", None),
     }
 }
@@ -150,27 +150,27 @@ fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
 /// # Errors
 /// If the text is not a valid operation. The error says what was expected.
 pub fn movies(text: &str) -> Result<OpOf<Ratings>, TextError> {
-    use ratings::{Query as ClientCall, Update as Do};
+    use ratings::{Query, Update};
     let (command, arguments) = words(text)?;
     let arguments = arguments.as_slice();
     let (usage, operation) = match command.as_str() {
         "movie" => ("movie ID TITLE (YEAR)", listed(arguments)),
         "rate" => ("rate [USER] MOVIE STARS, with stars from 0 to 5", rated(arguments)),
         "unrate" => {
-            let operation = |(user, movie)| Op::Update(Do::Delete { user, movie });
+            let operation = |(user, movie)| Op::Update(Update::Delete { user, movie });
             ("unrate [USER] MOVIE", user_and_movie(arguments).map(operation))
         }
         "view" => {
-            let operation = |(user, movie)| Op::Query(ClientCall::View { user, movie });
+            let operation = |(user, movie)| Op::Query(Query::View { user, movie });
             ("view [USER] MOVIE", user_and_movie(arguments).map(operation))
         }
         "average" => {
             let movie = arguments.first().filter(|_| arguments.len() == 1).and_then(|movie| movie.parse().ok());
-            ("average MOVIE", movie.map(|id| Op::Query(ClientCall::Average(MovieId(id)))))
+            ("average MOVIE", movie.map(|id| Op::Query(Query::Average(MovieId(id)))))
         }
         "find" => {
             let title = (!arguments.is_empty()).then(|| arguments.join(" "));
-            ("find TITLE", title.map(|title| Op::Query(ClientCall::Find(title))))
+            ("find TITLE", title.map(|title| Op::Query(Query::Find(title))))
         }
         _ => return Err(TextError::Command(command)),
     };
@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_person_types_is_understood() {
+    fn typed_operations_are_parsed() {
         let set = kv::Update::Set([("x".into(), "5".into())].into());
         assert_eq!(parse(" SET x  5 "), Ok(Op::Update(Update::Kv(set))));
         assert_eq!(parse("get x"), Ok(Op::Query(Query::Kv(kv::Query::Get("x".into())))));
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn every_command_says_what_it_takes() {
+    fn every_command_reports_its_usage_for_invalid_arguments() {
         assert_eq!(parse("  "), Err(TextError::Empty));
         assert_eq!(parse("fly"), Err(TextError::Command("fly".into())));
         for name in COMMANDS.split(", ") {

@@ -15,19 +15,19 @@ use crate::{
 };
 
 /// Initial backoff after all replicas have refused. It doubles each time, up to `retry_after`.
-const FIRST_PAUSE: Duration = Duration::from_millis(4);
+const INITIAL_BACKOFF: Duration = Duration::from_millis(4);
 
 impl<A: Application> FrontEnd<A> {
     /// Queues a call behind its session's earlier ones. Returns the session's index, or `None` if the call failed.
-    pub(super) fn ask(
+    pub(super) fn submit(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         out: &mut Outbox<A>,
-        ask: ClientCall<A>,
+        client_call: ClientCall<A>,
         who: Who,
     ) -> Option<u32> {
-        let admitted = self.admit(cx, &ask);
-        let ClientCall { session: handle, seen, order, wait, op, patience, .. } = ask;
+        let admitted = self.admit(cx, &client_call);
+        let ClientCall { session: handle, seen, order, wait, op, patience, .. } = client_call;
         let order = if let Op::Update(update) = &op { order.max(A::least_order(update)) } else { order };
         match admitted {
             Ok((place, bytes)) => {
@@ -50,27 +50,27 @@ impl<A: Application> FrontEnd<A> {
                 let label = session.map(|session| session.label.clone()).unwrap_or_default();
                 let token = Token { label, time: self.heard };
                 let ticket = who.ticket();
-                self.tell(cx, out, Answered { ticket, session: handle, token, result: Err(failure) }, who);
+                self.deliver(cx, out, Answered { ticket, session: handle, token, result: Err(failure) }, who);
                 None
             }
         }
     }
 
     /// Checks that a call can be accepted, and returns its session's index and the size of its operation.
-    fn admit(&mut self, cx: &mut Context<'_, Store<A>>, ask: &ClientCall<A>) -> Result<(u32, usize), Failure> {
-        let bytes = postcard::experimental::serialized_size(&ask.op).unwrap_or(usize::MAX);
+    fn admit(&mut self, cx: &mut Context<'_, Store<A>>, client_call: &ClientCall<A>) -> Result<(u32, usize), Failure> {
+        let bytes = postcard::experimental::serialized_size(&client_call.op).unwrap_or(usize::MAX);
         if bytes > MAX_OPERATION_BYTES {
             return Err(Failure::Large);
         }
         // No genuine token is this far ahead, because replicas refuse times more than δ ahead of their clocks. A forged
         // time must not advance other sessions' clocks.
-        if ask.seen.as_ref().is_some_and(|seen| seen.time > (cx.now + cx.config.delta * 2).as_nanos()) {
+        if client_call.seen.as_ref().is_some_and(|seen| seen.time > (cx.now + cx.config.delta * 2).as_nanos()) {
             return Err(Failure::Refused(Refusal::Early));
         }
         if self.waiting >= MAX_CALLS {
             return Err(Failure::Full);
         }
-        let place = self.sessions.open(ask.session, &mut cx.rng).ok_or(Failure::Full)?;
+        let place = self.sessions.open(client_call.session, &mut cx.rng).ok_or(Failure::Full)?;
         match self.sessions.at(place) {
             Some(session) if !session.closing && session.calls.len() < MAX_SESSION_CALLS => Ok((place, bytes)),
             _ => Err(Failure::Full),
@@ -78,13 +78,13 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Advances a session after a change to its calls: delivers the completed ones and sends the next.
-    pub(super) fn proceed(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
+    pub(super) fn advance_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         loop {
-            self.hand_over(cx, out, place);
+            self.deliver_completed(cx, out, place);
             let Some(session) = self.sessions.at(place) else { return };
             match &mut session.chain {
                 Some(chain) => match chain.refused.take() {
-                    Some(refusal) => self.refused(cx, out, place, refusal),
+                    Some(refusal) => self.on_refusal(cx, out, place, refusal),
                     None => return,
                 },
                 None if !session.calls.is_empty() => self.begin(cx, out, place),
@@ -103,7 +103,7 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Delivers the completed calls at the head of the queue, in order.
-    fn hand_over(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
+    fn deliver_completed(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         let mut finished = 0;
         while let Some(session) = self.sessions.at(place) {
             let Some(call) = session.calls.pop_front_if(|call| call.outcome.is_some()) else { break };
@@ -127,7 +127,7 @@ impl<A: Application> FrontEnd<A> {
                     answered.result.clone(),
                 );
             }
-            self.tell(cx, out, answered, call.caller.who);
+            self.deliver(cx, out, answered, call.caller.who);
         }
         if finished > 0 {
             self.sessions.finish(place, finished);
@@ -142,7 +142,7 @@ impl<A: Application> FrontEnd<A> {
 
     /// Delivers a call's outcome to its caller.
     #[inline]
-    fn tell(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, who: Who) {
+    fn deliver(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, who: Who) {
         match who {
             Who::Above(_) => out.answers.push(answered),
             Who::Client(client) => self.client_answered(cx, client, answered.token),
@@ -153,16 +153,16 @@ impl<A: Application> FrontEnd<A> {
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
-        let (order, is_patient) = (first.order, first.give_up.is_some());
-        let to = Self::first_target(&mut self.routes, cx.now, order, is_patient);
+        let (order, has_timeout) = (first.order, first.give_up.is_some());
+        let to = Self::first_target(&mut self.routes, cx.now, order, has_timeout);
         session.chain = Some(Chain::of(&session.calls, to, cx.now));
         self.send(cx, out, place);
     }
 
     /// The replica to try first.
-    fn first_target(routes: &mut super::Routes, now: Instant, order: Order, is_patient: bool) -> PeerId {
+    fn first_target(routes: &mut super::Routes, now: Instant, order: Order, has_timeout: bool) -> PeerId {
         let to = match order {
-            Order::Causal if is_patient => routes.nearest(now),
+            Order::Causal if has_timeout => routes.nearest(now),
             Order::Causal => routes.first(),
             Order::Forced | Order::Immediate => routes.ordering(),
         };
@@ -175,7 +175,7 @@ impl<A: Application> FrontEnd<A> {
         let heard = self.heard;
         let Some(session) = self.sessions.at(place) else { return };
         let Some(mut chain) = session.chain.take() else { return };
-        if !name_what_was_seen(session, &mut chain, &self.ended) {
+        if !merge_dependencies(session, &mut chain, &self.ended) {
             session.end_chain(chain, Failure::Refused(Refusal::Unknown));
             return;
         }
@@ -194,15 +194,15 @@ impl<A: Application> FrontEnd<A> {
         let message = out.make_room(cx, &mut self.sessions, &chain, parts);
         if let Some(session) = self.sessions.at(place) {
             let label = out.label(message, chain.label(&session.label));
-            out.add(message, session.copies(&chain, cx.now.as_nanos(), heard, label));
+            out.add(message, session.unanswered_calls(&chain, cx.now.as_nanos(), heard, label));
             // Other sessions' calls in this activation get later timestamps, so replicas need not reorder them.
             self.heard = heard.max(session.time);
         }
-        self.watch(place, chain);
+        self.schedule_deadline(place, chain);
     }
 
     /// Stores a session's chain and schedules its next deadline.
-    fn watch(&mut self, place: u32, chain: Chain) {
+    fn schedule_deadline(&mut self, place: u32, chain: Chain) {
         let Some(session) = self.sessions.at(place) else { return };
         let open = session.calls.iter().take(chain.len).filter(|call| call.outcome.is_none());
         let patience = open.filter_map(|call| call.give_up).min();
@@ -218,13 +218,13 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Handles a refusal from the chain's current target.
-    fn refused(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, refusal: Refusal) {
+    fn on_refusal(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, refusal: Refusal) {
         let members = self.routes.members().len();
         let Some(mut chain) = self.sessions.at(place).and_then(|session| session.chain.take()) else { return };
         let mut next = self.routes.after(chain.to);
         match refusal {
             Refusal::NotPrimary(Some(primary)) if primary != chain.to && self.routes.members().contains(&primary) => {
-                self.routes.told_primary(primary);
+                self.routes.set_primary(primary);
                 next = Some(primary);
             }
             // These refusals are transient, so later calls still prefer this replica.
@@ -256,24 +256,25 @@ impl<A: Application> FrontEnd<A> {
     fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, mut chain: Chain) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
-        let (order, is_patient, is_update) = (first.order, first.give_up.is_some(), first.is_update());
+        let (order, has_timeout, is_update) = (first.order, first.give_up.is_some(), first.is_update());
         if chain.is_late {
             // Too old for every replica, but one may have accepted an earlier attempt.
             session.end_updates(&chain, Failure::Unknown);
         }
-        if !is_patient {
+        if !has_timeout {
             let failure = chain.failure(is_update, true);
             session.end_chain(chain, failure);
             return;
         }
-        let most = cx.config.retry_after.max(FIRST_PAUSE);
-        let pause = FIRST_PAUSE.saturating_mul(1 << chain.rounds.min(20)).min(most);
+        let most = cx.config.retry_after.max(INITIAL_BACKOFF);
+        let pause = INITIAL_BACKOFF.saturating_mul(1 << chain.rounds.min(20)).min(most);
         // Every other round tries a peer outside the known membership, unless a known member is the cause.
-        let stranger = if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.stranger() } else { None };
-        chain.to = stranger.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, is_patient));
+        let non_member =
+            if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
+        chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
         (chain.tried, chain.rounds, chain.is_resting) = (0, chain.rounds + 1, true);
         chain.retry_at = cx.now + cx.rng.between(pause / 2, pause);
-        self.watch(place, chain);
+        self.schedule_deadline(place, chain);
     }
 
     /// Handles a deadline of a session's chain: the call timed out, a backoff ended, or the replica did not respond.
@@ -293,44 +294,50 @@ impl<A: Application> FrontEnd<A> {
         }
         let is_due = chain.retry_at <= now && session.calls.iter().take(chain.len).any(|call| call.outcome.is_none());
         if !is_due {
-            self.watch(place, chain);
+            self.schedule_deadline(place, chain);
         } else if chain.is_resting {
             session.chain = Some(chain);
             self.send(cx, out, place);
         } else {
-            self.silent(cx, out, place, chain);
+            self.on_replica_timeout(cx, out, place, chain);
         }
-        self.proceed(cx, out, place);
+        self.advance_session(cx, out, place);
     }
 
     /// Handles a timeout of the chain's current target.
-    fn silent(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, mut chain: Chain) {
+    fn on_replica_timeout(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        out: &mut Outbox<A>,
+        place: u32,
+        mut chain: Chain,
+    ) {
         let members = self.routes.members().len();
         self.routes.avoid(chain.to, cx.now);
         let Some(session) = self.sessions.at(place) else { return };
         chain.is_unsure = true;
         chain.to = self.routes.after(chain.to).unwrap_or(chain.to);
-        let is_patient = session.calls.front().is_some_and(|call| call.give_up.is_some());
-        if chain.tried >= members && !is_patient {
+        let has_timeout = session.calls.front().is_some_and(|call| call.give_up.is_some());
+        if chain.tried >= members && !has_timeout {
             session.end_chain(chain, Failure::Unknown);
             return;
         }
         chain.tried %= members.max(1);
         if chain.tried == 0 {
-            chain.to = self.routes.stranger().unwrap_or(chain.to);
+            chain.to = self.routes.next_non_member().unwrap_or(chain.to);
         }
         session.chain = Some(chain);
         self.send(cx, out, place);
     }
 
     /// Fails over all chains in flight to a replica whose link went down.
-    pub(super) fn lost(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, peer: PeerId) {
+    pub(super) fn fail_over(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, peer: PeerId) {
         let places: Vec<u32> = self.deadlines.iter().map(|&(_, place)| place).collect();
         for place in places {
             let Some(session) = self.sessions.at(place) else { continue };
             if let Some(chain) = session.chain.take_if(|chain| chain.to == peer && !chain.is_resting) {
-                self.silent(cx, out, place, chain);
-                self.proceed(cx, out, place);
+                self.on_replica_timeout(cx, out, place, chain);
+                self.advance_session(cx, out, place);
             }
         }
     }
@@ -338,7 +345,7 @@ impl<A: Application> FrontEnd<A> {
 
 impl<A: Application> Session<A> {
     /// Returns a chain's unanswered calls for sending, with this label index.
-    fn copies(&mut self, chain: &Chain, now: u64, heard: u64, label: u32) -> impl Iterator<Item = Call<A>> {
+    fn unanswered_calls(&mut self, chain: &Chain, now: u64, heard: u64, label: u32) -> impl Iterator<Item = Call<A>> {
         let (id, time, mut is_behind_query) = (self.id, &mut self.time, false);
         self.calls.iter_mut().take(chain.len).filter_map(move |call| {
             let is_update = call.is_update();
@@ -388,19 +395,19 @@ impl<A: Application> Session<A> {
 
 /// Merges the session's label and the calls' tokens into the chain's dependencies. Returns false if the result has too
 /// many entries to be sent, which means that a token was forged.
-fn name_what_was_seen<A: Application>(
+fn merge_dependencies<A: Application>(
     session: &mut Session<A>,
     chain: &mut Chain,
     ended: &RetiredIncarnations,
 ) -> bool {
-    ended.shorten_need(&mut session.label, u64::MAX);
+    ended.shorten_dependency(&mut session.label, u64::MAX);
     if !chain.is_told {
         return true;
     }
     let mut prev = session.label.clone();
     let mut seen = session.calls.iter_mut().take(chain.len).filter_map(|call| call.seen.as_mut());
     let fits = seen.all(|seen| {
-        ended.shorten_need(&mut seen.label, u64::MAX);
+        ended.shorten_dependency(&mut seen.label, u64::MAX);
         merge_bounded(&mut prev, &seen.label)
     });
     chain.prev = Some(Box::new(prev));

@@ -57,7 +57,7 @@ impl Change {
         Some(Self { at, verb, peerid: peerid.parse().ok()? })
     }
 
-    fn errand<A: Application>(self, cx: &Context<'_, Store<A>>, all: &[PeerId]) -> AdminCommand {
+    fn command<A: Application>(self, cx: &Context<'_, Store<A>>, all: &[PeerId]) -> AdminCommand {
         let peer = (self.peerid as usize).checked_sub(1).and_then(|place| all.get(place)).copied().unwrap_or(cx.me);
         match self.verb {
             Verb::Add => AdminCommand::Add(peer),
@@ -95,7 +95,7 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Requests the next change, and repeats the request until it is complete.
-    pub(super) fn ask_for_change(&mut self, cx: &mut Context<'_, Store<A>>, start: u64) {
+    pub(super) fn request_change(&mut self, cx: &mut Context<'_, Store<A>>, start: u64) {
         let Some((all, errand)) = self.next_change(cx).filter(|_| self.is_due(cx, start)) else { return };
         let to = self.changes.to.or_else(|| self.routes.first()).or(all.first().copied());
         if let Some(to) = to {
@@ -114,12 +114,12 @@ impl<A: Application> FrontEnd<A> {
     fn next_change(&self, cx: &Context<'_, Store<A>>) -> Option<(Vec<PeerId>, AdminCommand)> {
         let change = *cx.config.load.as_ref()?.changes.get(self.changes.done)?;
         let all = numbers(cx, self.seat, u32::MAX);
-        let errand = change.errand(cx, &all);
+        let errand = change.command(cx, &all);
         Some((all, errand))
     }
 
     /// Handles an admin response. Returns whether it belongs to a scheduled change.
-    pub(crate) fn hear_change(
+    pub(crate) fn on_admin_response(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         (from, start): (PeerId, u64),
@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changes_are_read_as_people_write_them() {
+    fn a_schedule_of_changes_is_parsed() {
         let change = |at, verb, peerid| Change { at: Duration::from_millis(at), verb, peerid };
         let read = Change::parse("add 6 at 2s, remove 2 at 4500ms,evict 1 at 7s");
         assert_eq!(

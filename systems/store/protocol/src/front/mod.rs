@@ -23,7 +23,7 @@ use serde::Serialize;
 
 use self::outbox::Outbox;
 use self::route::Routes;
-use self::session::{Heard, Sessions, Who};
+use self::session::{ReplyEffect, Sessions, Who};
 use self::synthetic_load::Clients;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{Application, Config, Indication, Message, Replicas, Replies, Request, Role, Status, Store};
@@ -114,7 +114,8 @@ impl<A: Application> FrontEnd<A> {
         self.routes.learn(Replicas { version: 0, members });
         let front_ends = cx.config.replicas as usize..(cx.config.replicas + cx.config.front_ends) as usize;
         let all = super::numbers(cx, self.seat, u32::MAX).into_iter().enumerate();
-        self.routes.meet(all.filter(|(place, _)| !front_ends.contains(place)).map(|(_, peer)| peer).collect());
+        self.routes
+            .set_candidates(all.filter(|(place, _)| !front_ends.contains(place)).map(|(_, peer)| peer).collect());
         if cx.config.load.is_some() {
             self.start_clients(cx);
             self.start_changes(cx);
@@ -134,14 +135,14 @@ impl<A: Application> FrontEnd<A> {
         for reply in replies.replies {
             let Some((place, session)) = self.sessions.known_as(reply.id.session) else { continue };
             let label = replies.labels.get(reply.label as usize);
-            match session.hear(from, reply, label) {
-                Heard::Something if touched.last() != Some(&place) => touched.push(place),
-                Heard::Something | Heard::Nothing => {}
-                Heard::Wrong(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
+            match session.handle_reply(from, reply, label) {
+                ReplyEffect::Progress if touched.last() != Some(&place) => touched.push(place),
+                ReplyEffect::Progress | ReplyEffect::Nothing => {}
+                ReplyEffect::Violation(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             }
         }
         for place in touched {
-            self.proceed(cx, &mut out, place);
+            self.advance_session(cx, &mut out, place);
         }
         self.send_all(cx, out);
     }
@@ -151,9 +152,9 @@ impl<A: Application> FrontEnd<A> {
         match timer {
             Timer::Retry(number) if number == self.alarms => self.retry(cx, &mut out),
             Timer::Retry(_) => {}
-            Timer::Think { client, asked } => self.client_asks(cx, &mut out, client, asked),
+            Timer::Think { client, asked } => self.make_client_call(cx, &mut out, client, asked),
             Timer::Roam { client, moves } => self.resend_migration(cx, client, moves),
-            Timer::Change { start } => self.ask_for_change(cx, start),
+            Timer::Change { start } => self.request_change(cx, start),
         }
         self.send_all(cx, out);
     }
@@ -161,16 +162,16 @@ impl<A: Application> FrontEnd<A> {
     pub(super) fn on_request(&mut self, cx: &mut Context<'_, Store<A>>, request: Request<A>) {
         let mut out = Outbox::new();
         match request {
-            Request::Calls(asks) => {
-                out = Outbox::expecting(asks.len(), 0);
-                let mut touched = Vec::with_capacity(asks.len());
-                for ask in asks {
-                    let who = Who::Above(ask.ticket);
-                    let place = self.ask(cx, &mut out, ask, who);
+            Request::Calls(client_calls) => {
+                out = Outbox::expecting(client_calls.len(), 0);
+                let mut touched = Vec::with_capacity(client_calls.len());
+                for client_call in client_calls {
+                    let who = Who::Above(client_call.ticket);
+                    let place = self.submit(cx, &mut out, client_call, who);
                     touched.extend(place.filter(|place| touched.last() != Some(place)));
                 }
                 for place in touched {
-                    self.proceed(cx, &mut out, place);
+                    self.advance_session(cx, &mut out, place);
                 }
             }
             Request::Close(handle) => {
@@ -189,7 +190,7 @@ impl<A: Application> FrontEnd<A> {
     /// Handles a link going down.
     pub(super) fn on_lost(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         let mut out = Outbox::new();
-        self.lost(cx, &mut out, peer);
+        self.fail_over(cx, &mut out, peer);
         self.send_all(cx, out);
     }
 
@@ -197,7 +198,7 @@ impl<A: Application> FrontEnd<A> {
     fn end_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
         if let Some(session) = self.sessions.at(place) {
             session.closing = true;
-            self.proceed(cx, out, place);
+            self.advance_session(cx, out, place);
         }
     }
 

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::Replicas;
 
 /// Time after a failover at which a front end returns to its preferred replica.
-const AWAY: Duration = Duration::from_secs(10);
+const FAIL_BACK_AFTER: Duration = Duration::from_secs(10);
 
 /// The known replicas, and the choice among them.
 #[derive(Clone, Debug, Serialize)]
@@ -35,13 +35,13 @@ impl Routes {
     }
 
     /// Sets the peers that are or may become replicas.
-    pub fn meet(&mut self, all: Vec<PeerId>) {
+    pub fn set_candidates(&mut self, all: Vec<PeerId>) {
         self.all = all;
     }
 
     /// Returns the next peer outside the known membership, round-robin. If no known member accepts calls, all of them
     /// may have been removed, and such a peer may know their successors.
-    pub fn stranger(&mut self) -> Option<PeerId> {
+    pub fn next_non_member(&mut self) -> Option<PeerId> {
         let members = &self.known.members;
         let strangers: Vec<PeerId> = self.all.iter().copied().filter(|peer| !members.contains(peer)).collect();
         self.strangers = self.strangers.wrapping_add(1);
@@ -84,7 +84,7 @@ impl Routes {
     /// Returns the replica for causal calls.
     pub fn nearest(&mut self, now: Instant) -> Option<PeerId> {
         let count = self.known.members.len().max(1);
-        if self.current != self.home && now.since(self.left_at) >= AWAY {
+        if self.current != self.home && now.since(self.left_at) >= FAIL_BACK_AFTER {
             self.current = self.home;
         }
         self.known.members.get(self.current % count).copied()
@@ -96,7 +96,7 @@ impl Routes {
     }
 
     /// Records the primary that a replica named.
-    pub fn told_primary(&mut self, primary: PeerId) {
+    pub fn set_primary(&mut self, primary: PeerId) {
         self.primary = Some(primary);
     }
 
@@ -128,11 +128,11 @@ mod tests {
     }
 
     #[test]
-    fn a_front_end_stays_with_one_replica_leaves_it_and_comes_back() {
+    fn a_front_end_fails_over_and_returns_to_its_preferred_replica() {
         let mut routes = routes(4);
         assert_eq!(routes.nearest(at(0)), Some(PeerId(2)));
         routes.avoid(PeerId(1), at(1));
-        assert_eq!(routes.nearest(at(1)), Some(PeerId(2)), "another one than it asks");
+        assert_eq!(routes.nearest(at(1)), Some(PeerId(2)), "the avoided replica is not the one in use");
         routes.avoid(PeerId(2), at(2));
         assert_eq!(routes.nearest(at(11)), Some(PeerId(3)));
         routes.avoid(PeerId(3), at(11));
@@ -140,22 +140,22 @@ mod tests {
     }
 
     #[test]
-    fn the_fixed_order_is_a_circle() {
+    fn the_failover_order_wraps_around() {
         let routes = routes(0);
         let order: Vec<_> = [1, 2, 3].map(|peer| routes.after(PeerId(peer)).unwrap().0).to_vec();
         assert_eq!(order, [2, 3, 1]);
-        assert_eq!(routes.after(PeerId(9)), Some(PeerId(1)), "one that is no replica any more");
+        assert_eq!(routes.after(PeerId(9)), Some(PeerId(1)), "a former member");
         assert_eq!(Routes::new(3).after(PeerId(1)), None);
     }
 
     #[test]
-    fn an_older_list_is_no_news() {
+    fn an_older_membership_is_ignored() {
         let mut routes = routes(0);
         routes.learn(Replicas { version: 2, members: vec![PeerId(7)] });
         routes.learn(Replicas { version: 1, members: vec![PeerId(8)] });
         assert_eq!(routes.members(), [PeerId(7)]);
         assert_eq!((routes.nearest(at(0)), routes.ordering()), (Some(PeerId(7)), Some(PeerId(7))));
-        routes.told_primary(PeerId(8));
-        assert_eq!(routes.ordering(), Some(PeerId(7)), "one that is no replica orders nothing");
+        routes.set_primary(PeerId(8));
+        assert_eq!(routes.ordering(), Some(PeerId(7)), "a non-member cannot be the primary");
     }
 }

@@ -107,13 +107,13 @@ impl<A: Application> Waiting<A> {
 }
 
 /// The effect of a reply on a session.
-pub(super) enum Heard {
+pub(super) enum ReplyEffect {
     /// The reply is a duplicate, or matches no pending call.
     Nothing,
     /// A call of the chain has completed or was refused.
-    Something,
+    Progress,
     /// The reply violates the protocol.
-    Wrong(&'static str),
+    Violation(&'static str),
 }
 
 impl<A: Application> Session<A> {
@@ -126,18 +126,18 @@ impl<A: Application> Session<A> {
 
     /// Handles an answer or a refusal. An answer's label is merged even if the call has already completed, because a
     /// retried update may have several timestamps.
-    pub fn hear(&mut self, from: PeerId, reply: Reply<A>, label: Option<&Timestamp>) -> Heard {
+    pub fn handle_reply(&mut self, from: PeerId, reply: Reply<A>, label: Option<&Timestamp>) -> ReplyEffect {
         if reply.result.is_ok() {
-            let Some(label) = label else { return Heard::Wrong("a reply without its label") };
+            let Some(label) = label else { return ReplyEffect::Violation("a reply without its label") };
             if !merge_bounded(&mut self.label, label) {
-                return Heard::Wrong("a label with too many parts");
+                return ReplyEffect::Violation("a label with too many parts");
             }
         }
-        let Some(chain) = &mut self.chain else { return Heard::Nothing };
-        let Some(place) = chain.find(&self.calls, &reply) else { return Heard::Nothing };
+        let Some(chain) = &mut self.chain else { return ReplyEffect::Nothing };
+        let Some(place) = chain.find(&self.calls, &reply) else { return ReplyEffect::Nothing };
         let call = &mut self.calls[place];
         match reply.result {
-            Ok(None) if !reply.update => return Heard::Wrong("a query reply without a result"),
+            Ok(None) if !reply.update => return ReplyEffect::Violation("a query reply without a result"),
             Ok(answer) => {
                 // Merge the dependencies too: the label of a duplicate that was executed elsewhere may omit them.
                 if let Some(prev) = &chain.prev {
@@ -147,14 +147,14 @@ impl<A: Application> Session<A> {
                 call.said = label.filter(|_| call.caller.entry.is_some()).cloned().map(Box::new);
             }
             // The refusal concerns an earlier time of this call.
-            Err(Refusal::Past(fence)) if call.time > fence => return Heard::Nothing,
-            Err(_) if from != chain.to || chain.is_resting => return Heard::Nothing,
+            Err(Refusal::Past(fence)) if call.time > fence => return ReplyEffect::Nothing,
+            Err(_) if from != chain.to || chain.is_resting => return ReplyEffect::Nothing,
             Err(refusal @ (Refusal::Lost(..) | Refusal::Unknown | Refusal::Large)) => {
                 call.outcome = Some(Err(Failure::Refused(refusal)));
             }
             Err(refusal) => chain.refused = chain.refused.or(Some(refusal)),
         }
-        Heard::Something
+        ReplyEffect::Progress
     }
 }
 

@@ -150,7 +150,13 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Makes a client's next call.
-    pub(super) fn client_asks(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, number: u32, asked: u32) {
+    pub(super) fn make_client_call(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        out: &mut Outbox<A>,
+        number: u32,
+        asked: u32,
+    ) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
         if client.place != Place::Here || client.asked != asked || client.over != asked || asked >= load.calls {
@@ -167,7 +173,7 @@ impl<A: Application> FrontEnd<A> {
             false if is_update && cx.rng.chance(load.forced) => Order::Forced,
             false => Order::Causal,
         };
-        let ask = ClientCall {
+        let client_call = ClientCall {
             ticket: 0,
             session: client.session(number),
             seen: client.token.clone().into_seen(),
@@ -178,8 +184,8 @@ impl<A: Application> FrontEnd<A> {
             patience: cx.config.delta,
         };
         self.write_client(cx, number);
-        if let Some(place) = self.ask(cx, out, ask, Who::Client(number)) {
-            self.proceed(cx, out, place);
+        if let Some(place) = self.submit(cx, out, client_call, Who::Client(number)) {
+            self.advance_session(cx, out, place);
         }
     }
 
@@ -235,12 +241,12 @@ impl<A: Application> FrontEnd<A> {
         let ClientMigration { client: number, moves, calls, token } = roam;
         let numbers = 1..=load.clients.saturating_mul(cx.config.front_ends);
         // A client makes at least one call before each migration.
-        let is_there = numbers.contains(&number) && moves <= calls && calls <= load.calls;
-        let (true, Ok(token)) = (is_there, token.parse::<Token>()) else {
+        let is_valid = numbers.contains(&number) && moves <= calls && calls <= load.calls;
+        let (true, Ok(token)) = (is_valid, token.parse::<Token>()) else {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "an unknown client" });
         };
-        let is_news = clients.all.get(&number).is_none_or(|known| known.moves < moves);
-        if is_news {
+        let is_newer = clients.all.get(&number).is_none_or(|known| known.moves < moves);
+        if is_newer {
             let client = Client { place: Place::Here, moves, asked: calls, over: calls, arrived: calls, token };
             clients.all.insert(number, client);
             self.write_client(cx, number);

@@ -53,9 +53,9 @@ impl Application for Registers {
 type Front = Store<Registers>;
 
 /// The effects of a front end's activations.
-struct Did(Vec<EffectOf<Front>>);
+struct Output(Vec<EffectOf<Front>>);
 
-impl Did {
+impl Output {
     /// Returns the batches of calls that were sent, each with its target.
     fn sent(&self) -> Vec<(u64, &Calls<Registers>)> {
         let sent = self.0.iter().filter_map(|effect| match effect {
@@ -96,7 +96,7 @@ impl Did {
 }
 
 /// A front end of a store with three replicas, and its timers.
-struct Bench {
+struct Harness {
     peer: TestPeer<Front>,
     /// Pending timers, with their deadlines.
     timers: Vec<(Instant, <Front as Protocol>::Timer)>,
@@ -122,62 +122,62 @@ fn config() -> Config {
     }
 }
 
-impl Bench {
+impl Harness {
     fn new() -> Self {
         let config = config();
         let state = Store::new(&config, Seat { peerid: 4, peers: 4 });
         let peer = TestPeer::new(state, config, PeerId(4), &[1, 2, 3].map(PeerId));
-        let mut bench = Self { peer, timers: Vec::new() };
-        let effects = bench.peer.start();
+        let mut harness = Self { peer, timers: Vec::new() };
+        let effects = harness.peer.start();
         assert!(
             effects.iter().any(|effect| matches!(effect, Effect::Done)),
-            "without made-up clients it has nothing to do"
+            "without synthetic clients it has nothing to do"
         );
-        bench
+        harness
     }
 
-    fn did(&mut self, effects: Vec<EffectOf<Front>>) -> Did {
+    fn record(&mut self, effects: Vec<EffectOf<Front>>) -> Output {
         for effect in &effects {
             if let Effect::SetTimer { after, timer } = effect {
                 self.timers.push((self.peer.now + *after, timer.clone()));
             }
         }
-        Did(effects)
+        Output(effects)
     }
 
-    fn ask(&mut self, asks: Vec<ClientCall<Registers>>) -> Did {
-        let effects = self.peer.request(Request::Calls(asks));
-        self.did(effects)
+    fn submit(&mut self, client_calls: Vec<ClientCall<Registers>>) -> Output {
+        let effects = self.peer.request(Request::Calls(client_calls));
+        self.record(effects)
     }
 
-    fn reply(&mut self, from: u64, replies: Replies<Registers>) -> Did {
+    fn reply(&mut self, from: u64, replies: Replies<Registers>) -> Output {
         let effects = self.peer.message(PeerId(from), Message::Replies(replies));
-        self.did(effects)
+        self.record(effects)
     }
 
     /// Answers all these calls with this label.
-    fn answer(&mut self, from: u64, calls: &[Call<Registers>], label: &Timestamp) -> Did {
+    fn answer(&mut self, from: u64, calls: &[Call<Registers>], label: &Timestamp) -> Output {
         self.reply(from, answers(calls, label))
     }
 
-    fn refuse(&mut self, from: u64, calls: &[Call<Registers>], refusal: Refusal) -> Did {
+    fn refuse(&mut self, from: u64, calls: &[Call<Registers>], refusal: Refusal) -> Output {
         let mut replies = answers(calls, &Timestamp::new());
         replies.replies.iter_mut().for_each(|reply| reply.result = Err(refusal));
         self.reply(from, replies)
     }
 
     /// Advances time, fires the due timers and returns all their effects.
-    fn wait(&mut self, span: Duration) -> Did {
+    fn wait(&mut self, span: Duration) -> Output {
         let until = self.peer.now + span;
         let mut all = Vec::new();
         while let Some(place) = self.next_timer(until) {
             let (at, timer) = self.timers.remove(place);
             self.peer.now = at;
             let effects = self.peer.timer(timer);
-            all.extend(self.did(effects).0);
+            all.extend(self.record(effects).0);
         }
         self.peer.now = until;
-        Did(all)
+        Output(all)
     }
 
     fn next_timer(&self, until: Instant) -> Option<usize> {
@@ -200,17 +200,17 @@ fn answers(calls: &[Call<Registers>], label: &Timestamp) -> Replies<Registers> {
     }
 }
 
-fn ask(ticket: u64, session: u128, op: Op<(u8, Vec<u8>), u8>) -> ClientCall<Registers> {
+fn client_call(ticket: u64, session: u128, op: Op<(u8, Vec<u8>), u8>) -> ClientCall<Registers> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
     ClientCall { ticket, session, seen, order, wait: true, op, patience: Duration::from_secs(1) }
 }
 
 fn set(ticket: u64, session: u128) -> ClientCall<Registers> {
-    ask(ticket, session, Op::Update((1, b"new".to_vec())))
+    client_call(ticket, session, Op::Update((1, b"new".to_vec())))
 }
 
 fn get(ticket: u64, session: u128) -> ClientCall<Registers> {
-    ask(ticket, session, Op::Query(1))
+    client_call(ticket, session, Op::Query(1))
 }
 
 fn label(parts: &[(u64, u64)]) -> Timestamp {

@@ -15,7 +15,7 @@ const MAX_ANSWERS: usize = 1024;
 pub(super) const MAX_SESSIONS: usize = 1 << 20;
 
 /// Maximum number of acknowledgements queued for the next gossip. Further ones are dropped; later ones supersede them.
-const MAX_NEWS: usize = 4096;
+const MAX_PENDING_ACKS: usize = 4096;
 
 /// The executed updates of each session. A session's row is dropped once no duplicate can arrive: when all members
 /// accept only later updates, and have gossiped all earlier ones that they accepted.
@@ -168,8 +168,8 @@ impl<A: Application> CallTable<A> {
     }
 
     /// Applies a front end's acknowledgements: these calls will not be resent. If they came directly from the front end
-    /// (`first_hand`), they are also queued for gossip.
-    pub(super) fn finish(&mut self, finished: &[CallId], first_hand: bool) {
+    /// (`from_front_end`), they are also queued for gossip.
+    pub(super) fn finish(&mut self, finished: &[CallId], from_front_end: bool) {
         for &CallId { session: id, number } in finished {
             let Some(session) = self.sessions.get_mut(id).filter(|session| session.finished < number) else {
                 continue;
@@ -182,14 +182,14 @@ impl<A: Application> CallTable<A> {
             if self.is_noted {
                 self.changed.insert(id);
             }
-            if first_hand && (self.news.len() < MAX_NEWS || self.news.get(id).is_some()) {
+            if from_front_end && (self.news.len() < MAX_PENDING_ACKS || self.news.get(id).is_some()) {
                 self.news.insert(id, number);
             }
         }
     }
 
     /// Removes and returns the acknowledgements that are queued for gossip.
-    pub(super) fn news(&mut self) -> Vec<CallId> {
+    pub(super) fn take_pending_acks(&mut self) -> Vec<CallId> {
         let news = std::mem::take(&mut self.news);
         news.after(None).map(|(session, &number)| CallId { session, number }).collect()
     }
@@ -217,7 +217,7 @@ impl<A: Application> CallTable<A> {
     }
 
     /// Starts or stops tracking changed rows.
-    pub(super) fn note(&mut self, is_noted: bool) {
+    pub(super) fn track_changes(&mut self, is_noted: bool) {
         self.is_noted = is_noted;
         if !is_noted {
             self.changed.clear();

@@ -54,14 +54,14 @@ impl<A: Application> Replica<A> {
     /// Starts a checkpoint if the log on disk exceeds both the state's size and `checkpoint_after`, if many
     /// incarnations have retired, or if the membership has changed, so that a restart does not rely on former members.
     pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
-        self.disk.remove_spent(cx);
-        let decrees = self.council.cursor.index.saturating_sub(self.disk.decree);
-        let log = self.disk.bytes + decrees * LOG_COMMAND_BYTES;
+        self.disk.remove_obsolete_batches(cx);
+        let commands = self.council.cursor.index.saturating_sub(self.disk.decree);
+        let log = self.disk.bytes + commands * LOG_COMMAND_BYTES;
         let is_long = log >= cx.config.checkpoint_after.max(self.disk.state.bytes);
         let is_changed = self.disk.members != self.council.cursor.replicas.version;
         let has_retired = self.members.ended.count() >= self.disk.retired + RETIRED_MAX;
         if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed || has_retired) {
-            self.disk.begin_state();
+            self.disk.begin_checkpoint();
             self.saving = Some(Checkpoint::Parts(None));
             self.continue_checkpoint(cx);
         }
@@ -69,9 +69,9 @@ impl<A: Application> Replica<A> {
 
     /// Writes the next slice of the checkpoint.
     pub(super) fn continue_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(saving) = self.saving.take() else { return };
+        let Some(progress) = self.saving.take() else { return };
         let (mut slice, most) = (Slice::default(), slice_bytes(cx.config));
-        let next = match saving {
+        let next = match progress {
             Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
             Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
             Checkpoint::Changes(count) => {
@@ -93,19 +93,19 @@ impl<A: Application> Replica<A> {
     fn checkpoint_parts(&mut self, slice: &mut Slice, mut last: Option<Vec<u8>>, most: usize) -> Checkpoint {
         while slice.bytes < most {
             let Some(key) = self.value.next_part(last.as_deref()) else {
-                self.changed.note_all();
+                self.changed.track_all();
                 return Checkpoint::Rows(None);
             };
             slice.part(key.clone(), self.value.part(&key));
             last = Some(key);
         }
-        self.changed.note_upto(last.clone().unwrap_or_default());
+        self.changed.track_upto(last.clone().unwrap_or_default());
         Checkpoint::Parts(last)
     }
 
     /// Adds the next rows of the call table to a slice.
     fn checkpoint_rows(&mut self, slice: &mut Slice, mut last: Option<SessionId>, most: usize) -> Checkpoint {
-        self.calls.note(true);
+        self.calls.track_changes(true);
         for (id, session) in self.calls.rows(last) {
             if slice.bytes >= most {
                 return Checkpoint::Rows(last);
@@ -135,22 +135,22 @@ impl<A: Application> Replica<A> {
     fn commit_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>, mut slice: Slice) {
         slice.trail = self.trail.steps().to_vec();
         self.disk.write_slice(cx, &slice);
-        self.disk.end_state(cx, self.meta());
+        self.disk.end_checkpoint(cx, self.meta());
         self.stop_checkpoint();
     }
 
     /// Stops tracking changes for a checkpoint.
     pub(super) fn stop_checkpoint(&mut self) {
         self.saving = None;
-        self.changed.note_nothing();
-        self.calls.note(false);
+        self.changed.track_nothing();
+        self.calls.track_changes(false);
     }
 
     /// Writes a whole checkpoint at once, replacing the log and the checkpoint on disk.
     pub(super) fn write_all(&mut self, cx: &mut Context<'_, Store<A>>) {
         cx.forget(disk::DISMISSED);
         disk::wipe(cx);
-        self.disk.begin_state();
+        self.disk.begin_checkpoint();
         let (mut place, most) = (Checkpoint::Parts(None), SLICE_BYTES as usize);
         loop {
             let mut slice = Slice::default();

@@ -33,7 +33,7 @@ impl Slice {
     }
 
     /// Applies this slice on top of the checkpoint's earlier slices.
-    pub(super) fn lay_over(
+    pub(super) fn apply_to(
         self,
         parts: &mut BTreeMap<Vec<u8>, Vec<u8>>,
         rows: &mut BTreeMap<SessionId, Vec<u8>>,

@@ -17,10 +17,7 @@ pub(super) struct Waiting {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Waiter {
     /// A log record that waits to be executed.
-    Record {
-        slot: Slot,
-        number: u64,
-    },
+    Record { slot: Slot, number: u64 },
     /// A parked chain of calls that waits to be answered.
     Chain(u64),
 }
@@ -93,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_waiter_comes_when_its_part_has_risen_far_enough() {
+    fn a_waiter_wakes_when_its_entry_is_covered() {
         let mut waiting = Waiting::default();
         waiting.wait((slot(1), 5), Waiter::Chain(1));
         waiting.wait((slot(1), 5), Waiter::Chain(2));
@@ -109,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shortfall_is_the_first_part_that_is_not_covered() {
+    fn the_shortfall_is_the_first_uncovered_entry() {
         let label: Timestamp = [(slot(1), 3), (slot(2), 2)].into_iter().collect();
         let value: Timestamp = [(slot(1), 3), (slot(3), 9)].into_iter().collect();
         assert_eq!(shortfall(&label, &value), Some((slot(2), 2)));

@@ -106,7 +106,7 @@ pub(super) struct Disk {
 /// The contents of a disk at boot.
 pub(super) struct Image<A: Application> {
     pub(super) meta: Meta,
-    pub(super) life: Incarnation,
+    pub(super) incarnation: Incarnation,
     pub(super) floor: u64,
     pub(super) parts: BTreeMap<Vec<u8>, Vec<u8>>,
     pub(super) rows: BTreeMap<SessionId, Vec<u8>>,
@@ -198,14 +198,14 @@ impl Disk {
     }
 
     /// Deletes a bounded number of obsolete batches.
-    pub(super) fn remove_spent<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
+    pub(super) fn remove_obsolete_batches<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         for batch in self.spent.drain(..self.spent.len().min(MAX_REMOVED)) {
             cx.write_behind(key(LOG, &batch.to_be_bytes()), None);
         }
     }
 
     /// Starts a new checkpoint.
-    pub(super) fn begin_state(&mut self) {
+    pub(super) fn begin_checkpoint(&mut self) {
         self.next = Slices { generation: self.next.generation.max(self.state.generation) + 1, count: 0, bytes: 0 };
     }
 
@@ -219,7 +219,7 @@ impl Disk {
     }
 
     /// Commits the new checkpoint and deletes the old one. Must be called in the activation that wrote the last slice.
-    pub(super) fn end_state<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
+    pub(super) fn end_checkpoint<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
         // Close the batch first: later records must not be replayed onto the old checkpoint.
         self.write(cx);
         (self.members, self.decree, self.retired) = (meta.cursor.replicas.version, meta.cursor.index, meta.retired());
@@ -291,8 +291,8 @@ fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
 pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
     let Some(meta) = cx.stored(META) else { return Ok(None) };
     let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its state metadata is malformed")?;
-    let life = cx.stored(INCARNATION).ok_or("its incarnation is missing")?;
-    let life = postcard::from_bytes(&life).map_err(|_| "its incarnation is malformed")?;
+    let incarnation = cx.stored(INCARNATION).ok_or("its incarnation is missing")?;
+    let incarnation = postcard::from_bytes(&incarnation).map_err(|_| "its incarnation is malformed")?;
     let floor = match cx.stored(LOW_WATERMARK).map(<[u8; 8]>::try_from) {
         Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its low watermark is malformed")?,
         None => 0,
@@ -303,7 +303,7 @@ pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<
     let (members, decree) = (meta.cursor.replicas.version, meta.cursor.index);
     let disk = Disk { state: meta.slices, members, decree, retired: meta.retired(), ..Disk::default() };
     let (parts, rows, trail, records) = (BTreeMap::new(), BTreeMap::new(), Vec::new(), Vec::new());
-    let mut image = Image { meta, life, floor, parts, rows, trail, records, stale: Vec::new(), disk };
+    let mut image = Image { meta, incarnation, floor, parts, rows, trail, records, stale: Vec::new(), disk };
     image.read_state(cx)?;
     image.read_log(cx)?;
     Ok(Some(image))
@@ -332,7 +332,7 @@ impl<A: Application> Image<A> {
         self.stale = others;
         for (_, bytes) in slices {
             let slice: Slice = postcard::from_bytes(&bytes).map_err(|_| "a slice of its state is malformed")?;
-            slice.lay_over(&mut self.parts, &mut self.rows, &mut self.trail);
+            slice.apply_to(&mut self.parts, &mut self.rows, &mut self.trail);
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::Replica;
 use super::dependencies::{Waiter, shortfall};
 use super::handle_calls::write_quorum;
-use super::log::{Entry, Misfit};
+use super::log::{AppendError, Entry};
 use super::outbox::Seen;
 use crate::{Application, InjectedBug, Packed, Record, RetiredIncarnation, Slot, Store, Timestamp};
 
@@ -19,7 +19,7 @@ impl<A: Application> Replica<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         record: Arc<Packed<A>>,
-    ) -> Result<Option<A::Answer>, Misfit> {
+    ) -> Result<Option<A::Answer>, AppendError> {
         self.fits(&record)?;
         let batch = self.disk.add(&record);
         Ok(self.put(cx, record, batch))
@@ -31,12 +31,12 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         record: Arc<Packed<A>>,
         batch: u64,
-    ) -> Result<Option<A::Answer>, Misfit> {
+    ) -> Result<Option<A::Answer>, AppendError> {
         match self.fits(&record) {
             // Since the checkpoint, more incarnations may have come and gone than a vector clock holds. Replaying the
             // consensus log retires them again.
-            Ok(()) | Err(Misfit::Lines) => Ok(self.put(cx, record, batch)),
-            Err(misfit) => Err(misfit),
+            Ok(()) | Err(AppendError::TooManyStreams) => Ok(self.put(cx, record, batch)),
+            Err(error) => Err(error),
         }
     }
 
@@ -60,9 +60,10 @@ impl<A: Application> Replica<A> {
     }
 
     /// Checks that a record can be appended. All records of a fully executed retired incarnation count as known.
-    fn fits(&self, record: &Record<A>) -> Result<(), Misfit> {
-        let is_passed = self.members.ended.get(record.slot).is_some_and(|ended| ended.nth <= self.passed());
-        if is_passed { Err(Misfit::Known) } else { self.log.fits(record.slot, record.number) }
+    fn fits(&self, record: &Record<A>) -> Result<(), AppendError> {
+        let is_retired_here =
+            self.members.ended.get(record.slot).is_some_and(|ended| ended.nth <= self.executed_retirements());
+        if is_retired_here { Err(AppendError::Known) } else { self.log.fits(record.slot, record.number) }
     }
 
     /// Executes a logged record, or registers it as waiting for its first missing dependency.
@@ -85,9 +86,9 @@ impl<A: Application> Replica<A> {
             return None;
         }
         // Injected bug: duplicates are executed again.
-        let executes_copies = cx.config.flaw == Some(InjectedBug::NoCallTable);
+        let executes_duplicates = cx.config.flaw == Some(InjectedBug::NoCallTable);
         let mut answer = None;
-        if let Some(session) = self.calls.execute(record.stamp, executes_copies) {
+        if let Some(session) = self.calls.execute(record.stamp, executes_duplicates) {
             let returned = self.value.update(record.stamp, &record.update, &mut self.changed);
             session.keep(record.stamp.call.number, at, returned.clone());
             self.trail.execute(record.stamp);
@@ -96,12 +97,12 @@ impl<A: Application> Replica<A> {
         } else {
             self.calls.unlog(record.stamp.call, at);
         }
-        let is_copy = answer.is_none();
+        let is_duplicate = answer.is_none();
         // Injected bug: a call that depends on a duplicate's timestamp waits forever.
-        if !(is_copy && cx.config.flaw == Some(InjectedBug::DuplicateNotMerged)) {
+        if !(is_duplicate && cx.config.flaw == Some(InjectedBug::DuplicateNotMerged)) {
             self.raise_value(record);
         }
-        self.send_owed_answers(cx, record);
+        self.send_deferred_answers(cx, record);
         answer
     }
 
@@ -147,17 +148,17 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns the number of retired incarnations, in order of retirement, whose updates are all executed here.
-    pub(super) fn passed(&self) -> u64 {
+    pub(super) fn executed_retirements(&self) -> u64 {
         self.value_timestamp.get(Slot::RETIRED)
     }
 
     /// Advances past the retired incarnations whose updates have now all been executed.
     pub(super) fn advance_retired(&mut self) {
-        while let Some(ended) = self.passed().checked_add(1).and_then(|next| self.members.ended.nth(next))
+        while let Some(ended) = self.executed_retirements().checked_add(1).and_then(|next| self.members.ended.nth(next))
             && self.log.executed().get(ended.slot) >= ended.last
         {
             self.value_timestamp.raise(Slot::RETIRED, ended.nth);
-            self.log.pass(ended.nth);
+            self.log.mark_retired(ended.nth);
             self.wake(Slot::RETIRED, ended.nth);
         }
     }
@@ -169,11 +170,11 @@ impl<A: Application> Replica<A> {
             return;
         }
         self.members.shorten();
-        let passed = self.passed();
-        let is_passed = |slot: Slot| self.members.ended.get(slot).is_some_and(|ended| ended.nth <= passed);
+        let retired = self.executed_retirements();
+        let is_retired_here = |slot: Slot| self.members.ended.get(slot).is_some_and(|ended| ended.nth <= retired);
         let held = self.log.held().parts().map(|(slot, _)| slot);
-        for slot in held.filter(|&slot| is_passed(slot)).collect::<SmallVec<[Slot; 4]>>() {
-            if self.log.drop_line(slot) {
+        for slot in held.filter(|&slot| is_retired_here(slot)).collect::<SmallVec<[Slot; 4]>>() {
+            if self.log.drop_stream(slot) {
                 self.value_timestamp.set(slot, 0);
                 self.stable.set(slot, 0);
             }
@@ -206,7 +207,8 @@ impl<A: Application> Replica<A> {
         if ended.is_empty() {
             return Some(lacking);
         }
-        let (slot, count) = label.parts().find(|&(slot, count)| !ended.names(&self.value_timestamp, slot, count))?;
+        let (slot, count) =
+            label.parts().find(|&(slot, count)| !ended.covers_entry(&self.value_timestamp, slot, count))?;
         // Do not wait for permanently lost updates.
         Some((slot, ended.get(slot).map_or(count, |ended| count.min(ended.last))))
     }

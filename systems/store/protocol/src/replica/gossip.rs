@@ -8,7 +8,7 @@ use serde::Serialize;
 use smallvec::SmallVec;
 
 use super::handle_calls::write_quorum;
-use super::log::Misfit;
+use super::log::AppendError;
 use super::timestamp_table::{Members, Row};
 use super::{Replica, Timer};
 use crate::{Application, CallId, Gossip, Indication, Message, Packed, Slot, Store, Timestamp};
@@ -21,7 +21,7 @@ const BATCH_RECORDS: usize = 8192;
 
 /// Bytes of records after which an acknowledgement is requested. Records that all members hold are truncated, and a
 /// short log stays in the CPU cache.
-const ASK_AFTER_BYTES: usize = 8 << 10;
+const ACK_AFTER_BYTES: usize = 8 << 10;
 
 /// Maximum number of outstanding acknowledgements per member.
 const WINDOW: u32 = 4;
@@ -43,7 +43,7 @@ pub(super) fn unresponsive_after(every: Duration) -> Duration {
 
 /// The reason for sending gossip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Why {
+enum GossipReason {
     /// A periodic round, which is sent even without updates, to keep the timestamp tables current.
     Round,
     /// The receiver asked for it.
@@ -65,8 +65,8 @@ impl<A: Application> Replica<A> {
     /// Gossips to every member that lacks something or has not been sent anything for a while.
     pub(super) fn gossip_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         let (now, every, floor) = (cx.now, cx.config.gossip_every, self.floors.own());
-        self.relay.turn(now, every * 2, self.log.held());
-        let news = self.calls.news();
+        self.relay.sample(now, every * 2, self.log.held());
+        let acks = self.calls.take_pending_acks();
         for peer in self.members.others() {
             let Members { rows, ended, .. } = &mut self.members;
             let Some(row) = rows.get_mut(&peer) else { continue };
@@ -76,9 +76,9 @@ impl<A: Application> Replica<A> {
             }
             let held = self.log.held();
             let has_all = ended.covers(&row.holds, held);
-            let is_told = row.told == *held && row.told_floor == floor && has_all && news.is_empty();
-            if !is_told || now.since(row.told_at) >= every * SILENT_ROUNDS {
-                self.tell(cx, peer, None, Why::Round, news.clone());
+            let is_current = row.told == *held && row.told_floor == floor && has_all && acks.is_empty();
+            if !is_current || now.since(row.told_at) >= every * SILENT_ROUNDS {
+                self.send_gossip(cx, peer, None, GossipReason::Round, acks.clone());
             }
         }
         self.told_of = self.counts.taken;
@@ -86,64 +86,64 @@ impl<A: Application> Replica<A> {
 
     /// Gossips to all other members at once, on request.
     pub(super) fn gossip_now(&mut self, cx: &mut Context<'_, Store<A>>) {
-        self.tell_all(cx, Why::Round);
+        self.gossip_to_all(cx, GossipReason::Round);
     }
 
     /// Announces this replica to all other members.
-    pub(super) fn greet(&mut self, cx: &mut Context<'_, Store<A>>) {
-        self.tell_all(cx, Why::Hello);
+    pub(super) fn announce(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.gossip_to_all(cx, GossipReason::Hello);
     }
 
-    fn tell_all(&mut self, cx: &mut Context<'_, Store<A>>, why: Why) {
-        let news = self.calls.news();
+    fn gossip_to_all(&mut self, cx: &mut Context<'_, Store<A>>, why: GossipReason) {
+        let acks = self.calls.take_pending_acks();
         for peer in self.members.others() {
-            self.tell(cx, peer, None, why, news.clone());
+            self.send_gossip(cx, peer, None, why, acks.clone());
         }
         self.told_of = self.counts.taken;
     }
 
     /// Gossips new updates before the next round if there are many, or if calls wait for them to be replicated.
-    pub(super) fn spread(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let untold = self.counts.taken - self.told_of;
-        if untold == 0 || (untold < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
+    pub(super) fn gossip_eagerly(&mut self, cx: &mut Context<'_, Store<A>>) {
+        let unsent = self.counts.taken - self.told_of;
+        if unsent == 0 || (unsent < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
             return;
         }
         for peer in self.members.others() {
-            self.tell(cx, peer, None, Why::Updates, Vec::new());
+            self.send_gossip(cx, peer, None, GossipReason::Updates, Vec::new());
         }
         self.told_of = self.counts.taken;
     }
 
     /// Handles a replica's request for the updates that it lacks.
-    pub(super) fn hear_pull(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, have: &Timestamp) {
-        self.tell(cx, from, Some(have), Why::Asked, Vec::new());
+    pub(super) fn handle_pull(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, have: &Timestamp) {
+        self.send_gossip(cx, from, Some(have), GossipReason::Asked, Vec::new());
     }
 
     /// Requests the updates that calls and records wait for: from each stream's owner, or from all members if the owner
     /// is not one of the others.
     pub(super) fn pull(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let to_go_on = self.needed_to_resume();
-        if self.waiting.is_empty() && to_go_on.is_none() {
+        let to_resume = self.needed_to_resume();
+        if self.waiting.is_empty() && to_resume.is_none() {
             return;
         }
         let held = self.log.held();
-        let lacks = self.waiting.lacks().into_iter().chain(to_go_on);
+        let lacks = self.waiting.lacks().into_iter().chain(to_resume);
         // Retirements arrive through the consensus log, not by gossip.
         let short = lacks.filter(|&(slot, count)| slot != Slot::RETIRED && held.get(slot) < count);
         let owners: SmallVec<[Slot; 4]> = short.map(|(slot, _)| slot).collect();
         for slot in owners {
             let others = self.members.others();
-            let is_there = others.contains(&slot.replica);
+            let owner_is_member = others.contains(&slot.replica);
             for peer in others {
-                if !is_there || peer == slot.replica {
-                    self.ask(cx, peer);
+                if !owner_is_member || peer == slot.replica {
+                    self.request_updates(cx, peer);
                 }
             }
         }
     }
 
     /// Requests missing updates from a replica, unless it was asked recently.
-    pub(super) fn ask(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
+    pub(super) fn request_updates(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         let pause = cx.config.gossip_every / 2;
         let Some(row) = self.members.row(peer) else { return };
         if row.pulled_at.is_none_or(|at| cx.now.since(at) >= pause) {
@@ -155,39 +155,39 @@ impl<A: Application> Replica<A> {
     /// Sends the primary everything that this member holds and that is not yet in flight. More follows as it is
     /// acknowledged.
     pub(super) fn send_all_to_primary(&mut self, cx: &mut Context<'_, Store<A>>, primary: PeerId) {
-        self.tell(cx, primary, None, Why::Updates, Vec::new());
+        self.send_gossip(cx, primary, None, GossipReason::Updates, Vec::new());
     }
 
     /// Sends a replica the updates that it lacks, in as many messages as the window allows. `since` is the replica
     /// timestamp from its pull request, if any.
-    fn tell(
+    fn send_gossip(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         peer: PeerId,
         since: Option<&Timestamp>,
-        why: Why,
+        why: GossipReason,
         mut finished: Vec<CallId>,
     ) {
         let is_waited_for = write_quorum(cx.config.ack) > 1;
         let Some(row) = self.members.row(peer) else { return };
         let mut since = since.cloned().unwrap_or_else(|| row.expected());
-        let is_mute =
-            why != Why::Asked && (row.in_flight >= WINDOW || row.is_unresponsive(cx.now, cx.config.gossip_every));
+        let is_paused = why != GossipReason::Asked
+            && (row.in_flight >= WINDOW || row.is_unresponsive(cx.now, cx.config.gossip_every));
         loop {
-            let batch = if is_mute { self.nothing(&since) } else { self.batch(&since, why) };
+            let batch = if is_paused { self.empty_batch(&since) } else { self.batch(&since, why) };
             let Batch { records, bytes, upto, complete } = batch;
-            if why == Why::Updates && records.is_empty() {
+            if why == GossipReason::Updates && records.is_empty() {
                 return;
             }
             let Some(row) = self.members.row(peer) else { return };
             row.unasked += bytes;
-            let is_asked = !records.is_empty() && (is_waited_for || row.unasked >= ASK_AFTER_BYTES);
+            let is_asked = !records.is_empty() && (is_waited_for || row.unasked >= ACK_AFTER_BYTES);
             if is_asked {
                 (row.in_flight, row.unasked) = (row.in_flight + 1, 0);
             }
             let is_last = complete || records.is_empty() || row.in_flight >= WINDOW;
-            let answer = is_asked || why == Why::Hello || !complete && is_last;
-            row.told(cx.now, (&upto, self.log.held()), (!records.is_empty(), complete), self.floors.own());
+            let answer = is_asked || why == GossipReason::Hello || !complete && is_last;
+            row.record_sent(cx.now, (&upto, self.log.held()), (!records.is_empty(), complete), self.floors.own());
             let gossip = Gossip {
                 from: self.line,
                 upto: upto.clone(),
@@ -211,13 +211,13 @@ impl<A: Application> Replica<A> {
 
     /// Returns the next batch of records that `since` does not cover. Ordered updates reach all members through Raft,
     /// so they are included only on request.
-    fn batch(&self, since: &Timestamp, why: Why) -> Batch<A> {
+    fn batch(&self, since: &Timestamp, why: GossipReason) -> Batch<A> {
         let (mut records, mut upto, mut bytes) = (Vec::new(), self.log.held().meet(since), 0);
-        let is_told = |slot: Slot| why == Why::Asked || slot != Slot::FORCED;
+        let is_gossiped = |slot: Slot| why == GossipReason::Asked || slot != Slot::FORCED;
         let mut since = since.clone();
-        self.members.ended.spell_out(&mut since, self.log.slots());
-        let all = self.told_to(&since, why);
-        for entry in self.log.between(&since, &all).filter(|entry| is_told(entry.record.slot)) {
+        self.members.ended.expand(&mut since, self.log.slots());
+        let all = self.updates_to_send(&since, why);
+        for entry in self.log.between(&since, &all).filter(|entry| is_gossiped(entry.record.slot)) {
             if bytes >= BATCH_BYTES || records.len() >= BATCH_RECORDS {
                 return Batch { records, bytes, upto, complete: false };
             }
@@ -230,10 +230,10 @@ impl<A: Application> Replica<A> {
 
     /// Returns the updates to send to a replica that holds `since`. Updates that other replicas accepted recently are
     /// left out, because those replicas gossip them themselves.
-    fn told_to(&self, since: &Timestamp, why: Why) -> Timestamp {
+    fn updates_to_send(&self, since: &Timestamp, why: GossipReason) -> Timestamp {
         let held = self.log.held();
         let mut all = held.clone();
-        if self.is_stopped() || matches!(why, Why::Asked | Why::Hello) {
+        if self.is_stopped() || matches!(why, GossipReason::Asked | GossipReason::Hello) {
             return all;
         }
         let is_own = |slot: Slot| slot == self.line || slot == Slot::FORCED || slot == Slot::RETIRED;
@@ -244,13 +244,13 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns a batch without records, for a message that carries only timestamps.
-    fn nothing(&self, since: &Timestamp) -> Batch<A> {
+    fn empty_batch(&self, since: &Timestamp) -> Batch<A> {
         let complete = self.members.ended.covers(since, self.log.held());
         Batch { records: Vec::new(), bytes: 0, upto: self.log.held().meet(since), complete }
     }
 
     /// Handles a gossip message.
-    pub(super) fn hear_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
+    pub(super) fn handle_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
         if gossip.from.replica != from {
             cx.indicate(Indication::Misbehaved { peer: from, why: "gossip on behalf of another replica" });
             return;
@@ -260,10 +260,10 @@ impl<A: Application> Replica<A> {
             let version = self.members.replicas.version;
             return cx.send(from, Message::Dismissed { version });
         };
-        if !row.hear(gossip.from.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2) {
+        if !row.observe_incarnation(gossip.from.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2) {
             return;
         }
-        row.heard_of(&gossip.held, &gossip.value);
+        row.record_report(&gossip.held, &gossip.value);
         self.counts.gossip_received += 1;
         self.heard = self.heard.max(gossip.time);
         self.calls.finish(&gossip.finished, false);
@@ -271,25 +271,25 @@ impl<A: Application> Replica<A> {
             return;
         }
         for record in gossip.records {
-            self.hear_record(cx, from, record);
+            self.accept_gossiped_record(cx, from, record);
         }
         self.on_low_watermark(from, gossip.floor, &gossip.held);
         self.stabilize(cx);
         self.answer_ready(cx);
         self.collect();
-        self.compare(cx, from, &gossip.since, &gossip.upto);
+        self.check_for_gaps(cx, from, &gossip.since, &gossip.upto);
         if self.members.ended.covers(self.log.held(), &gossip.held) {
-            self.met(cx, from);
+            self.on_caught_up_with(cx, from);
         }
-        let goes_on = self.members.row(from).is_some_and(|row| row.more) || write_quorum(cx.config.ack) > 1;
+        let sends_more = self.members.row(from).is_some_and(|row| row.more) || write_quorum(cx.config.ack) > 1;
         if gossip.answer {
-            self.tell(cx, from, None, Why::Asked, Vec::new());
-        } else if goes_on {
-            self.tell(cx, from, None, Why::Updates, Vec::new());
+            self.send_gossip(cx, from, None, GossipReason::Asked, Vec::new());
+        } else if sends_more {
+            self.send_gossip(cx, from, None, GossipReason::Updates, Vec::new());
         }
     }
 
-    fn hear_record(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, record: Arc<Packed<A>>) {
+    fn accept_gossiped_record(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, record: Arc<Packed<A>>) {
         if record.prev.get(record.slot) >= record.number {
             cx.indicate(Indication::Misbehaved { peer: from, why: "a record that depends on itself" });
             return;
@@ -299,7 +299,7 @@ impl<A: Application> Replica<A> {
         if record.slot == self.line || has_ended {
             return;
         }
-        if self.take(cx, record) == Err(Misfit::Lines) {
+        if self.take(cx, record) == Err(AppendError::TooManyStreams) {
             cx.indicate(Indication::Misbehaved {
                 peer: from,
                 why: "a record that exceeds the limit of update streams",
@@ -309,13 +309,13 @@ impl<A: Application> Replica<A> {
 
     /// Checks whether this replica now holds everything in `upto`. If not, either an earlier message was lost, or the
     /// sender has truncated the updates because an earlier incarnation of this replica held them.
-    fn compare(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, since: &Timestamp, upto: &Timestamp) {
+    fn check_for_gaps(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, since: &Timestamp, upto: &Timestamp) {
         let (held, ended) = (self.log.held(), &self.members.ended);
         let mut upto = upto.clone();
-        ended.spell_out(&mut upto, ended.after(self.passed()));
+        ended.expand(&mut upto, ended.after(self.executed_retirements()));
         // Ordered updates and retirements arrive through the consensus log.
-        let is_told = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::RETIRED;
-        let is_lacking = |&(slot, count): &(Slot, u64)| is_told(slot) && !ended.names(held, slot, count);
+        let is_gossiped = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::RETIRED;
+        let is_lacking = |&(slot, count): &(Slot, u64)| is_gossiped(slot) && !ended.covers_entry(held, slot, count);
         let mut short = upto.parts().filter(is_lacking).peekable();
         if short.peek().is_none() {
             return;
@@ -323,7 +323,7 @@ impl<A: Application> Replica<A> {
         if short.all(|(slot, _)| since.get(slot) <= held.get(slot)) {
             self.fall_behind(cx, from);
         } else {
-            self.ask(cx, from);
+            self.request_updates(cx, from);
         }
     }
 }
@@ -339,7 +339,7 @@ pub(super) struct Relay {
 
 impl Relay {
     /// Samples the replica timestamp. Updates that have been held for longer than `pause` become eligible for relay.
-    fn turn(&mut self, now: Instant, pause: Duration, held: &Timestamp) {
+    fn sample(&mut self, now: Instant, pause: Duration, held: &Timestamp) {
         if now.since(self.next_at) >= pause {
             self.held = std::mem::replace(&mut self.next, held.clone());
             self.next_at = now;
@@ -372,7 +372,7 @@ impl Row {
     }
 
     /// Records a sent message, after which the member holds `upto` and knows that this replica holds `held`.
-    fn told(
+    fn record_sent(
         &mut self,
         now: Instant,
         (upto, held): (&Timestamp, &Timestamp),
@@ -391,7 +391,7 @@ impl Row {
     }
 
     /// Merges the replica and value timestamps that the member reported.
-    fn heard_of(&mut self, held: &Timestamp, value: &Timestamp) {
+    fn record_report(&mut self, held: &Timestamp, value: &Timestamp) {
         self.holds.merge(held);
         self.value.merge(value);
         self.in_flight = if self.holds.covers(&self.sent) { 0 } else { self.in_flight.saturating_sub(1) };

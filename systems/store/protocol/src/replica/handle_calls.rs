@@ -48,7 +48,7 @@ impl<A: Application> Replica<A> {
         self.outbox.next_calls(front, calls.len());
         self.report_retired(front, &labels);
         if knows < self.members.replicas.version {
-            self.outbox.tell_members(front, &self.members.replicas);
+            self.outbox.add_membership(front, &self.members.replicas);
         }
         self.calls.finish(&finished, true);
         let mut current: Option<(SessionId, ChainProgress)> = None;
@@ -56,7 +56,7 @@ impl<A: Application> Replica<A> {
             let label = &labels[call.label as usize];
             let session = call.id.session;
             let before = current.take().filter(|(same, _)| *same == session);
-            let course = match before.map(|(_, course)| course) {
+            let progress = match before.map(|(_, progress)| progress) {
                 None => self.step(cx, front, Timestamp::new(), label, call),
                 Some(ChainProgress::Seen(seen)) => self.step(cx, front, seen, label, call),
                 Some(ChainProgress::Parked(number)) => {
@@ -65,19 +65,19 @@ impl<A: Application> Replica<A> {
                 }
                 Some(ChainProgress::Refused(refusal)) => self.refuse(cx, front, &call, refusal),
             };
-            current = Some((session, course));
+            current = Some((session, progress));
         }
     }
 
     /// Tells a front end which retired incarnations its labels no longer need to name.
     fn report_retired(&mut self, front: PeerId, labels: &[Timestamp]) {
-        let (ended, passed) = (&self.members.ended, self.passed());
+        let (ended, passed) = (&self.members.ended, self.executed_retirements());
         if ended.is_empty() {
             return;
         }
         let named = labels.iter().flat_map(Timestamp::parts).filter_map(|(slot, _)| ended.get(slot));
         for ended in named.filter(|ended| ended.nth <= passed) {
-            self.outbox.tell_ended(front, ended);
+            self.outbox.add_retired(front, ended);
         }
     }
 
@@ -97,9 +97,9 @@ impl<A: Application> Replica<A> {
     /// Resumes a parked chain whose dependencies may now be executed.
     pub(super) fn resume(&mut self, cx: &mut Context<'_, Store<A>>, number: u64) {
         let Some(Chain { front, seen, mut calls }) = self.parked.take(number) else { return };
-        let mut course = ChainProgress::Seen(seen);
+        let mut progress = ChainProgress::Seen(seen);
         while let Some((label, call)) = calls.pop_front() {
-            course = match course {
+            progress = match progress {
                 ChainProgress::Seen(seen) => self.step(cx, front, seen, &label, call),
                 ChainProgress::Parked(number) => {
                     self.parked.follow(number, label, call);
@@ -114,11 +114,11 @@ impl<A: Application> Replica<A> {
     pub(super) fn expire(&mut self, cx: &mut Context<'_, Store<A>>, before: u64) {
         for number in self.parked.older_than(before) {
             let Some(Chain { front, calls, .. }) = self.parked.take(number) else { continue };
-            let unheard = |&(slot, count): &(Slot, u64)| {
-                let is_held = self.members.ended.names(self.log.held(), slot, count);
-                slot != Slot::RETIRED && !is_held && self.members.heard_of(slot) < count
+            let is_unknown = |&(slot, count): &(Slot, u64)| {
+                let is_held = self.members.ended.covers_entry(self.log.held(), slot, count);
+                slot != Slot::RETIRED && !is_held && self.members.max_held(slot) < count
             };
-            let unknown = calls.front().is_some_and(|(label, _)| label.parts().any(|part| unheard(&part)));
+            let unknown = calls.front().is_some_and(|(label, _)| label.parts().any(|part| is_unknown(&part)));
             let refusal = if unknown { Refusal::Unknown } else { Refusal::Late };
             for (_, call) in calls {
                 self.refuse(cx, front, &call, refusal);
@@ -141,10 +141,10 @@ impl<A: Application> Replica<A> {
         let from = seen.is_empty().then_some(call.label);
         let mut prev = seen;
         prev.merge(label);
-        if let Some(refusal) = self.impossible(&prev) {
+        if let Some(refusal) = self.dependency_refusal(&prev) {
             return self.refuse(cx, front, &call, refusal);
         }
-        self.members.ended.shorten_need(&mut prev, self.passed());
+        self.members.ended.shorten_dependency(&mut prev, self.executed_retirements());
         let arrival = Arrival { front, from, prev, call };
         match (arrival.call.order, &arrival.call.op) {
             (Order::Causal | Order::Forced, Op::Query(_)) => self.query(cx, arrival),
@@ -156,7 +156,7 @@ impl<A: Application> Replica<A> {
     /// The reason why this replica accepts no calls at present, if there is one.
     fn unavailability(&self, cx: &mut Context<'_, Store<A>>) -> Option<Refusal> {
         match self.service {
-            _ if self.is_fenced() || self.is_tainted || self.has_lost_touch(cx) => Some(Refusal::Fenced),
+            _ if self.is_fenced() || self.is_tainted || self.is_lease_expired(cx) => Some(Refusal::Fenced),
             Service::Offline => Some(Refusal::Offline),
             Service::Overloaded => Some(Refusal::Overloaded),
             Service::Online => {
@@ -167,7 +167,7 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns a refusal if a label includes updates that will never be executed here.
-    fn impossible(&self, prev: &Timestamp) -> Option<Refusal> {
+    fn dependency_refusal(&self, prev: &Timestamp) -> Option<Refusal> {
         let ended = &self.members.ended;
         if !ended.is_empty() {
             let is_lost = |(slot, count)| ended.get(slot).filter(|ended| count > ended.last);
@@ -203,8 +203,8 @@ impl<A: Application> Replica<A> {
         if let Some(seen) = self.answer_duplicate(cx, front, &prev, &call) {
             return ChainProgress::Seen(seen);
         }
-        let refusal = self.untimely(cx, call.time).or_else(|| self.no_room(call.id.session));
-        if let Some(refusal) = refusal.or_else(|| self.outdated(call.time)) {
+        let refusal = self.time_refusal(cx, call.time).or_else(|| self.capacity_refusal(call.id.session));
+        if let Some(refusal) = refusal.or_else(|| self.fence_refusal(call.time)) {
             return self.refuse(cx, front, &call, refusal);
         }
         prev.raise(Slot::FORCED, self.council.cursor.fenced);
@@ -235,10 +235,11 @@ impl<A: Application> Replica<A> {
             return ChainProgress::Seen(seen);
         }
         let is_update = matches!(call.op, Op::Update(_));
-        let no_room = || self.no_room(call.id.session).or((!self.has_room_to_order()).then_some(Refusal::Overloaded));
+        let capacity_refusal =
+            || self.capacity_refusal(call.id.session).or((!self.has_room_to_order()).then_some(Refusal::Overloaded));
         let refusal = match self.council.check_primary() {
             Err(primary) => Some(Refusal::NotPrimary(primary)),
-            Ok(()) if is_update => self.untimely(cx, call.time).or_else(no_room),
+            Ok(()) if is_update => self.time_refusal(cx, call.time).or_else(capacity_refusal),
             Ok(()) => None,
         };
         let refusal = refusal.or_else(|| match call.order {
@@ -281,7 +282,7 @@ impl<A: Application> Replica<A> {
                 let answer = kept.filter(|_| call.wait).map(|kept| kept.answer.clone());
                 let ts = match entry {
                     Some(entry) => self.without_lost(entry.record.ts()),
-                    None if cx.config.flaw == Some(InjectedBug::AnswersReplicaTimestamp) => self.too_much(),
+                    None if cx.config.flaw == Some(InjectedBug::AnswersReplicaTimestamp) => self.overstated_timestamp(),
                     None => self.value_timestamp.clone(),
                 };
                 prev.merge(&ts);
@@ -300,7 +301,7 @@ impl<A: Application> Replica<A> {
 
     /// Injected bug: returns the replica timestamp as in Ladin et al., where it also counts acknowledgements. It covers
     /// updates that are not executed here, and the acknowledgement, which never will be.
-    fn too_much(&self) -> Timestamp {
+    fn overstated_timestamp(&self) -> Timestamp {
         let mut held = self.log.held().clone();
         held.raise(self.line, held.get(self.line) + 1);
         held
@@ -318,12 +319,12 @@ impl<A: Application> Replica<A> {
         if !owed.wait && self.is_stable(cx, at.0, at.1) {
             self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(ts), Ok(None));
         } else {
-            self.parked.owe(at, owed);
+            self.parked.defer_answer(at, owed);
         }
     }
 
     /// Sends the answers that were waiting for a record to be executed.
-    pub(super) fn send_owed_answers(&mut self, cx: &mut Context<'_, Store<A>>, record: &Record<A>) {
+    pub(super) fn send_deferred_answers(&mut self, cx: &mut Context<'_, Store<A>>, record: &Record<A>) {
         for Owed { front, id, wait } in self.parked.due((record.slot, record.number), |_| true) {
             let answer = match self.calls.find(id) {
                 Known::Executed(Some(kept)) if wait => Some(kept.answer.clone()),
@@ -335,7 +336,7 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns a refusal if a call's time is more than δ from the clock, or below this replica's low watermark.
-    fn untimely(&self, cx: &Context<'_, Store<A>>, time: u64) -> Option<Refusal> {
+    fn time_refusal(&self, cx: &Context<'_, Store<A>>, time: u64) -> Option<Refusal> {
         let (now, delta) = (cx.now.as_nanos(), rumormill_core::time::nanos(cx.config.delta));
         if time > now.saturating_add(delta) {
             return Some(Refusal::Early);
@@ -347,12 +348,12 @@ impl<A: Application> Replica<A> {
 
     /// Refuses an update whose time is not after the last barrier's, because it would appear to precede immediate calls
     /// that it follows.
-    fn outdated(&self, time: u64) -> Option<Refusal> {
+    fn fence_refusal(&self, time: u64) -> Option<Refusal> {
         let fence = self.council.cursor.fence;
         (time <= fence).then_some(Refusal::Past(fence))
     }
 
-    fn no_room(&self, session: SessionId) -> Option<Refusal> {
+    fn capacity_refusal(&self, session: SessionId) -> Option<Refusal> {
         let full = self.log.len() >= MAX_LOG
             || !self.log.has_room(self.line)
             || self.parked.is_full()

@@ -44,13 +44,13 @@ pub(super) struct Entry<A: Application> {
 
 /// The reason why a record cannot be appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Misfit {
+pub(super) enum AppendError {
     /// It is already in the log, or has been truncated.
     Known,
     /// Its predecessor is missing.
     Gap,
     /// There are too many update streams.
-    Lines,
+    TooManyStreams,
 }
 
 impl<A: Application> Default for Log<A> {
@@ -98,14 +98,14 @@ impl<A: Application> Log<A> {
     }
 
     /// Records that the first `ended` retired incarnations are fully executed.
-    pub(super) fn pass(&mut self, ended: u64) {
+    pub(super) fn mark_retired(&mut self, ended: u64) {
         for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
             timestamp.raise(Slot::RETIRED, ended);
         }
     }
 
     /// Drops a retired stream's entry from the timestamps. Returns false, and does nothing, if it still has records.
-    pub(super) fn drop_line(&mut self, slot: Slot) -> bool {
+    pub(super) fn drop_stream(&mut self, slot: Slot) -> bool {
         let is_empty = !self.lines.contains_key(&slot);
         if is_empty {
             for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
@@ -121,16 +121,16 @@ impl<A: Application> Log<A> {
     }
 
     /// Checks that a record can be appended.
-    pub(super) fn fits(&self, slot: Slot, number: u64) -> Result<(), Misfit> {
+    pub(super) fn fits(&self, slot: Slot, number: u64) -> Result<(), AppendError> {
         let held = self.replica_timestamp.get(slot);
         if number <= held {
-            return Err(Misfit::Known);
+            return Err(AppendError::Known);
         }
         if number != held.saturating_add(1) {
-            return Err(Misfit::Gap);
+            return Err(AppendError::Gap);
         }
         if !self.has_room(slot) {
-            return Err(Misfit::Lines);
+            return Err(AppendError::TooManyStreams);
         }
         Ok(())
     }
@@ -138,7 +138,7 @@ impl<A: Application> Log<A> {
     /// Appends a record that [fits](Self::fits) to its stream.
     pub(super) fn append(&mut self, entry: Entry<A>) {
         let (slot, number) = (entry.record.slot, entry.record.number);
-        debug_assert!(matches!(self.fits(slot, number), Ok(()) | Err(Misfit::Lines)));
+        debug_assert!(matches!(self.fits(slot, number), Ok(()) | Err(AppendError::TooManyStreams)));
         self.replica_timestamp.raise(slot, number);
         if entry.executed && self.executed.get(slot) == number - 1 {
             self.executed.raise(slot, number);
@@ -156,14 +156,14 @@ impl<A: Application> Log<A> {
     pub(super) fn execute(&mut self, slot: Slot, number: u64) -> bool {
         let first = self.collected.get(slot).saturating_add(1);
         let place = number.checked_sub(first).and_then(|place| usize::try_from(place).ok());
-        let Some((line, place)) = self.lines.get_mut(&slot).zip(place) else { return false };
-        if line.get_mut(place).is_none_or(|entry| std::mem::replace(&mut entry.executed, true)) {
+        let Some((stream, place)) = self.lines.get_mut(&slot).zip(place) else { return false };
+        if stream.get_mut(place).is_none_or(|entry| std::mem::replace(&mut entry.executed, true)) {
             return false;
         }
         let mut done = self.executed.get(slot);
         if done + 1 == number {
             // Extend the executed prefix over records that were executed out of order.
-            while line.get((done + 1 - first) as usize).is_some_and(|entry| entry.executed) {
+            while stream.get((done + 1 - first) as usize).is_some_and(|entry| entry.executed) {
                 done += 1;
             }
             self.executed.raise(slot, done);
@@ -173,33 +173,33 @@ impl<A: Application> Log<A> {
 
     /// Truncates the executed records that all members hold, as `known` reports per stream. Calls `gone` for each.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
-        for (&slot, line) in &mut self.lines {
+        for (&slot, stream) in &mut self.lines {
             let first = self.collected.get(slot).saturating_add(1);
             let last = known(slot).min(self.executed.get(slot));
             if last < first {
                 continue;
             }
-            let count = ((last + 1 - first) as usize).min(line.len());
-            line.drain(..count).for_each(|entry| gone(&entry));
+            let count = ((last + 1 - first) as usize).min(stream.len());
+            stream.drain(..count).for_each(|entry| gone(&entry));
             self.len -= count;
             self.collected.raise(slot, first + count as u64 - 1);
             // Release the memory of a stream that has shrunk a lot.
-            if line.capacity() > 1024 && line.len() * 8 < line.capacity() {
-                line.shrink_to(line.len() * 2);
+            if stream.capacity() > 1024 && stream.len() * 8 < stream.capacity() {
+                stream.shrink_to(stream.len() * 2);
             }
         }
-        self.lines.retain(|_, line| !line.is_empty());
+        self.lines.retain(|_, stream| !stream.is_empty());
     }
 
     /// Returns the records between two timestamps, merging the streams by HLC timestamp and preserving the order within
     /// each. HLC order extends the causal order, so a receiver can execute most of them on arrival.
     pub(super) fn between<'a>(&'a self, since: &Timestamp, upto: &Timestamp) -> Between<'a, A> {
-        let heads = self.lines.iter().map(|(&slot, line)| {
+        let heads = self.lines.iter().map(|(&slot, stream)| {
             let place = |timestamp: &Timestamp| {
                 let place = timestamp.get(slot).saturating_sub(self.collected.get(slot));
-                usize::try_from(place).unwrap_or(usize::MAX).min(line.len())
+                usize::try_from(place).unwrap_or(usize::MAX).min(stream.len())
             };
-            line.range(place(since).min(place(upto))..place(upto))
+            stream.range(place(since).min(place(upto))..place(upto))
         });
         Between { heads: heads.map(Iterator::peekable).collect() }
     }
@@ -225,11 +225,11 @@ impl<'a, A: Application> Iterator for Between<'a, A> {
     type Item = &'a Entry<A>;
 
     fn next(&mut self) -> Option<&'a Entry<A>> {
-        if let [line] = &mut self.heads[..] {
-            return line.next();
+        if let [stream] = &mut self.heads[..] {
+            return stream.next();
         }
-        let stamped = |line: &mut Peekable<Iter<'a, Entry<A>>>| line.peek().map(|entry| entry.record.stamp);
-        let stamps = self.heads.iter_mut().enumerate().filter_map(|(place, line)| Some((stamped(line)?, place)));
+        let stamped = |stream: &mut Peekable<Iter<'a, Entry<A>>>| stream.peek().map(|entry| entry.record.stamp);
+        let stamps = self.heads.iter_mut().enumerate().filter_map(|(place, stream)| Some((stamped(stream)?, place)));
         let (_, least) = stamps.min()?;
         self.heads[least].next()
     }

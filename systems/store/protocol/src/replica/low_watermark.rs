@@ -55,12 +55,12 @@ impl LowWatermarks {
     }
 }
 
-/// Raises `floor` to the reported watermark `told` once the updates reported with it are executed. Until then the
+/// Raises `floor` to the `reported` watermark once the updates reported with it are executed. Until then the
 /// report waits in `next`.
 fn advance(
     floor: &mut u64,
     next: &mut Option<(u64, Timestamp)>,
-    told: Option<(u64, &Timestamp)>,
+    reported: Option<(u64, &Timestamp)>,
     covers: impl Fn(&Timestamp) -> bool,
 ) {
     if let Some((time, needs)) = next
@@ -69,7 +69,7 @@ fn advance(
         *floor = (*floor).max(*time);
         *next = None;
     }
-    let Some((time, needs)) = told.filter(|(time, _)| time > floor) else { return };
+    let Some((time, needs)) = reported.filter(|(time, _)| time > floor) else { return };
     if covers(needs) {
         *floor = time;
         *next = None;
@@ -130,17 +130,17 @@ mod tests {
     use crate::Slot;
 
     #[test]
-    fn a_floor_holds_once_what_was_told_with_it_is_executed() {
-        let named = |count| -> Timestamp { [(Slot::FORCED, count)].into_iter().collect() };
+    fn a_low_watermark_applies_once_its_updates_are_executed() {
+        let clock = |count| -> Timestamp { [(Slot::FORCED, count)].into_iter().collect() };
         let (mut floor, mut next) = (0, None);
-        advance(&mut floor, &mut next, Some((10, &named(5))), |needs| named(4).covers(needs));
-        assert_eq!(floor, 0, "an update of before 10 may still be on its way");
-        advance(&mut floor, &mut next, Some((20, &named(9))), |needs| named(4).covers(needs));
-        advance(&mut floor, &mut next, None, |needs| named(5).covers(needs));
-        assert_eq!(floor, 10, "the earlier one is not displaced by one that may be long in coming");
-        advance(&mut floor, &mut next, Some((20, &named(9))), |needs| named(9).covers(needs));
+        advance(&mut floor, &mut next, Some((10, &clock(5))), |needs| clock(4).covers(needs));
+        assert_eq!(floor, 0, "an update older than 10 may still be in flight");
+        advance(&mut floor, &mut next, Some((20, &clock(9))), |needs| clock(4).covers(needs));
+        advance(&mut floor, &mut next, None, |needs| clock(5).covers(needs));
+        assert_eq!(floor, 10, "a later pending watermark does not displace the earlier one");
+        advance(&mut floor, &mut next, Some((20, &clock(9))), |needs| clock(9).covers(needs));
         assert_eq!((floor, next.is_none()), (20, true));
-        advance(&mut floor, &mut next, Some((15, &named(1))), |needs| named(9).covers(needs));
+        advance(&mut floor, &mut next, Some((15, &clock(1))), |needs| clock(9).covers(needs));
         assert_eq!(floor, 20, "an old message does no harm");
     }
 }

@@ -125,7 +125,7 @@ impl std::fmt::Debug for Timer {
 impl<A: Application> Replica<A> {
     pub(super) fn new(_config: &Config, seat: Seat) -> Self {
         let mut changed = Changed::default();
-        changed.note_nothing();
+        changed.track_nothing();
         Self {
             seat,
             line: Slot { replica: PeerId(u64::from(seat.peerid)), incarnation: 0 },
@@ -179,7 +179,7 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns the retired incarnations that this replica knows of.
-    pub(super) fn ended(&self) -> &RetiredIncarnations {
+    pub(super) fn retired(&self) -> &RetiredIncarnations {
         &self.members.ended
     }
 
@@ -223,7 +223,7 @@ impl<A: Application> Replica<A> {
         self.boot(cx);
         if !self.is_unreadable {
             self.schedule_gossip(cx);
-            self.greet(cx);
+            self.announce(cx);
         }
         self.finish(cx);
         // A replica never finishes by itself: its progress target determines when a run is complete.
@@ -242,7 +242,7 @@ impl<A: Application> Replica<A> {
 
     pub(super) fn on_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
         if !self.is_unreadable {
-            self.hear_gossip(cx, from, gossip);
+            self.handle_gossip(cx, from, gossip);
         } else if !gossip.held.is_empty() {
             self.replace_unreadable_disk(cx);
         }
@@ -250,7 +250,7 @@ impl<A: Application> Replica<A> {
     }
 
     pub(super) fn on_pull(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, have: &Timestamp) {
-        self.hear_pull(cx, from, have);
+        self.handle_pull(cx, from, have);
     }
 
     /// Handles a request for a snapshot chunk.
@@ -265,8 +265,8 @@ impl<A: Application> Replica<A> {
     }
 
     /// Handles a snapshot chunk.
-    pub(super) fn on_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, piece: SnapshotChunk<A>) {
-        self.receive_chunk(cx, from, piece);
+    pub(super) fn on_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, chunk: SnapshotChunk<A>) {
+        self.receive_chunk(cx, from, chunk);
         self.finish(cx);
     }
 
@@ -358,7 +358,7 @@ impl<A: Application> Replica<A> {
         self.write(cx);
         self.pull(cx);
         self.outbox.send(cx, &self.value_timestamp, self.heard);
-        self.spread(cx);
+        self.gossip_eagerly(cx);
         self.report(cx);
         self.measure_change(cx);
     }

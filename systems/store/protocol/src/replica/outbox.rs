@@ -23,14 +23,14 @@ const PART_BYTES: usize = 25;
 /// The answers of the current activation. Empty between activations.
 #[derive(Clone, Debug)]
 pub(super) struct Outbox<A: Application> {
-    drafts: BTreeMap<PeerId, Draft<A>>,
+    pending: BTreeMap<PeerId, PendingReplies<A>>,
     /// Expected number of answers per message, for preallocation.
     expected: usize,
 }
 
 /// The pending answers to one front end.
 #[derive(Clone, Debug)]
-struct Draft<A: Application> {
+struct PendingReplies<A: Application> {
     labels: Vec<Timestamp>,
     replies: Vec<Reply<A>>,
     bytes: usize,
@@ -65,11 +65,11 @@ pub(super) enum Seen<'a> {
 
 impl<A: Application> Default for Outbox<A> {
     fn default() -> Self {
-        Self { drafts: BTreeMap::new(), expected: 0 }
+        Self { pending: BTreeMap::new(), expected: 0 }
     }
 }
 
-impl<A: Application> Default for Draft<A> {
+impl<A: Application> Default for PendingReplies<A> {
     fn default() -> Self {
         let (labels, replies, shared) = (Vec::new(), Vec::new(), Vec::new());
         Self { labels, replies, bytes: 0, value: None, shared, replicas: None, ended: BTreeMap::new() }
@@ -80,19 +80,19 @@ impl<A: Application> Outbox<A> {
     /// Prepares for a new message with `count` calls, whose label indices are unrelated to those of the previous one.
     pub(super) fn next_calls(&mut self, front: PeerId, count: usize) {
         self.expected = count.min(MAX_REPLIES);
-        if let Some(draft) = self.drafts.get_mut(&front) {
+        if let Some(draft) = self.pending.get_mut(&front) {
             draft.shared.clear();
         }
     }
 
     /// Adds the membership to the next message to a front end.
-    pub(super) fn tell_members(&mut self, front: PeerId, replicas: &Replicas) {
-        self.drafts.entry(front).or_default().replicas.get_or_insert_with(|| replicas.clone());
+    pub(super) fn add_membership(&mut self, front: PeerId, replicas: &Replicas) {
+        self.pending.entry(front).or_default().replicas.get_or_insert_with(|| replicas.clone());
     }
 
     /// Adds a retired incarnation to the next message to a front end, which can then drop it from its labels.
-    pub(super) fn tell_ended(&mut self, front: PeerId, ended: RetiredIncarnation) {
-        self.drafts.entry(front).or_default().ended.insert(ended.slot, ended);
+    pub(super) fn add_retired(&mut self, front: PeerId, ended: RetiredIncarnation) {
+        self.pending.entry(front).or_default().ended.insert(ended.slot, ended);
     }
 
     /// Adds an answer. If the result is too large for a message, a query is refused, while an update, which has taken
@@ -104,7 +104,7 @@ impl<A: Application> Outbox<A> {
         seen: Seen<'_>,
         result: Result<Option<A::Answer>, Refusal>,
     ) -> bool {
-        let draft = self.drafts.entry(front).or_default();
+        let draft = self.pending.entry(front).or_default();
         let answer_bytes = |answer: &A::Answer| postcard::experimental::serialized_size(answer).unwrap_or(usize::MAX);
         let bytes = result.as_ref().ok().and_then(Option::as_ref).map_or(0, answer_bytes);
         let result = match result {
@@ -125,18 +125,18 @@ impl<A: Application> Outbox<A> {
 
     /// Sends all pending answers.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Store<A>>, value: &Timestamp, time: u64) {
-        while let Some((front, mut draft)) = self.drafts.pop_first() {
+        while let Some((front, mut draft)) = self.pending.pop_first() {
             if let Some(place) = draft.value {
                 draft.labels[place as usize].clone_from(value);
             }
-            let Draft { labels, replies, replicas, ended, .. } = draft;
+            let PendingReplies { labels, replies, replicas, ended, .. } = draft;
             let ended = ended.into_values().collect();
             cx.send(front, Message::Replies(Replies { labels, replies, time, replicas, ended }));
         }
     }
 }
 
-impl<A: Application> Draft<A> {
+impl<A: Application> PendingReplies<A> {
     fn label(&mut self, seen: Seen<'_>) -> u32 {
         let next = self.labels.len() as u32;
         match seen {

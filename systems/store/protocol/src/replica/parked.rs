@@ -101,7 +101,7 @@ impl<A: Application> Parked<A> {
     }
 
     /// Defers an answer until the record at this position is executed or stable.
-    pub(super) fn owe(&mut self, at: (Slot, u64), owed: Owed) {
+    pub(super) fn defer_answer(&mut self, at: (Slot, u64), owed: Owed) {
         let waiting = self.owed.entry(at).or_default();
         if !waiting.contains(&owed) {
             waiting.push(owed);
@@ -109,7 +109,7 @@ impl<A: Application> Parked<A> {
     }
 
     /// Drops all deferred answers.
-    pub(super) fn forget_owed(&mut self) {
+    pub(super) fn clear_deferred(&mut self) {
         self.owed.clear();
     }
 

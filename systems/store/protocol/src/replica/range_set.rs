@@ -88,7 +88,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_set(steps in prop::collection::vec((0..8_u8, 0..60_u64), 0..120)) {
+        fn a_range_set_behaves_like_a_set(steps in prop::collection::vec((0..8_u8, 0..60_u64), 0..120)) {
             let (mut numbers, mut model) = (RangeSet::default(), BTreeSet::new());
             for (kind, number) in steps {
                 if kind == 0 {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::consensus::BootMode;
 use super::disk::{self, Image, Incarnation, Meta};
-use super::log::{Log, Misfit};
+use super::log::{AppendError, Log};
 use super::low_watermark::LowWatermarks;
 use super::timestamp_table::Members;
 use super::{Replica, Timer};
@@ -22,11 +22,11 @@ impl<A: Application> Replica<A> {
     /// Boots the replica: as an initial member, from its disk, or empty after disk loss.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let founders = numbers(cx, self.seat, cx.config.replicas);
-        let was_let_go = cx.stored(disk::DISMISSED).is_some();
-        let is_founder = founders.contains(&cx.me) && cx.now < cx.config.founding && !was_let_go;
-        let mut birth = BootMode::Again;
+        let was_removed = cx.stored(disk::DISMISSED).is_some();
+        let is_founder = founders.contains(&cx.me) && cx.now < cx.config.founding && !was_removed;
+        let mut mode = BootMode::Restart;
         self.council.cursor.replicas.members.clone_from(&founders);
-        if founders.contains(&cx.me) && !was_let_go {
+        if founders.contains(&cx.me) && !was_removed {
             self.members = Members::founders(cx.me, founders.clone());
         }
         self.line = Slot { replica: cx.me, incarnation: 0 };
@@ -46,7 +46,7 @@ impl<A: Application> Replica<A> {
                 }
                 // A store that was restored from a backup has a state before it has a consensus group.
                 if is_founder && consensus.is_none() {
-                    birth = BootMode::Founding(founders);
+                    mode = BootMode::Bootstrap(founders);
                 }
             }
             // A single replica has no peer to recover from. Injected bug: any replica starts afresh after disk loss.
@@ -58,12 +58,12 @@ impl<A: Application> Replica<A> {
                 self.write_incarnation(cx);
                 cx.persist(disk::META, &disk::encode(&self.meta()));
                 if is_founder || cx.config.flaw != Some(InjectedBug::ReusedIncarnation) {
-                    birth = BootMode::Founding(founders);
+                    mode = BootMode::Bootstrap(founders);
                 }
             }
             Ok(None) => {
                 self.start_over(cx);
-                birth = BootMode::Anew;
+                mode = BootMode::Empty;
             }
             Err(why) if members.unwrap_or(founders.len()) == 1 => {
                 return cx.halt(format_args!(
@@ -79,15 +79,15 @@ impl<A: Application> Replica<A> {
                 return self.recover(cx);
             }
         }
-        self.run(cx, birth);
+        self.run(cx, mode);
     }
 
     /// Starts the timers and the consensus group of a replica whose disk is in order.
-    fn run(&mut self, cx: &mut Context<'_, Store<A>>, birth: BootMode) {
+    fn run(&mut self, cx: &mut Context<'_, Store<A>>, mode: BootMode) {
         if cx.config.ack == Ack::Memory {
             cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
         }
-        self.boot_consensus(cx, birth);
+        self.boot_consensus(cx, mode);
     }
 
     /// Another replica has a state: sets the undecodable records aside, and continues as after a lost disk.
@@ -99,9 +99,9 @@ impl<A: Application> Replica<A> {
         }
         disk::set_aside(cx);
         self.start_over(cx);
-        self.run(cx, BootMode::Anew);
+        self.run(cx, BootMode::Empty);
         self.schedule_gossip(cx);
-        self.greet(cx);
+        self.announce(cx);
     }
 
     /// Asks for a snapshot while the state is tainted.
@@ -133,7 +133,7 @@ impl<A: Application> Replica<A> {
     fn restore(&mut self, cx: &mut Context<'_, Store<A>>, mut image: Image<A>) -> Result<(), &'static str> {
         self.disk = image.disk();
         let stale = std::mem::take(&mut image.stale);
-        let Image { meta, life, floor, parts, rows, trail, records, .. } = image;
+        let Image { meta, incarnation: stored, floor, parts, rows, trail, records, .. } = image;
         self.trail = ExecutionHistory::of(cx.config.load.is_some(), trail);
         for (key, part) in parts {
             self.value.restore(&key, &part).map_err(|_| "a part of the state is malformed")?;
@@ -141,9 +141,9 @@ impl<A: Application> Replica<A> {
         for (id, row) in rows {
             self.calls.restore(id, &row)?;
         }
-        self.line.incarnation = life.incarnation;
+        self.line.incarnation = stored.incarnation;
         self.is_tainted = cx.stored(disk::TAINTED).is_some();
-        if life.fenced {
+        if stored.fenced {
             self.stay_fenced();
         }
         self.council.cursor = meta.cursor;
@@ -156,8 +156,8 @@ impl<A: Application> Replica<A> {
         for (record, batch) in records {
             match self.enter(cx, record, batch) {
                 Ok(_) => self.disk.kept(batch),
-                Err(Misfit::Gap) => return Err("records are missing from its log"),
-                Err(Misfit::Known | Misfit::Lines) => {}
+                Err(AppendError::Gap) => return Err("records are missing from its log"),
+                Err(AppendError::Known | AppendError::TooManyStreams) => {}
             }
         }
         stale.into_iter().for_each(|key| cx.write(key, None));

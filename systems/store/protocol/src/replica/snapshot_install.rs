@@ -16,7 +16,7 @@ use super::{Replica, Timer};
 use crate::{Application, Content, Head, Indication, Message, Packed, Place, Slot, SnapshotChunk, Store};
 
 /// Interval at which an unanswered chunk request is repeated.
-const ASK_EVERY: Duration = Duration::from_millis(250);
+const RETRY_EVERY: Duration = Duration::from_millis(250);
 
 /// The number of unanswered requests after which another replica is asked.
 const MAX_UNANSWERED: u32 = 4;
@@ -129,7 +129,7 @@ impl<A: Application> Replica<A> {
         recovery.attempts += 1;
         self.request_chunk(cx);
         if is_first {
-            cx.set_timer(ASK_EVERY, crate::Timer::Replica(Timer::Recover));
+            cx.set_timer(RETRY_EVERY, crate::Timer::Replica(Timer::Recover));
         }
     }
 
@@ -145,8 +145,8 @@ impl<A: Application> Replica<A> {
     pub(super) fn retry_snapshot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(recovery) = &self.recovery else { return };
         let Some(taking) = recovery.taking.as_deref() else { return };
-        cx.set_timer(ASK_EVERY, crate::Timer::Replica(Timer::Recover));
-        if cx.now.since(taking.asked_at) < ASK_EVERY {
+        cx.set_timer(RETRY_EVERY, crate::Timer::Replica(Timer::Recover));
+        if cx.now.since(taking.asked_at) < RETRY_EVERY {
             return;
         }
         if taking.asked < MAX_UNANSWERED {
@@ -160,13 +160,13 @@ impl<A: Application> Replica<A> {
     }
 
     /// Handles a snapshot chunk.
-    pub(super) fn receive_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, piece: SnapshotChunk<A>) {
+    pub(super) fn receive_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, chunk: SnapshotChunk<A>) {
         let Some(recovery) = &mut self.recovery else { return };
         let Some(taking) = recovery.taking.as_deref_mut() else { return };
-        if (taking.from, taking.snapshot, &taking.place) != (from, piece.snapshot, &piece.place) {
+        if (taking.from, taking.snapshot, &taking.place) != (from, chunk.snapshot, &chunk.place) {
             return;
         }
-        if let Err(why) = taking.add(piece.content) {
+        if let Err(why) = taking.add(chunk.content) {
             cx.indicate(Indication::Misbehaved { peer: from, why });
             return;
         }
@@ -179,7 +179,7 @@ impl<A: Application> Replica<A> {
             taking.asked = MAX_UNANSWERED;
             return;
         }
-        (taking.place, taking.asked) = (piece.next, 0);
+        (taking.place, taking.asked) = (chunk.next, 0);
         if taking.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
@@ -218,7 +218,7 @@ impl<A: Application> Replica<A> {
                 self.ready.chains.push_back(number);
             }
         }
-        self.parked.forget_owed();
+        self.parked.clear_deferred();
         for record in records.into_iter().chain(old.entries().map(|entry| Arc::clone(&entry.record))) {
             // A known record is skipped. So is one after a gap, which either gossip fills or nothing does.
             if self.members.ended.get(record.slot).is_none_or(|ended| record.number <= ended.last) {
@@ -236,12 +236,12 @@ impl<A: Application> Replica<A> {
         if !fenced {
             self.recovery = None;
         }
-        self.greet(cx);
+        self.announce(cx);
     }
 
     /// Records that this replica holds everything that `peer` does. After disk loss, it accepts calls again once these
     /// members intersect every write quorum that it may have been part of.
-    pub(super) fn met(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
+    pub(super) fn on_caught_up_with(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         if let Some(recovery) = &mut self.recovery {
             recovery.met.insert(peer);
             self.lift_fence(cx);
@@ -250,9 +250,9 @@ impl<A: Application> Replica<A> {
 
     /// Accepts calls again if the replica has caught up and the consensus group includes its current incarnation.
     pub(super) fn lift_fence(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let is_heard = self.is_heard();
-        let is_one = is_heard && self.is_member();
-        let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_one) else { return };
+        let is_in_group = self.is_in_consensus_group();
+        let is_admitted = is_in_group && self.is_member();
+        let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,

@@ -41,35 +41,36 @@ impl<A: Application> Replica<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         to: PeerId,
-        (line, snapshot): (Slot, u64),
+        (slot, snapshot): (Slot, u64),
         place: &Place,
     ) {
-        let may_come = self.may_come(to);
+        let is_being_added = self.is_being_added(to);
         // Recording the requester's new incarnation resets its row, so nothing that it lacks is truncated from now on.
         // A peer that is not a member yet has no row; if it falls behind, it asks again.
-        let is_heard = self
-            .members
-            .row(to)
-            .map_or(may_come, |row| row.hear(line.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2));
-        if line.replica != to || !is_heard || self.has_no_state() || self.is_tainted {
+        let is_heard = self.members.row(to).map_or(is_being_added, |row| {
+            row.observe_incarnation(slot.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2)
+        });
+        if slot.replica != to || !is_heard || self.has_no_state() || self.is_tainted {
             return;
         }
         if *place == Place::Head {
-            let is_busy = |giving: &OutgoingSnapshot<A>| giving.to != to && cx.now.since(giving.asked_at) < KEPT_FOR;
+            let is_busy =
+                |outgoing: &OutgoingSnapshot<A>| outgoing.to != to && cx.now.since(outgoing.asked_at) < KEPT_FOR;
             if self.giving.as_deref().is_some_and(is_busy) {
                 return;
             }
             // A duplicate request must not take a new snapshot, whose chunks would not match the first one's.
-            if self.giving.as_deref().is_none_or(|giving| (giving.to, giving.snapshot) != (to, snapshot)) {
+            if self.giving.as_deref().is_none_or(|outgoing| (outgoing.to, outgoing.snapshot) != (to, snapshot)) {
                 self.giving = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
             }
         }
-        let Some(giving) = self.giving.as_deref_mut().filter(|giving| (giving.to, giving.snapshot) == (to, snapshot))
+        let Some(outgoing) =
+            self.giving.as_deref_mut().filter(|outgoing| (outgoing.to, outgoing.snapshot) == (to, snapshot))
         else {
             return;
         };
-        giving.asked_at = cx.now;
-        if let Some((content, next)) = giving.piece(place) {
+        outgoing.asked_at = cx.now;
+        if let Some((content, next)) = outgoing.chunk_at(place) {
             cx.send(to, Message::Piece(SnapshotChunk { snapshot, place: place.clone(), next, content }));
         } else {
             self.giving = None;
@@ -78,7 +79,7 @@ impl<A: Application> Replica<A> {
 
     /// Drops an outgoing snapshot that is no longer being requested.
     pub(super) fn expire_snapshot(&mut self, now: Instant) {
-        self.giving.take_if(|giving| now.since(giving.asked_at) >= KEPT_FOR);
+        self.giving.take_if(|outgoing| now.since(outgoing.asked_at) >= KEPT_FOR);
     }
 
     /// Takes a snapshot of the current state, to be sent to this replica.
@@ -108,7 +109,7 @@ impl<A: Application> Replica<A> {
 
 impl<A: Application> OutgoingSnapshot<A> {
     /// Returns the chunk at this position and the position of the next one, or `None` at the end.
-    fn piece(&self, place: &Place) -> Option<(Content<A>, Place)> {
+    fn chunk_at(&self, place: &Place) -> Option<(Content<A>, Place)> {
         let mut bytes = 0;
         match place {
             Place::Head => Some((Content::Head(Box::new(self.head.clone())), Place::Parts(None))),

@@ -40,7 +40,7 @@ pub(super) struct Measured {
 
 /// Number of activations per gossip round that report their changes at once. Later changes are reported with the next
 /// round, so a quiet store is traced exactly and a busy one does not flood its trace.
-const TOLD_AT_ONCE: u32 = 16;
+const MAX_REPORTS_PER_ROUND: u32 = 16;
 
 /// Name of the progress target: of the updates that this replica holds, those that are executed and known to all.
 const TARGET: &str = "spread";
@@ -62,7 +62,7 @@ fn counted(timestamp: &Timestamp) -> impl Iterator<Item = (Slot, u64)> {
 impl<A: Application> Replica<A> {
     /// Returns the status, including whether the lease has expired.
     pub(super) fn status_now(&self, cx: &Context<'_, Store<A>>) -> Status {
-        Status { out_of_touch: self.has_lost_touch(cx), ..self.status() }
+        Status { out_of_touch: self.is_lease_expired(cx), ..self.status() }
     }
 
     /// Returns the part of the status that does not depend on the time.
@@ -100,7 +100,7 @@ impl<A: Application> Replica<A> {
 
     /// Traces changed metrics at the end of an activation, up to the limit per gossip round.
     pub(super) fn measure_change(&mut self, cx: &mut Context<'_, Store<A>>) {
-        if self.measured.told < TOLD_AT_ONCE && self.measure(cx) {
+        if self.measured.told < MAX_REPORTS_PER_ROUND && self.measure(cx) {
             self.measured.told += 1;
         }
     }
@@ -124,12 +124,12 @@ impl<A: Application> Replica<A> {
     fn measure(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         let held: Timestamp = counted(self.log.held()).collect();
         let value: Timestamp = counted(&self.value_timestamp).collect();
-        let mut is_news = false;
+        let mut is_new = false;
         let outside = !self.is_member();
         let measured = &mut self.measured;
         if mem::replace(&mut measured.outside, outside) != outside {
             cx.measure("member", u64::from(!outside));
-            is_news = true;
+            is_new = true;
         }
         for (name, told, now) in
             [("replica timestamp", &mut measured.held, &held), ("value timestamp", &mut measured.value, &value)]
@@ -138,7 +138,7 @@ impl<A: Application> Replica<A> {
             let gone = told.parts().filter(|&(slot, _)| now.get(slot) == 0).map(|(slot, _)| (slot, 0));
             for (slot, count) in now.parts().filter(|&(slot, count)| told.get(slot) != count).chain(gone) {
                 cx.measure(&format!("{name} {}", by_number(cx, self.seat, slot)), count);
-                is_news = true;
+                is_new = true;
             }
             told.clone_from(now);
         }
@@ -147,9 +147,9 @@ impl<A: Application> Replica<A> {
         {
             if told.replace(now) != Some(now) {
                 cx.measure(name, now as u64);
-                is_news = true;
+                is_new = true;
             }
         }
-        is_news
+        is_new
     }
 }

@@ -101,7 +101,7 @@ impl Members {
     }
 
     /// Returns the length of the stream's longest prefix that any other member has reported.
-    pub(super) fn heard_of(&self, slot: Slot) -> u64 {
+    pub(super) fn max_held(&self, slot: Slot) -> u64 {
         let ended = self.ended.get(slot);
         self.rows.values().map(|row| row.held_of(slot, ended)).max().unwrap_or(0)
     }
@@ -131,18 +131,18 @@ impl Members {
 impl Row {
     /// Returns the length of the stream's prefix that the member holds.
     fn held_of(&self, slot: Slot, ended: Option<RetiredIncarnation>) -> u64 {
-        let is_passed = ended.is_some_and(|ended| self.holds.get(Slot::RETIRED) >= ended.nth);
-        if is_passed { u64::MAX } else { self.holds.get(slot) }
+        let holds_all = ended.is_some_and(|ended| self.holds.get(Slot::RETIRED) >= ended.nth);
+        if holds_all { u64::MAX } else { self.holds.get(slot) }
     }
 
     /// Records a message from this incarnation of the member, and returns `false` if that incarnation is dead. A new
     /// incarnation resets the row, because the member may have lost its state.
     ///
     /// Incarnations are unordered, and a delayed message can make an old one look like the newest. A past incarnation
-    /// therefore counts as dead only while its successor is heard from at least once per `patience`.
-    pub(super) fn hear(&mut self, incarnation: u32, now: Instant, patience: Duration) -> bool {
+    /// therefore counts as dead only while its successor is heard from at least once per `timeout`.
+    pub(super) fn observe_incarnation(&mut self, incarnation: u32, now: Instant, timeout: Duration) -> bool {
         if let Some(place) = self.past.iter().position(|past| *past == incarnation) {
-            if now.since(self.heard_at) < patience {
+            if now.since(self.heard_at) < timeout {
                 return false;
             }
             self.past.remove(place);
@@ -166,7 +166,7 @@ impl Row {
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(1);
+    const TIMEOUT: Duration = Duration::from_secs(1);
 
     fn slot(replica: u64) -> Slot {
         Slot { replica: PeerId(replica), incarnation: 0 }
@@ -176,14 +176,14 @@ mod tests {
         let mut members = Members::founders(PeerId(1), vec![PeerId(1), PeerId(2), PeerId(3)]);
         for (peer, count) in [(2, 5), (3, 9)] {
             let row = members.row(PeerId(peer)).unwrap();
-            assert!(row.hear(0, Instant::ZERO, PATIENCE));
+            assert!(row.observe_incarnation(0, Instant::ZERO, TIMEOUT));
             row.holds.raise(slot(1), count);
         }
         members
     }
 
     #[test]
-    fn a_line_is_known_as_far_as_the_last_member_holds_it() {
+    fn the_known_prefix_of_a_stream_is_the_minimum_over_all_members() {
         let mut members = three();
         assert_eq!((members.known(slot(1)), members.known(slot(2))), (5, 0));
         assert_eq!([1, 2, 3, 4].map(|holders| members.held_by(holders, slot(1), 11)), [11, 9, 5, 0]);
@@ -194,19 +194,22 @@ mod tests {
     }
 
     #[test]
-    fn of_a_new_life_nothing_is_known_and_an_earlier_one_is_not_believed() {
+    fn a_new_incarnation_resets_the_row_and_an_earlier_one_is_ignored() {
         let mut members = three();
         let row = members.row(PeerId(2)).unwrap();
         row.floor = 7;
-        assert!(row.hear(99, Instant::ZERO, PATIENCE));
+        assert!(row.observe_incarnation(99, Instant::ZERO, TIMEOUT));
         assert!(row.holds.is_empty());
-        assert_eq!(row.floor, 7, "what is settled stays so");
-        assert!(!row.hear(0, Instant::ZERO, PATIENCE), "a message of its earlier life, late");
+        assert_eq!(row.floor, 7, "the low watermark is kept");
+        assert!(!row.observe_incarnation(0, Instant::ZERO, TIMEOUT), "a delayed message of its earlier incarnation");
         let at = |ms| Instant::ZERO + Duration::from_millis(ms);
-        assert!(row.hear(99, at(900), PATIENCE));
-        assert!(!row.hear(0, at(1_800), PATIENCE), "the later life is there");
-        assert!(row.hear(0, at(1_900), PATIENCE), "what seemed to be later was an earlier one's message, late");
-        assert!(!row.hear(99, at(2_000), PATIENCE));
-        assert!(row.hear(0, at(9_000), PATIENCE));
+        assert!(row.observe_incarnation(99, at(900), TIMEOUT));
+        assert!(!row.observe_incarnation(0, at(1_800), TIMEOUT), "the later incarnation is still responsive");
+        assert!(
+            row.observe_incarnation(0, at(1_900), TIMEOUT),
+            "the supposed successor was itself a delayed earlier incarnation"
+        );
+        assert!(!row.observe_incarnation(99, at(2_000), TIMEOUT));
+        assert!(row.observe_incarnation(0, at(9_000), TIMEOUT));
     }
 }

@@ -44,14 +44,14 @@ fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     peer
 }
 
-fn ask(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> ClientCall<KeyValue> {
+fn client_call(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> ClientCall<KeyValue> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
     ClientCall { ticket, session, seen, order, wait: true, op, patience }
 }
 
 fn set(ticket: u64, session: u128) -> ClientCall<KeyValue> {
     let pair = ("key".to_string().into(), ticket.to_string().into());
-    ask(ticket, session, Op::Update(Update::Set([pair].into())), Duration::from_secs(5))
+    client_call(ticket, session, Op::Update(Update::Set([pair].into())), Duration::from_secs(5))
 }
 
 fn answers(effects: &[EffectOf<Peer>]) -> impl Iterator<Item = &Answered<KeyValue>> {
@@ -84,7 +84,8 @@ fn all_servers_are_busy_eight_times_in_a_thousand() {
     let mut peers: Vec<_> = (1..=4).map(|number| peer(&config, number)).collect();
     let (mut calls, mut busy) = (0, 0);
     for _ in 0..100 {
-        let get = |ticket| ask(ticket, ticket.into(), Op::Query(Query::Get("x".to_string().into())), Duration::ZERO);
+        let get =
+            |ticket| client_call(ticket, ticket.into(), Op::Query(Query::Get("x".to_string().into())), Duration::ZERO);
         let effects = peers[3].request(Request::Calls((1..=1_000).map(get).collect()));
         for answered in settle(&mut peers, effects) {
             calls += 1;
@@ -98,7 +99,7 @@ fn all_servers_are_busy_eight_times_in_a_thousand() {
 
 /// A call that an offline replica refuses fails over to another, where it can be read before any gossip.
 #[test]
-fn a_server_that_is_offline_is_not_noticed() {
+fn calls_fail_over_from_an_offline_server() {
     let config = config();
     let mut peers: Vec<_> = (1..=4).map(|number| peer(&config, number)).collect();
     peers[0].request(Peer::request_of("offline"));
@@ -110,9 +111,9 @@ fn a_server_that_is_offline_is_not_noticed() {
     for replica in &mut peers[..3] {
         replica.request(Peer::request_of("offline"));
     }
-    let get = ask(2, 7, Op::Query(Query::Get("key".to_string().into())), Duration::ZERO);
+    let get = client_call(2, 7, Op::Query(Query::Get("key".to_string().into())), Duration::ZERO);
     let effects = peers[3].request(Request::Calls(vec![get.clone()]));
-    assert_eq!(settle(&mut peers, effects)[0].result, Err(Failure::Busy), "politely");
+    assert_eq!(settle(&mut peers, effects)[0].result, Err(Failure::Busy), "all replicas are offline");
     peers[1].request(Peer::request_of("online"));
     let effects = peers[3].request(Request::Calls(vec![get]));
     let answered = settle(&mut peers, effects);
@@ -135,8 +136,9 @@ fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
     let mut front = peer(&config, 4);
     let mut done = 0;
     for round in 1..=rounds {
-        let asks = (0..sessions).flat_map(|session| (0..pipeline).map(move |ticket| set(ticket, session.into())));
-        let effects = front.request(Request::Calls(asks.collect()));
+        let client_calls =
+            (0..sessions).flat_map(|session| (0..pipeline).map(move |ticket| set(ticket, session.into())));
+        let effects = front.request(Request::Calls(client_calls.collect()));
         let label: Timestamp = (1..=3).map(|replica| (slot(replica), round)).collect();
         for effect in effects {
             let Effect::Send { message: Message::Calls(calls), .. } = effect else { continue };
@@ -162,10 +164,10 @@ fn a_front_end_answers_every_call_of_many_sessions_and_long_pipelines() {
 }
 
 #[test]
-fn a_typed_request_is_a_call_or_a_word_to_a_replica() {
+fn a_typed_request_parses_as_a_call_or_an_admin_command() {
     let request = <Peer as rumormill_core::Launch>::request;
     let order = |text: &str| match request(text) {
-        Some(Request::Calls(asks)) => asks[0].order,
+        Some(Request::Calls(client_calls)) => client_calls[0].order,
         other => panic!("{text}: {other:?}"),
     };
     assert_eq!(order("set x 5"), Order::Causal);

@@ -24,7 +24,7 @@ enum Job {
     /// A client's call.
     Call { op: Box<Op<BundleUpdate, BundleQuery>>, options: Box<CallOptions>, answer: oneshot::Sender<Answer<Bundle>> },
     /// An administrative command for the replica with this number.
-    Errand { replica: u32, errand: AdminCommand, answer: oneshot::Sender<Option<ReplicaReport>> },
+    Admin { replica: u32, command: AdminCommand, answer: oneshot::Sender<Option<ReplicaReport>> },
 }
 
 /// A replica's reply to an administrative request, with peer ids resolved to replica numbers.
@@ -78,10 +78,10 @@ impl RequestChannel {
                         // Each request has its own session. The token carries what the client has seen.
                         pending.close(session);
                     }
-                    Job::Errand { replica, errand, answer } => {
+                    Job::Admin { replica, command, answer } => {
                         let pending = Rc::clone(&pending);
                         spawn_local(async move {
-                            let said = pending.manage(replica, errand).await;
+                            let said = pending.manage(replica, command).await;
                             let _ = answer.send(said.map(|said| report(&pending, said)));
                         });
                     }
@@ -102,9 +102,9 @@ impl RequestChannel {
     }
 
     /// Sends an administrative command to a replica. Returns `None` if it does not respond.
-    pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<ReplicaReport> {
+    pub async fn manage(&self, replica: u32, command: AdminCommand) -> Option<ReplicaReport> {
         let (answer, answered) = oneshot::channel();
-        self.jobs.send(Job::Errand { replica, errand, answer }).await.ok()?;
+        self.jobs.send(Job::Admin { replica, command, answer }).await.ok()?;
         answered.await.ok()?
     }
 

@@ -62,7 +62,7 @@ pub(super) fn stopped() -> Problem {
 }
 
 /// The response for an answer whose type does not match the request.
-pub(super) fn confused() -> Problem {
+pub(super) fn mismatched_response() -> Problem {
     let message = "the response does not match the request; the replicas and the front end have different versions";
     Problem::new(StatusCode::BAD_GATEWAY, message)
 }

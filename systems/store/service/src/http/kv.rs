@@ -133,7 +133,7 @@ pub(super) async fn read(
 ) -> Reply<Entry> {
     let name = Bytes::from(key.clone());
     let (token, kind) = session.query(&channel, BundleQuery::Kv(Query::Kind(name.clone()))).await?;
-    let BundleAnswer::Kv(Answer::Kind(kind)) = kind else { return Err(super::failure::confused()) };
+    let BundleAnswer::Kv(Answer::Kind(kind)) = kind else { return Err(super::failure::mismatched_response()) };
     let query = match kind {
         Kind::None => return Err(absent("key", &key)),
         Kind::String => Query::Get(name),
@@ -226,7 +226,7 @@ pub(super) async fn field(
         BundleAnswer::Kv(Answer::Value(Some(value))) => Ok(WithToken(token, Json(FieldValue { value: text(&value) }))),
         BundleAnswer::Kv(Answer::Value(None)) => Err(absent("field", &field)),
         BundleAnswer::Kv(Answer::Error(error)) => Err(Problem::conflict(error.to_string())),
-        _ => Err(super::failure::confused()),
+        _ => Err(super::failure::mismatched_response()),
     }
 }
 
@@ -339,7 +339,7 @@ async fn change(channel: &RequestChannel, session: Session, update: Update) -> R
         BundleAnswer::Kv(Answer::Ok) => Changed { ok: true, number: None },
         BundleAnswer::Kv(Answer::Number(number)) => Changed { ok: true, number: Some(number) },
         BundleAnswer::Kv(Answer::Error(error)) => return Err(Problem::conflict(error.to_string())),
-        _ => return Err(super::failure::confused()),
+        _ => return Err(super::failure::mismatched_response()),
     };
     Ok(WithToken(token, Json(body)))
 }
@@ -355,9 +355,9 @@ async fn ask<T>(
         BundleAnswer::Kv(Answer::Error(error)) => Err(Problem::conflict(error.to_string())),
         BundleAnswer::Kv(answer) => match shape(answer) {
             Some(body) => Ok(WithToken(token, Json(body))),
-            None => Err(super::failure::confused()),
+            None => Err(super::failure::mismatched_response()),
         },
-        _ => Err(super::failure::confused()),
+        _ => Err(super::failure::mismatched_response()),
     }
 }
 

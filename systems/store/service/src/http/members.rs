@@ -64,7 +64,7 @@ pub(super) async fn change(
     let wanted: NewMember = parsed(&body)?;
     let number = number(&channel, &replica)?;
     let peer = channel.peer_of(number).ok_or_else(super::failure::stopped)?;
-    let errand = match wanted {
+    let command = match wanted {
         NewMember { member: true, dead: false } => AdminCommand::Add(peer),
         NewMember { member: false, dead: false } => AdminCommand::Remove(peer),
         NewMember { member: false, dead: true } => AdminCommand::Evict(peer),
@@ -80,11 +80,11 @@ pub(super) async fn change(
     let mut reconfiguration = Reconfiguration::begin(&channel, number, wanted.member, &all);
     let start = Instant::now();
     let row = loop {
-        if let Some(row) = reconfiguration.step(&channel, errand, start.elapsed()).await? {
+        if let Some(row) = reconfiguration.step(&channel, command, start.elapsed()).await? {
             break row;
         }
         if start.elapsed() >= channel.timeout {
-            return Err(reconfiguration.given_up());
+            return Err(reconfiguration.timeout_problem());
         }
         sleep(PAUSE).await;
     };
@@ -126,19 +126,19 @@ impl Reconfiguration {
     async fn step(
         &mut self,
         channel: &RequestChannel,
-        errand: AdminCommand,
+        command: AdminCommand,
         since: Duration,
     ) -> Result<Option<Answered>, Problem> {
-        let Some(report) = ask(channel, self.to, errand).await.report else {
-            self.go_on(channel, format!("replica {} does not respond", self.to));
+        let Some(report) = ask(channel, self.to, command).await.report else {
+            self.try_next(channel, format!("replica {} does not respond", self.to));
             return Ok(None);
         };
         match report.result {
-            Ok(()) => return Ok(self.look(channel, &report).await),
+            Ok(()) => return Ok(self.check_completion(channel, &report).await),
             Err(Refusal::LastMember) => return Err(Problem::conflict(Refusal::LastMember.to_string())),
             Err(Refusal::NotPrimary(hint)) => match hint.and_then(|peer| channel.number_of(peer)) {
                 Some(primary) if primary != self.to => self.to = primary,
-                _ => self.go_on(channel, "no primary is elected: a majority of the replicas must be up".into()),
+                _ => self.try_next(channel, "no primary is elected: a majority of the replicas must be up".into()),
             },
             Err(Refusal::Missing(peer)) => {
                 self.why = missing(channel, peer);
@@ -146,17 +146,17 @@ impl Reconfiguration {
                     return Err(super::failure::not_changed(&self.why));
                 }
             }
-            Err(Refusal::Overloaded) if matches!(errand, AdminCommand::Evict(_)) => {
+            Err(Refusal::Overloaded) if matches!(command, AdminCommand::Evict(_)) => {
                 self.why = format!("replica {} may still hold a lease, or another change is in progress", self.number);
             }
             Err(Refusal::Overloaded) => self.why = "another change is in progress".into(),
-            Err(refusal) => self.go_on(channel, format!("replica {}: {refusal}", self.to)),
+            Err(refusal) => self.try_next(channel, format!("replica {}: {refusal}", self.to)),
         }
         Ok(None)
     }
 
     /// Records why the current target cannot help, and moves on to the next replica.
-    fn go_on(&mut self, channel: &RequestChannel, why: String) {
+    fn try_next(&mut self, channel: &RequestChannel, why: String) {
         self.why = why;
         let place = channel.replicas.iter().position(|&(number, _)| number == self.to);
         let next = place.map_or(0, |place| (place + 1) % channel.replicas.len().max(1));
@@ -164,7 +164,7 @@ impl Reconfiguration {
     }
 
     /// Returns the replica's status if the change, which the primary has started, is complete.
-    async fn look(&mut self, channel: &RequestChannel, report: &ReplicaReport) -> Option<Answered> {
+    async fn check_completion(&mut self, channel: &RequestChannel, report: &ReplicaReport) -> Option<Answered> {
         self.has_begun = true;
         if report.members.contains(&self.number) != self.member {
             self.why = match &self.silent[..] {
@@ -183,7 +183,7 @@ impl Reconfiguration {
         Some(own)
     }
 
-    fn given_up(self) -> Problem {
+    fn timeout_problem(self) -> Problem {
         if self.has_begun { super::failure::not_yet(&self.why) } else { super::failure::not_changed(&self.why) }
     }
 }

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn no_body_makes_it_panic() {
+    fn malformed_bodies_cause_no_panic() {
         for body in
             [&b""[..], b"{", b"{\"value\": 1}", b"{\"stars\": 1e999}", b"[[[[", b"{\"by\": 99999999999999999999}"]
         {

@@ -293,9 +293,9 @@ fn reply<T>(
             Err(Problem::not_found("no such movie; GET /v1/movies?title=... finds them"))
         }
         BundleAnswer::Ratings(answer) => {
-            shape(answer).map(|body| WithToken(token, Json(body))).ok_or_else(super::failure::confused)
+            shape(answer).map(|body| WithToken(token, Json(body))).ok_or_else(super::failure::mismatched_response)
         }
-        BundleAnswer::Kv(_) => Err(super::failure::confused()),
+        BundleAnswer::Kv(_) => Err(super::failure::mismatched_response()),
     }
 }
 

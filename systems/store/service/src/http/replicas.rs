@@ -107,9 +107,9 @@ pub(super) async fn ask_all(channel: &RequestChannel) -> Vec<Answered> {
 }
 
 /// Sends an administrative command to one replica.
-pub(super) async fn ask(channel: &RequestChannel, number: u32, errand: AdminCommand) -> Answered {
+pub(super) async fn ask(channel: &RequestChannel, number: u32, command: AdminCommand) -> Answered {
     let asked = Instant::now();
-    let report = channel.manage(number, errand).await;
+    let report = channel.manage(number, command).await;
     Answered { number, report, after: asked.elapsed() }
 }
 
@@ -146,7 +146,7 @@ pub(super) async fn switch(
     body: Body,
 ) -> Result<Json<Replica>, Problem> {
     let NewService { service } = parsed(&body)?;
-    errand(&channel, &replica, AdminCommand::Switch(service)).await
+    run_command(&channel, &replica, AdminCommand::Switch(service)).await
 }
 
 /// Make a replica gossip now.
@@ -159,12 +159,12 @@ pub(super) async fn gossip(
     State(channel): State<RequestChannel>,
     Path(replica): Path<String>,
 ) -> Result<Json<Replica>, Problem> {
-    errand(&channel, &replica, AdminCommand::Gossip).await
+    run_command(&channel, &replica, AdminCommand::Gossip).await
 }
 
-async fn errand(channel: &RequestChannel, replica: &str, errand: AdminCommand) -> Result<Json<Replica>, Problem> {
+async fn run_command(channel: &RequestChannel, replica: &str, command: AdminCommand) -> Result<Json<Replica>, Problem> {
     let number = number(channel, replica)?;
-    let answered = ask(channel, number, errand).await;
+    let answered = ask(channel, number, command).await;
     let members =
         answered.report.as_ref().map(|report| &report.members).ok_or_else(|| super::failure::unreached(number))?;
     Ok(Json(shown(&answered, Some(members.contains(&number)))))

@@ -149,7 +149,7 @@ struct Listened {
 }
 
 impl Listened {
-    fn hear(&mut self, indications: Vec<Indication<Bundle>>) {
+    fn record_indications(&mut self, indications: Vec<Indication<Bundle>>) {
         for indication in indications {
             if let Indication::Answers(answers) = indication {
                 self.heard.extend(answers);
@@ -167,23 +167,23 @@ impl Protocol for Listened {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let heard = cx.embed(|cx| self.store.on_start(cx));
-        self.hear(heard);
+        self.record_indications(heard);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<Bundle>) {
         let heard = cx.embed(|cx| self.store.on_message(cx, from, message));
-        self.hear(heard);
+        self.record_indications(heard);
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         let heard = cx.embed(|cx| self.store.on_timer(cx, timer));
-        self.hear(heard);
+        self.record_indications(heard);
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request<Bundle>) {
         self.heard.clear();
         let heard = cx.embed(|cx| self.store.on_request(cx, request));
-        self.hear(heard);
+        self.record_indications(heard);
     }
 }
 

@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_stands_between_a_client_and_its_own_machine() {
+    fn loopback_addresses_bypass_the_proxy() {
         for url in ["http://127.0.0.1:8080", "http://127.9.9.9", "http://localhost:80/", "http://[::1]:8080"] {
             let remote = Remote::at(url).unwrap_or_else(|error| panic!("{error}"));
             assert!(remote.agent.config().proxy().is_none() && is_local(url), "{url}");

@@ -13,7 +13,7 @@ const SHARES: [(f64, &str); 4] = [(0.0, "0 % updates"), (0.05, "5 %"), (0.2, "20
 const BATCH: u32 = 10;
 
 /// Tolerated deviation from the prediction, in percent.
-const NEAR: f64 = 10.0;
+const TOLERANCE_PERCENT: f64 = 10.0;
 
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let replicas: &[u32] = if quick { &[1, 3, 5] } else { &[1, 2, 3, 5, 7] };
@@ -45,13 +45,13 @@ pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> 
         grows &= gains[0] > before;
         before = gains[0];
         less &= row[0].0.replicas == 1 || gains.windows(2).all(|pair| pair[1] < pair[0]);
-        near &= off.abs() <= NEAR;
+        near &= off.abs() <= TOLERANCE_PERCENT;
         let cells = [Cell::from(u64::from(row[0].0.replicas))].into_iter();
         table.row(cells.chain(gains.into_iter().map(Cell::from)).chain([Cell::from(off)]));
     }
     table.claim("query capacity grows with every replica", grows);
     table.claim("the gain shrinks as the share of updates grows", less);
-    table.claim(&format!("within {NEAR} % of the value predicted from message counts"), near);
+    table.claim(&format!("within {TOLERANCE_PERCENT} % of the value predicted from message counts"), near);
     table
 }
 
@@ -72,12 +72,12 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `dearer`
+    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `costlier`
     /// times as much.
-    fn holds(shared: fn(u32) -> u32, dearer: f64) -> Vec<bool> {
+    fn holds(shared: fn(u32) -> u32, costlier: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();
-            let gain = expected(&Setting { updates: setting.updates * dearer, ..setting.clone() }, 0.0);
+            let gain = expected(&Setting { updates: setting.updates * costlier, ..setting.clone() }, 0.0);
             let gain = gain * f64::from(shared(setting.replicas)) / f64::from(setting.replicas);
             let replicas = f64::from(setting.replicas);
             for work in tally.work.values_mut() {
@@ -90,13 +90,13 @@ mod tests {
     }
 
     #[test]
-    fn capacity_that_does_not_grow_is_seen() {
+    fn capacity_that_does_not_grow_fails_its_claim() {
         assert_eq!(holds(|replicas| replicas, 1.0), [true, true, true]);
         assert_eq!(holds(|_| 1, 1.0), [false, true, false]);
     }
 
     #[test]
-    fn updates_that_cost_nothing_or_too_much_are_seen() {
+    fn updates_that_cost_nothing_or_too_much_fail_the_claims() {
         assert_eq!(holds(|replicas| replicas, 0.0), [true, false, false]);
         assert_eq!(holds(|replicas| replicas, 4.0), [true, true, false]);
     }

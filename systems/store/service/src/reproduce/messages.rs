@@ -7,7 +7,7 @@ use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
 /// Tolerated deviation from the formula, in percent.
-const NEAR: f64 = 5.0;
+const TOLERANCE_PERCENT: f64 = 5.0;
 
 /// A type of operation and its predicted cost.
 struct Operation {
@@ -74,14 +74,14 @@ impl Operation {
     /// Returns whether the measured count supports the claim.
     fn holds(&self, ours: f64, formula: f64) -> bool {
         match self.shows {
-            Shows::Formula => deviation(ours, formula).abs() <= NEAR,
+            Shows::Formula => deviation(ours, formula).abs() <= TOLERANCE_PERCENT,
             Shows::Fewer => ours < formula,
         }
     }
 
     fn claim(&self) -> String {
         match self.shows {
-            Shows::Formula => format!("{}: within {NEAR} % of the formula", self.name),
+            Shows::Formula => format!("{}: within {TOLERANCE_PERCENT} % of the formula", self.name),
             Shows::Fewer => format!("{}: fewer than the formula predicts", self.name),
         }
     }
@@ -100,11 +100,11 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
             ("periodic /s", Unit::Number),
         ],
     );
-    let (mut before, mut dearer) = (vec![0.0; measured.len() / OPERATIONS.len()], true);
+    let (mut before, mut costlier) = (vec![0.0; measured.len() / OPERATIONS.len()], true);
     for (operation, rows) in OPERATIONS.iter().zip(measured.chunks(before.len())) {
         let costs: Vec<f64> = rows.iter().map(|(_, tally)| needed(tally)).collect();
         if !matches!(operation.shows, Shows::Fewer) {
-            dearer &= costs.iter().zip(&before).all(|(cost, before)| cost > before);
+            costlier &= costs.iter().zip(&before).all(|(cost, before)| cost > before);
             before.clone_from(&costs);
         }
         let mut holds = true;
@@ -119,12 +119,12 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
                 ours.into(),
                 formula.into(),
                 deviation(ours, formula).into(),
-                (tally.by_clock as f64 / f64::from(setting.replicas) / tally.span.as_secs_f64()).into(),
+                (tally.periodic as f64 / f64::from(setting.replicas) / tally.span.as_secs_f64()).into(),
             ]);
         }
         table.claim(&operation.claim(), holds);
     }
-    table.claim("stricter ordering takes more messages", dearer);
+    table.claim("stricter ordering takes more messages", costlier);
     table
 }
 
@@ -155,26 +155,26 @@ pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
         let (ours, formula) = (needed(tally), causal(setting.replicas.into(), batch));
         let off = deviation(ours, formula);
         falls &= ours < before;
-        near &= off.abs() <= NEAR;
+        near &= off.abs() <= TOLERANCE_PERCENT;
         before = ours;
         table.row([
             setting.gossip_every.as_secs_f64().into(),
             batch.into(),
-            (tally.carried as f64 / tally.news as f64).into(),
+            (tally.carried as f64 / tally.gossip_messages as f64).into(),
             ours.into(),
             formula.into(),
             off.into(),
         ]);
     }
     table.claim("the cost falls with more updates per gossip message", falls);
-    table.claim(&format!("within {NEAR} % of the formula"), near);
+    table.claim(&format!("within {TOLERANCE_PERCENT} % of the formula"), near);
     table
 }
 
 /// Returns the messages per call that the formulas count, which excludes periodic ones.
 fn needed(tally: &Tally) -> f64 {
-    let Tally { updates, queries, replies, orders, news, .. } = tally;
-    (updates + queries + replies + orders + news) as f64 / tally.calls()
+    let Tally { updates, queries, replies, orders, gossip_messages, .. } = tally;
+    (updates + queries + replies + orders + gossip_messages) as f64 / tally.calls()
 }
 
 #[cfg(test)]
@@ -190,7 +190,7 @@ mod tests {
         tally.replies = calls;
         if setting.updates > 0.0 {
             let rounds = (seconds as f64 / setting.gossip_every.as_secs_f64()).round() as u64;
-            tally.news = rounds * replicas * (replicas - 1) * gossip;
+            tally.gossip_messages = rounds * replicas * (replicas - 1) * gossip;
             tally.carried = calls * (replicas - 1);
         }
         (setting, tally)
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_that_cost_more_are_seen() {
+    fn operations_that_exceed_the_formula_fail_their_claim() {
         let all = || operations(true).into_iter();
         let table = |gossip| operations_table(&all().map(|setting| measured(setting, gossip)).collect::<Vec<_>>());
         assert_eq!(holds(&table(1))[..2], [true, true], "{:#?}", table(1).rows);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn batches_that_save_nothing_are_seen() {
+    fn batching_that_saves_nothing_fails_its_claim() {
         let all = || batches(true).into_iter();
         let good = batches_table(&all().map(|setting| measured(setting, 1)).collect::<Vec<_>>());
         assert_eq!(holds(&good), [true, true], "{:#?}", good.rows);

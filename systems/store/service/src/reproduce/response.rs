@@ -7,7 +7,7 @@ use super::tally::Tally;
 use rumormill_cli::reproduce::{Table, Unit, deviation};
 
 /// Tolerated deviation from a single replica's response time, in percent.
-const NEAR: f64 = 5.0;
+const TOLERANCE_PERCENT: f64 = 5.0;
 
 /// Returns the runs, which have the same few clients for every number of replicas.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
@@ -27,15 +27,15 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
             ("relative to one", Unit::Deviation),
         ],
     );
-    let means = |tally: &Tally| [tally.query_took.mean(), tally.update_took.mean()];
+    let means = |tally: &Tally| [tally.query_latency.mean(), tally.update_latency.mean()];
     let alone = means(&measured[0].1);
     let mut equal = true;
     for (setting, tally) in measured {
         let [query, update] = means(tally);
         let off = [deviation(query, alone[0]), deviation(update, alone[1])];
-        equal &= off.iter().all(|off| off.abs() <= NEAR);
+        equal &= off.iter().all(|off| off.abs() <= TOLERANCE_PERCENT);
         table.row([u64::from(setting.replicas).into(), query.into(), off[0].into(), update.into(), off[1].into()]);
     }
-    table.claim(&format!("within {NEAR} % of a single replica's, for any number of replicas"), equal);
+    table.claim(&format!("within {TOLERANCE_PERCENT} % of a single replica's, for any number of replicas"), equal);
     table
 }

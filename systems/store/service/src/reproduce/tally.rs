@@ -22,20 +22,20 @@ pub(super) struct Tally {
     /// Consensus and barrier messages, and the messages that they caused.
     pub(super) orders: u64,
     /// Gossip messages with updates that their sender originated, followed by the number of those updates.
-    pub(super) news: u64,
+    pub(super) gossip_messages: u64,
     pub(super) carried: u64,
     /// All other messages, which are periodic: timestamps, low watermarks, relayed updates and heartbeats.
-    pub(super) by_clock: u64,
+    pub(super) periodic: u64,
     pub(super) work: BTreeMap<PeerId, Work>,
     /// Latencies of queries and updates, measured at the front ends.
-    pub(super) query_took: Took,
-    pub(super) update_took: Took,
+    pub(super) query_latency: Latency,
+    pub(super) update_latency: Latency,
     /// Number of updates that each replica has accepted since the run began.
     taken: BTreeMap<PeerId, u64>,
     /// Number of those that it has gossiped to each other replica.
     told: BTreeMap<(PeerId, PeerId), u64>,
     /// Messages in flight.
-    flying: BTreeMap<EventId, Message>,
+    in_flight: BTreeMap<EventId, Message>,
     /// Delivery events of consensus and barrier messages.
     agreeing: BTreeSet<EventId>,
     /// Each front end's pending calls: whether each is an update, and when it was sent.
@@ -51,9 +51,9 @@ enum Message {
     /// Consensus or a barrier.
     Order,
     /// Gossip with this many of the sender's own updates.
-    News(u64),
+    Gossip(u64),
     /// A periodic message.
-    ByClock,
+    Periodic,
 }
 
 /// The work of one replica.
@@ -69,12 +69,12 @@ pub(super) struct Work {
 
 /// Accumulates latencies.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Took {
+pub(super) struct Latency {
     count: u32,
     sum: Duration,
 }
 
-impl Took {
+impl Latency {
     fn add(&mut self, took: Duration) {
         self.count += 1;
         self.sum += took;
@@ -97,15 +97,15 @@ impl Tally {
             queries: 0,
             replies: 0,
             orders: 0,
-            news: 0,
+            gossip_messages: 0,
             carried: 0,
-            by_clock: 0,
+            periodic: 0,
             work: (1..=replicas).map(|number| (PeerId(number), Work::default())).collect(),
-            query_took: Took::default(),
-            update_took: Took::default(),
+            query_latency: Latency::default(),
+            update_latency: Latency::default(),
             taken: BTreeMap::new(),
             told: BTreeMap::new(),
-            flying: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             agreeing: BTreeSet::new(),
             asked: BTreeMap::new(),
         }
@@ -135,9 +135,9 @@ impl Tally {
             "gossip" => {
                 let taken = self.taken.get(&event.peer).copied().unwrap_or_default();
                 let told = self.told.insert((event.peer, other), taken).unwrap_or_default();
-                if taken > told { Message::News(taken - told) } else { Message::ByClock }
+                if taken > told { Message::Gossip(taken - told) } else { Message::Periodic }
             }
-            _ => Message::ByClock,
+            _ => Message::Periodic,
         }
     }
 
@@ -147,27 +147,27 @@ impl Tally {
             Message::Call(false) => self.queries += 1,
             Message::Reply => self.replies += 1,
             Message::Order => self.orders += 1,
-            Message::News(updates) => {
-                self.news += 1;
+            Message::Gossip(updates) => {
+                self.gossip_messages += 1;
                 self.carried += updates;
             }
-            Message::ByClock => self.by_clock += 1,
+            Message::Periodic => self.periodic += 1,
         }
         if let Some(work) = self.work.get_mut(&event.peer) {
-            work.messages += u64::from(message != Message::ByClock);
+            work.messages += u64::from(message != Message::Periodic);
             work.answered += u64::from(message == Message::Reply);
         }
     }
 
     fn delivered(&mut self, event: &Event, message: Message, asked: Option<(bool, Instant)>) {
         if let Some(work) = self.work.get_mut(&event.peer) {
-            work.messages += u64::from(message != Message::ByClock);
-            if let Message::News(updates) = message {
+            work.messages += u64::from(message != Message::Periodic);
+            if let Message::Gossip(updates) = message {
                 work.told += updates;
             }
         }
         if let Some((is_update, at)) = asked {
-            let took = if is_update { &mut self.update_took } else { &mut self.query_took };
+            let took = if is_update { &mut self.update_latency } else { &mut self.query_latency };
             took.add(event.time.since(at));
         }
     }
@@ -179,7 +179,7 @@ impl Sink for Tally {
         match (event.kind, event.other) {
             (Kind::Sent, Some(other)) => {
                 let message = self.classify(event, other);
-                self.flying.insert(event.id, message);
+                self.in_flight.insert(event.id, message);
                 if let Message::Call(is_update) = message {
                     self.asked.entry(event.peer).or_default().push_back((is_update, event.time));
                 }
@@ -188,7 +188,7 @@ impl Sink for Tally {
                 }
             }
             (Kind::Delivered, Some(_)) => {
-                let Some(message) = event.cause.and_then(|sent| self.flying.remove(&sent)) else { return };
+                let Some(message) = event.cause.and_then(|sent| self.in_flight.remove(&sent)) else { return };
                 let mut asked = None;
                 match message {
                     Message::Call(true) if self.is_lazy => *self.taken.entry(event.peer).or_default() += 1,
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn gossip_carries_what_its_receiver_was_not_told() {
+    fn gossip_counts_only_updates_not_yet_sent_to_its_receiver() {
         let tally = play(&[
             (1, 3, 1, "update", None),
             (11, 3, 1, "update", None),
@@ -243,13 +243,13 @@ mod tests {
             (2_000, 1, 2, "gossip", None),
         ]);
         assert_eq!((tally.updates, tally.replies, tally.queries), (1, 1, 0), "the first came before the count");
-        assert_eq!((tally.news, tally.carried, tally.by_clock), (1, 2, 2));
+        assert_eq!((tally.gossip_messages, tally.carried, tally.periodic), (1, 2, 2));
         let [first, second] = [1, 2].map(|peer| tally.work[&PeerId(peer)]);
         assert_eq!([(first.messages, first.told), (second.messages, second.told)], [(3, 0), (1, 2)]);
     }
 
     #[test]
-    fn what_an_order_leads_to_is_not_by_the_clock() {
+    fn messages_caused_by_consensus_are_not_periodic() {
         let tally = play(&[
             (20, 1, 2, "AppendEntries", None),
             (21, 2, 1, "AppendEntriesResponse", Some(0)),
@@ -260,22 +260,22 @@ mod tests {
             (40, 1, 2, "barrier", None),
             (41, 2, 1, "gossip", Some(6)),
         ]);
-        assert_eq!((tally.orders, tally.by_clock), (6, 2));
+        assert_eq!((tally.orders, tally.periodic), (6, 2));
     }
 
     #[test]
-    fn answers_belong_to_the_calls_in_their_order() {
+    fn replies_are_matched_to_calls_in_order() {
         let tally = play(&[
             (11, 3, 1, "query", None),
             (15, 1, 3, "reply", Some(0)),
             (20, 3, 1, "update", None),
             (22, 1, 3, "reply", Some(2)),
         ]);
-        assert_eq!([tally.query_took.mean(), tally.update_took.mean()], [0.005, 0.003]);
+        assert_eq!([tally.query_latency.mean(), tally.update_latency.mean()], [0.005, 0.003]);
     }
 
     #[test]
-    fn the_busiest_replica_has_most_work_for_each_call() {
+    fn the_busiest_replica_has_the_most_work_per_call() {
         let tally = play(&[
             (11, 3, 1, "query", None),
             (12, 1, 3, "reply", Some(0)),

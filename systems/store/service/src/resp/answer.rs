@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_not_done_is_to_be_tried_again() {
+    fn only_unexecuted_calls_get_tryagain() {
         let large = failed(Failure::Refused(Refusal::Large));
         assert_eq!(large, "ERR refused: the response exceeds 2 MiB; request less at once");
         assert!(failed(Failure::Busy).starts_with("TRYAGAIN ") && failed(Failure::Unknown).starts_with("ERR "));

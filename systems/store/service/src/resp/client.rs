@@ -39,7 +39,7 @@ pub(super) struct Client {
 impl Client {
     /// Registers a new connection with the server.
     pub fn new(server: Rc<Server>, session: SessionId) -> Self {
-        let (id, seen, token) = (server.came(), Token::default(), Token::default());
+        let (id, seen, token) = (server.on_connect(), Token::default(), Token::default());
         let (version, order) = (Version::default(), Order::Causal);
         let (is_authenticated, transaction) = (server.token.is_none(), None);
         Self {
@@ -90,7 +90,7 @@ impl Client {
 
 impl Drop for Client {
     fn drop(&mut self) {
-        self.server.left();
+        self.server.on_disconnect();
     }
 }
 
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_of_other_stores_do_not_pile_up() {
+    fn tokens_of_other_stores_cannot_grow_a_label_without_bound() {
         let mut client = Client::new(Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0)), SessionId(1));
         let token = |store: u64| {
             let slot = |nth: u64| Slot { replica: rumormill_core::PeerId(1_000 * store + nth), incarnation: 0 };

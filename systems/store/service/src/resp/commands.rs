@@ -9,7 +9,7 @@ use super::answer::Format;
 use super::client::Client;
 use super::expiry::{self, EX, EXAT, PX, PXAT};
 use super::reply::Reply;
-use super::{about, connected, scan, transaction};
+use super::{connection_commands, scan, server_commands, transaction};
 
 pub(super) const SYNTAX_ERROR: &str = "ERR syntax error";
 
@@ -52,10 +52,10 @@ const NONE: (i64, i64, i64) = (0, 0, 0);
 
 /// All commands, sorted by name.
 pub(super) const COMMANDS: &[Command] = &[
-    command("auth", -2, NONE, SERVER, connected::auth),
-    command("client", -2, NONE, SERVER, connected::client),
-    command("command", -1, NONE, SERVER, about::command),
-    command("config", -2, NONE, SERVER, about::config),
+    command("auth", -2, NONE, SERVER, connection_commands::auth),
+    command("client", -2, NONE, SERVER, connection_commands::client),
+    command("command", -1, NONE, SERVER, server_commands::command),
+    command("config", -2, NONE, SERVER, server_commands::config),
     command("dbsize", 1, NONE, READ, |_, _| query(Query::Size)),
     command("decr", 2, ONE, WRITE, |words, _| add(words[1], -1)),
     command("decrby", 3, ONE, WRITE, |words, _| {
@@ -75,7 +75,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("hdel", -3, ONE, WRITE, |words, _| {
         update(Update::HashDelete { key: own(words[1]), fields: all(&words[2..]) })
     }),
-    command("hello", -1, NONE, SERVER, connected::hello),
+    command("hello", -1, NONE, SERVER, connection_commands::hello),
     command("hexists", 3, ONE, READ, |words, _| query(Query::HashExists { key: own(words[1]), field: own(words[2]) })),
     command("hget", 3, ONE, READ, |words, _| query(Query::HashGet { key: own(words[1]), field: own(words[2]) })),
     command("hgetall", 2, ONE, READ, |words, _| query(Query::HashAll(own(words[1])))),
@@ -99,7 +99,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("hvals", 2, ONE, READ, |words, _| query(Query::HashValues(own(words[1])))),
     command("incr", 2, ONE, WRITE, |words, _| add(words[1], 1)),
     command("incrby", 3, ONE, WRITE, |words, _| add(words[1], integer(words[2])?)),
-    command("info", -1, NONE, SERVER, about::info),
+    command("info", -1, NONE, SERVER, server_commands::info),
     command("keys", 2, NONE, READ, |words, _| query(Query::Keys(own(words[1])))),
     command("mget", -2, ALL, READ, |words, _| query(Query::GetMany(all(&words[1..])))),
     command("mset", -3, (1, -1, 2), WRITE, |words, _| {
@@ -109,7 +109,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("persist", 2, ONE, WRITE, |words, _| update(Update::Persist(own(words[1])))),
     command("pexpire", -3, ONE, WRITE, |words, _| expiry::expire(words, PX)),
     command("pexpireat", -3, ONE, WRITE, |words, _| expiry::expire(words, PXAT)),
-    command("ping", -1, NONE, SERVER, about::ping),
+    command("ping", -1, NONE, SERVER, server_commands::ping),
     command("psetex", 4, ONE, WRITE, |words, _| expiry::setex(words, PX)),
     command("pttl", 2, ONE, READ, |words, _| query(Query::TimeToLive(own(words[1])))),
     command("quit", -1, NONE, SERVER, |_, _| Ok(Effect::Quit)),
@@ -118,8 +118,8 @@ pub(super) const COMMANDS: &[Command] = &[
     }),
     command("scan", -2, NONE, READ, scan::scan),
     command("scard", 2, ONE, READ, |words, _| query(Query::MemberCount(own(words[1])))),
-    command("select", 2, NONE, SERVER, connected::select),
-    command("session", -2, NONE, SERVER, connected::session),
+    command("select", 2, NONE, SERVER, connection_commands::select),
+    command("session", -2, NONE, SERVER, connection_commands::session),
     command("set", -3, ONE, WRITE, expiry::set),
     command("setex", 4, ONE, WRITE, |words, _| expiry::setex(words, EX)),
     command("setnx", 3, ONE, WRITE, expiry::setnx),

@@ -12,8 +12,8 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedReadHalf;
 
 use super::client::Client;
-use super::command_line::{CommandLine, Found};
 use super::commands::{self, Effect};
+use super::parser::{CommandParser, Found};
 use super::reply::Reply;
 use super::writer::Writer;
 use crate::pending::{Connection, PendingCalls, Waiter};
@@ -23,7 +23,7 @@ const READ_BYTES: usize = 64 << 10;
 
 /// Limits on the input that is discarded after a connection is closed. Without draining it, a client in the middle of
 /// a command would see a reset instead of the error.
-const MAX_IGNORED: u64 = 256 << 20;
+const MAX_DRAINED: u64 = 256 << 20;
 const LINGER: Duration = Duration::from_secs(10);
 
 /// The reason why parsing commands stopped.
@@ -44,11 +44,11 @@ enum Taken {
 pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCalls<Bundle>) -> io::Result<()> {
     let (mut stream, writer) = stream.into_split();
     let writer = Rc::new(Writer::new(client, writer));
-    let (mut read, mut line) = (BytesMut::with_capacity(READ_BYTES), CommandLine::default());
+    let (mut read, mut parser) = (BytesMut::with_capacity(READ_BYTES), CommandParser::default());
     let (mut taken, mut ended) = (Taken::All, false);
     loop {
         if taken != Taken::Last {
-            taken = take(&mut line, &mut read, &writer, pending);
+            taken = take(&mut parser, &mut read, &writer, pending);
         }
         match taken {
             Taken::Attack => {
@@ -89,7 +89,7 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
 async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
     // Dropping the writer shuts down the sending side.
     drop(writer);
-    let mut ignored = stream.take(MAX_IGNORED);
+    let mut ignored = stream.take(MAX_DRAINED);
     let mut nowhere = tokio::io::sink();
     tokio::time::timeout(LINGER, tokio::io::copy(&mut ignored, &mut nowhere))
         .await
@@ -97,9 +97,9 @@ async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
 }
 
 /// Executes complete commands for as long as the reply queue has room.
-fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Taken {
+fn take(parser: &mut CommandParser, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Taken {
     while writer.replies.has_room() {
-        let (length, last) = match line.next(read) {
+        let (length, last) = match parser.next(read) {
             Ok(Some(Found { words, length })) => (length, execute(&words, length, writer, pending)),
             Ok(None) => return Taken::All,
             Err(error) => {

@@ -8,14 +8,14 @@ use rumormill_store_protocol::apps::kv::Answer;
 use rumormill_store_protocol::{Failure, SessionId, Token};
 
 use super::client::Client;
-use super::command_line::{CommandLine, Found};
 use super::commands::{self, Effect};
+use super::parser::{CommandParser, Found};
 use super::reply::Reply;
 use super::server::Server;
 
 /// Removes the next complete command from the buffer and returns its words.
-pub(super) fn next(line: &mut CommandLine, read: &mut BytesMut) -> Option<Vec<Vec<u8>>> {
-    let Found { words, length } = line.next(read).ok()??;
+pub(super) fn next(parser: &mut CommandParser, read: &mut BytesMut) -> Option<Vec<Vec<u8>>> {
+    let Found { words, length } = parser.next(read).ok()??;
     let words = words.into_iter().map(<[u8]>::to_vec).collect();
     read.advance(length);
     Some(words)
@@ -28,14 +28,14 @@ pub(super) fn next(line: &mut CommandLine, read: &mut BytesMut) -> Option<Vec<Ve
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     let mut whole = BytesMut::from(bytes);
-    let (mut line, mut at_once) = (CommandLine::default(), Vec::new());
-    while let Some(words) = next(&mut line, &mut whole) {
+    let (mut parser, mut at_once) = (CommandParser::default(), Vec::new());
+    while let Some(words) = next(&mut parser, &mut whole) {
         at_once.push(words);
     }
-    let (mut line, mut read, mut one_by_one) = (CommandLine::default(), BytesMut::new(), Vec::new());
+    let (mut parser, mut read, mut one_by_one) = (CommandParser::default(), BytesMut::new(), Vec::new());
     for &byte in bytes {
         read.extend_from_slice(&[byte]);
-        one_by_one.extend(next(&mut line, &mut read));
+        one_by_one.extend(next(&mut parser, &mut read));
     }
     assert!(at_once.starts_with(&one_by_one) || one_by_one.starts_with(&at_once));
 

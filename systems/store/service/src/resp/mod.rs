@@ -1,18 +1,18 @@
 //! The Redis protocol (RESP), for a subset of its commands: translates them to store operations and results to replies.
 
-mod about;
 mod answer;
 mod client;
-mod command_line;
 mod commands;
-mod connected;
 mod connection;
+mod connection_commands;
 mod expiry;
 mod fuzz;
+mod parser;
 mod replies;
 mod reply;
 mod scan;
 mod server;
+mod server_commands;
 mod transaction;
 mod weight;
 mod writer;

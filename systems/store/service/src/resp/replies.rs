@@ -31,7 +31,7 @@ const FIRST_GUESS: usize = 64 << 10;
 pub(super) struct Replies {
     /// Number of the first pending reply.
     first: Cell<u64>,
-    waiting: RefCell<VecDeque<Place>>,
+    waiting: RefCell<VecDeque<Slot>>,
     /// Length of the prefix that is ready to be written.
     known: Cell<usize>,
     /// Total weight of the pending replies.
@@ -41,15 +41,15 @@ pub(super) struct Replies {
 }
 
 /// A slot in the reply queue.
-struct Place {
+struct Slot {
     /// The protocol version in which to encode the reply.
     version: Version,
-    waits: Waits,
+    state: State,
     weight: usize,
 }
 
 /// The state of a pending reply.
-enum Waits {
+enum State {
     /// The store has not answered.
     Open(Format),
     /// The store has answered, but an earlier command is still pending.
@@ -70,45 +70,45 @@ impl Replies {
     pub fn answered(&self, number: u64, answer: &mut Answered<Bundle>, client: &mut Client) -> bool {
         let index = number.wrapping_sub(self.first.get()) as usize;
         let mut waiting = self.waiting.borrow_mut();
-        let Some(place) = waiting.get_mut(index) else { return false };
-        let Waits::Open(format) = &mut place.waits else { return false };
+        let Some(slot) = waiting.get_mut(index) else { return false };
+        let State::Open(format) = &mut slot.state else { return false };
         let format = std::mem::replace(format, Format::Plain);
         let weight = weight::of_answer(&answer.result) + weight::of_format(&format);
-        self.bytes.set(self.bytes.get() - place.weight + weight);
+        self.bytes.set(self.bytes.get() - slot.weight + weight);
         let guess = self.guess.get();
         self.guess.set(weight.max(guess - guess / 8));
-        place.weight = weight;
+        slot.weight = weight;
         if index > self.known.get() {
-            place.waits = Waits::Answered(format, Box::new(Answer::take(answer)));
+            slot.state = State::Answered(format, Box::new(Answer::take(answer)));
             return false;
         }
         if answer.result.is_ok() {
             client.saw(&answer.token);
         }
-        place.waits = Waits::Known(format.reply(std::mem::replace(&mut answer.result, Ok(None))));
+        slot.state = State::Known(format.reply(std::mem::replace(&mut answer.result, Ok(None))));
         self.known.set(index + 1);
-        self.go_on(&mut waiting, client);
+        self.advance(&mut waiting, client);
         index == 0
     }
 
     /// Resolves the replies that waited only for earlier commands.
-    fn go_on(&self, waiting: &mut VecDeque<Place>, client: &mut Client) {
-        while let Some(place) = waiting.get_mut(self.known.get()) {
-            let reply = match std::mem::replace(&mut place.waits, Waits::Open(Format::Plain)) {
-                Waits::Open(format) => {
-                    place.waits = Waits::Open(format);
+    fn advance(&self, waiting: &mut VecDeque<Slot>, client: &mut Client) {
+        while let Some(slot) = waiting.get_mut(self.known.get()) {
+            let reply = match std::mem::replace(&mut slot.state, State::Open(Format::Plain)) {
+                State::Open(format) => {
+                    slot.state = State::Open(format);
                     return;
                 }
-                Waits::Answered(format, answer) => {
+                State::Answered(format, answer) => {
                     if answer.result.is_ok() {
                         client.saw(&answer.token);
                     }
                     format.reply(answer.result)
                 }
-                Waits::Turn(reply) => reply(client),
-                Waits::Known(reply) => reply,
+                State::Turn(reply) => reply(client),
+                State::Known(reply) => reply,
             };
-            place.waits = Waits::Known(reply);
+            slot.state = State::Known(reply);
             self.known.set(self.known.get() + 1);
         }
     }
@@ -127,8 +127,8 @@ impl Replies {
     pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         while out.len() < most {
-            let known = waiting.pop_front_if(|place| matches!(place.waits, Waits::Known(_)));
-            let Some(Place { version, waits: Waits::Known(reply), weight }) = known else {
+            let known = waiting.pop_front_if(|slot| matches!(slot.state, State::Known(_)));
+            let Some(Slot { version, state: State::Known(reply), weight }) = known else {
                 if waiting.is_empty() {
                     // Reset the ring buffer, so that the next reply reuses the first slot, which is still in the CPU
                     // cache.
@@ -147,27 +147,27 @@ impl Replies {
     /// Appends a reply that is already known.
     pub fn ready(&self, version: Version, reply: Reply) {
         let weight = weight::of_reply(&reply);
-        self.push(version, Waits::Known(reply), weight);
+        self.push(version, State::Known(reply), weight);
     }
 
     /// Appends a reply that depends on the earlier answers.
     pub fn turn(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
-        self.push(version, Waits::Turn(reply), weight::PLACE);
-        self.go_on(&mut self.waiting.borrow_mut(), client);
+        self.push(version, State::Turn(reply), weight::PLACE);
+        self.advance(&mut self.waiting.borrow_mut(), client);
     }
 
     /// Appends a slot for the store's answer to a command of `command` bytes, and returns its number.
     pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
-        self.push(version, Waits::Open(format), weight::PLACE + command + self.guess.get())
+        self.push(version, State::Open(format), weight::PLACE + command + self.guess.get())
     }
 
-    fn push(&self, version: Version, waits: Waits, weight: usize) -> u64 {
+    fn push(&self, version: Version, state: State, weight: usize) -> u64 {
         let mut waiting = self.waiting.borrow_mut();
         self.bytes.set(self.bytes.get() + weight);
-        if matches!(waits, Waits::Known(_)) && self.known.get() == waiting.len() {
+        if matches!(state, State::Known(_)) && self.known.get() == waiting.len() {
             self.known.set(waiting.len() + 1);
         }
-        waiting.push_back(Place { version, waits, weight });
+        waiting.push_back(Slot { version, state, weight });
         self.first.get() + waiting.len() as u64 - 1
     }
 }
@@ -203,13 +203,13 @@ mod tests {
     }
 
     #[test]
-    fn many_short_ones_may_wait_and_few_long_ones() {
+    fn the_queue_admits_many_short_replies_but_few_long_ones() {
         let replies = Replies::new();
         let first = fill(&replies);
         assert!((64..=128).contains(&first.len()), "{}", first.len());
         let mut client = client();
         let can_be_written = first.iter().filter(|&&number| answer(&replies, number, 10, &mut client));
-        assert_eq!(can_be_written.count(), 1, "it is said once, of the first");
+        assert_eq!(can_be_written.count(), 1, "only the first answer makes a reply writable");
         assert_eq!(first.len() + fill(&replies).len(), MAX_WAITING);
 
         let replies = Replies::new();
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_answered_and_not_written_is_weighed() {
+    fn unwritten_answers_count_toward_the_memory_limit() {
         let replies = Replies::new();
         let open = fill(&replies);
         let mut client = client();
@@ -227,14 +227,14 @@ mod tests {
     }
 
     #[test]
-    fn replies_go_out_in_the_order_of_the_commands_whatever_is_answered_first() {
+    fn replies_are_written_in_command_order_regardless_of_answer_order() {
         let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
         let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
         let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, Format::Plain, 20)).collect();
         replies.turn(V2, newest, &mut client);
         replies.ready(V2, Reply::OK);
         assert!(!answer(&replies, numbers[2], 3, &mut client) && !answer(&replies, numbers[1], 2, &mut client));
-        assert!(replies.write(&mut out, 1_000) && out.is_empty(), "the first is open");
+        assert!(replies.write(&mut out, 1_000) && out.is_empty(), "the first is still pending");
         assert!(answer(&replies, numbers[0], 1, &mut client), "now all can go out");
         assert!(replies.write(&mut out, 1_000) && replies.is_empty());
         assert_eq!(&out[..], b"$1\r\nx\r\n$2\r\nxx\r\n$3\r\nxxx\r\n:2\r\n+OK\r\n");
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_that_need_no_answer_are_weighed_too() {
+    fn local_replies_count_toward_the_memory_limit() {
         let replies = Replies::new();
         let long = Bytes::from(vec![b'x'; 1 << 20]);
         let echoes = (0..100).take_while(|_| replies.has_room());

@@ -42,8 +42,8 @@ impl Reply {
     /// Appends the encoded reply.
     pub(crate) fn write(self, version: Version, buffer: &mut BytesMut) {
         let written = match version {
-            Version::Resp2 => extend_encode_2(buffer, &self.second(), false),
-            Version::Resp3 => extend_encode_3(buffer, &self.third(), false),
+            Version::Resp2 => extend_encode_2(buffer, &self.resp2(), false),
+            Version::Resp3 => extend_encode_3(buffer, &self.resp3(), false),
         };
         // Encoding fails only for frame types that are never built here.
         debug_assert!(written.is_ok(), "{written:?}");
@@ -54,21 +54,21 @@ impl Reply {
         }
     }
 
-    fn second(self) -> Frame2 {
+    fn resp2(self) -> Frame2 {
         match self {
             Self::Simple(word) => Frame2::SimpleString(Bytes::from_static(word.as_bytes())),
             Self::Error(why) => Frame2::Error(one_line(why).into()),
             Self::Integer(number) => Frame2::Integer(number),
             Self::Bulk(bytes) => Frame2::BulkString(bytes),
             Self::Null => Frame2::Null,
-            Self::Array(items) | Self::Set(items) => Frame2::Array(items.into_iter().map(Self::second).collect()),
+            Self::Array(items) | Self::Set(items) => Frame2::Array(items.into_iter().map(Self::resp2).collect()),
             Self::Map(pairs) => {
-                Frame2::Array(pairs.into_iter().flat_map(|(key, value)| [key.second(), value.second()]).collect())
+                Frame2::Array(pairs.into_iter().flat_map(|(key, value)| [key.resp2(), value.resp2()]).collect())
             }
         }
     }
 
-    fn third(self) -> Frame3 {
+    fn resp3(self) -> Frame3 {
         match self {
             Self::Simple(word) => Frame3::SimpleString { data: Bytes::from_static(word.as_bytes()), attributes: None },
             Self::Error(why) => Frame3::SimpleError { data: one_line(why).into(), attributes: None },
@@ -76,11 +76,11 @@ impl Reply {
             Self::Bulk(data) => Frame3::BlobString { data, attributes: None },
             Self::Null => Frame3::Null,
             Self::Array(items) => {
-                Frame3::Array { data: items.into_iter().map(Self::third).collect(), attributes: None }
+                Frame3::Array { data: items.into_iter().map(Self::resp3).collect(), attributes: None }
             }
-            Self::Set(items) => Frame3::Set { data: items.into_iter().map(Self::third).collect(), attributes: None },
+            Self::Set(items) => Frame3::Set { data: items.into_iter().map(Self::resp3).collect(), attributes: None },
             Self::Map(pairs) => Frame3::Map {
-                data: pairs.into_iter().map(|(key, value)| (key.third(), value.third())).collect::<FrameMap<_, _>>(),
+                data: pairs.into_iter().map(|(key, value)| (key.resp3(), value.resp3())).collect::<FrameMap<_, _>>(),
                 attributes: None,
             },
         }
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_follows_a_number_of_any_length() {
+    fn integers_of_any_length_have_no_trailing_bytes() {
         let around = (0..19).map(|digits| 10_i64.pow(digits)).flat_map(|power| [power - 1, power, 1 - power, -power]);
         for number in around.chain([i64::MIN, i64::MAX]) {
             for version in [Version::Resp2, Version::Resp3] {
@@ -113,9 +113,9 @@ mod tests {
     }
 
     #[test]
-    fn both_versions_are_written() {
+    fn replies_are_encoded_in_resp2_and_resp3() {
         let map = || Reply::Map(vec![(Reply::text("a"), Reply::Integer(-1))]);
-        for (reply, second, third) in [
+        for (reply, resp2, resp3) in [
             (Reply::OK, "+OK\r\n", "+OK\r\n"),
             (Reply::Null, "$-1\r\n", "_\r\n"),
             (Reply::Integer(7), ":7\r\n", ":7\r\n"),
@@ -124,8 +124,8 @@ mod tests {
             (map(), "*2\r\n$1\r\na\r\n:-1\r\n", "%1\r\n$1\r\na\r\n:-1\r\n"),
             (Reply::Array(vec![]), "*0\r\n", "*0\r\n"),
         ] {
-            assert_eq!(written(reply.clone(), Version::Resp2), second);
-            assert_eq!(written(reply, Version::Resp3), third);
+            assert_eq!(written(reply.clone(), Version::Resp2), resp2);
+            assert_eq!(written(reply, Version::Resp3), resp3);
         }
         assert_eq!(written(Reply::Set(vec![Reply::text("x")]), Version::Resp3), "~1\r\n$1\r\nx\r\n");
     }

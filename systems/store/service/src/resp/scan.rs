@@ -7,7 +7,7 @@ use super::client::Client;
 use super::commands::{Effect, SYNTAX_ERROR, integer, own, query};
 
 /// Redis's default for COUNT.
-const USUAL_COUNT: u32 = 10;
+const DEFAULT_COUNT: u32 = 10;
 
 struct Options {
     cursor: u64,
@@ -32,7 +32,7 @@ pub(super) fn collection(words: &[&[u8]], kind: Kind) -> Result<Effect, String> 
 fn options(words: &[&[u8]]) -> Result<Options, String> {
     let cursor = std::str::from_utf8(words[0]).ok().and_then(|digits| digits.parse().ok());
     let cursor = cursor.ok_or("ERR invalid cursor")?;
-    let (mut pattern, mut count, mut kind) = (None, USUAL_COUNT, None);
+    let (mut pattern, mut count, mut kind) = (None, DEFAULT_COUNT, None);
     for option in words[1..].chunks(2) {
         let [name, value] = option else { return Err(SYNTAX_ERROR.into()) };
         match name.to_ascii_lowercase().as_slice() {

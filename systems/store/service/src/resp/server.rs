@@ -30,14 +30,14 @@ impl Server {
     }
 
     /// Counts a new connection and returns its number.
-    pub fn came(&self) -> u64 {
+    pub fn on_connect(&self) -> u64 {
         self.clients.set(self.clients.get() + 1);
         self.accepted.set(self.accepted.get() + 1);
         self.accepted.get()
     }
 
     /// Counts a disconnection.
-    pub fn left(&self) {
+    pub fn on_disconnect(&self) {
         self.clients.set(self.clients.get() - 1);
     }
 

@@ -42,13 +42,13 @@ pub(super) struct Tail {
 }
 
 /// Returns the smallest HLC timestamp with this time.
-pub(super) fn beginning(time: u64) -> HlcTimestamp {
+pub(super) fn first_timestamp_at(time: u64) -> HlcTimestamp {
     HlcTimestamp { time, call: crate::CallId { session: SessionId(0), number: 0 } }
 }
 
 impl Cell {
     /// Creates a cell without uncompacted writes.
-    pub(super) fn settled(seen: Option<Bytes>) -> Self {
+    pub(super) fn compacted(seen: Option<Bytes>) -> Self {
         Self { seen, tail: None }
     }
 
@@ -116,7 +116,7 @@ impl Cell {
         }
         tail.recount();
         if tail.ops.is_empty() {
-            *self = Self::settled(tail.base.take());
+            *self = Self::compacted(tail.base.take());
         }
         !stamps.is_empty()
     }
@@ -140,7 +140,7 @@ impl Cell {
     pub(super) fn compact(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let old = self.take_before(floor, most);
         let Some(tail) = &mut self.tail else { return old };
-        let mut cell = Self::settled(tail.base.take());
+        let mut cell = Self::compacted(tail.base.take());
         for (stamp, action) in &old {
             // A write that fails has no effect, just as when it was first applied.
             let _ = cell.apply(*action, tail.value_at(*stamp));
@@ -163,7 +163,7 @@ impl Cell {
 impl Tail {
     /// Returns the writes with times in `from..to`.
     pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (HlcTimestamp, Action)> {
-        self.ops.since(beginning(from)).take_while(move |(stamp, _)| stamp.time < to)
+        self.ops.since(first_timestamp_at(from)).take_while(move |(stamp, _)| stamp.time < to)
     }
 
     /// Returns the value that this write put, if it is the newest put.
@@ -199,7 +199,7 @@ impl Tail {
 
     fn count_all(&mut self) {
         (self.adds, self.plus, self.minus) = (0, 0, 0);
-        let from = self.newest.as_ref().map_or(beginning(0), |(newest, _)| *newest);
+        let from = self.newest.as_ref().map_or(first_timestamp_at(0), |(newest, _)| *newest);
         let adds = self.ops.since(from).filter_map(|(_, action)| match action {
             Action::Add(by) => Some(by),
             _ => None,
@@ -235,8 +235,8 @@ impl Tail {
         if i64::try_from(least).is_ok() && i64::try_from(most).is_ok() {
             return i64::try_from(most - self.minus).ok().map(Bytes::from);
         }
-        let after = self.newest.as_ref().map_or(beginning(0), |(newest, _)| *newest);
-        let mut cell = Cell::settled(start.cloned());
+        let after = self.newest.as_ref().map_or(first_timestamp_at(0), |(newest, _)| *newest);
+        let mut cell = Cell::compacted(start.cloned());
         for (_, action) in self.ops.since(after).filter(|(_, action)| matches!(action, Action::Add(_))) {
             // An increment that overflows has no effect.
             let _ = cell.apply(action, None);

@@ -38,17 +38,17 @@ fn compact_cells(
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
     let Some(kind) = entry.sole_kind() else { return 0 };
-    let mut settled = 0;
-    while settled < most
+    let mut compacted = 0;
+    while compacted < most
         && let Some(later) = &mut entry.later
     {
         let Some((_, register)) = later.cells.pop_front_if(|(time, _)| *time < floor) else { break };
         let cell = entry.cell_mut(&register);
         let old = if register.kind() == kind {
-            cell.compact(floor, most - settled)
+            cell.compact(floor, most - compacted)
         } else {
             // These writes had no effect, because the key was of another kind.
-            let old = cell.take_before(floor, most - settled);
+            let old = cell.take_before(floor, most - compacted);
             cell.close();
             old
         };
@@ -67,11 +67,11 @@ fn compact_cells(
             Some(time) => later.cells.push_back((time, register.clone())),
             None => {}
         }
-        settled += old.len().max(1);
+        compacted += old.len().max(1);
         note(&register, &old, changed);
     }
     entry.later.take_if(|later| later.cells.is_empty());
-    settled
+    compacted
 }
 
 fn note(register: &Register, writes: &[(HlcTimestamp, Action)], changed: &mut impl FnMut(&Register, Option<u64>)) {

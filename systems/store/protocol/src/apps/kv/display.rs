@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_read_by_people() {
+    fn answers_are_formatted_readably() {
         let bytes = |text: &str| Bytes::from(text.as_bytes());
         for (answer, words) in [
             (Answer::Value(Some(bytes("5"))), "\"5\""),

@@ -58,12 +58,12 @@ pub(super) struct Entry {
     /// The last SET or DEL, unless it is compacted. Older writes have no effect.
     pub(super) born: Option<HlcTimestamp>,
     /// Summary of the uncompacted writes after that.
-    pub(super) later: Option<Box<Later>>,
+    pub(super) later: Option<Box<WriteSummary>>,
 }
 
 /// A summary of the writes since a key was last set or deleted.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Later {
+pub(super) struct WriteSummary {
     /// The greatest timestamp.
     last: Option<HlcTimestamp>,
     /// The smallest timestamp, which may be compacted by now, and the kind of cell that it wrote.
@@ -81,7 +81,7 @@ pub(super) struct Later {
 impl Entry {
     /// Returns whether the key has neither a value nor uncompacted writes.
     pub(super) fn is_vacant(&self) -> bool {
-        self.kind == Kind::None && self.is_settled() && self.rest.is_empty()
+        self.kind == Kind::None && self.is_compacted() && self.rest.is_empty()
     }
 
     pub(super) fn cell(&self, register: &Register) -> Option<&Cell> {
@@ -104,7 +104,7 @@ impl Entry {
     }
 
     /// Returns whether all writes are compacted.
-    pub(super) fn is_settled(&self) -> bool {
+    pub(super) fn is_compacted(&self) -> bool {
         self.born.is_none() && self.later.is_none()
     }
 
@@ -118,10 +118,14 @@ impl Entry {
         self.later.as_ref().map_or(self.born, |later| later.last)
     }
 
-    pub(super) fn later_mut(&mut self) -> &mut Later {
+    pub(super) fn later_mut(&mut self) -> &mut WriteSummary {
         // A counter has one cell.
-        let later =
-            || Later { base: self.kind, last: self.born, cells: VecDeque::with_capacity(1), ..Later::default() };
+        let later = || WriteSummary {
+            base: self.kind,
+            last: self.born,
+            cells: VecDeque::with_capacity(1),
+            ..WriteSummary::default()
+        };
         self.later.get_or_insert_with(|| Box::new(later()))
     }
 
@@ -145,7 +149,7 @@ impl Entry {
             self.kind = if value.is_some() { Kind::String } else { Kind::None };
             self.count = 0;
             self.rest = Table::default();
-            self.text = Cell::settled(value.cloned());
+            self.text = Cell::compacted(value.cloned());
             (self.born, self.later) = (Some(stamp), None);
             return;
         }
@@ -227,14 +231,14 @@ impl Entry {
     }
 
     pub(super) fn counted(&mut self, register: &Register, before: bool, after: bool) {
-        let is_there = match register {
+        let is_present = match register {
             Register::Text => after,
             _ => {
                 self.count = self.count + usize::from(after) - usize::from(before);
                 self.count > 0
             }
         };
-        self.kind = if is_there { register.kind() } else { Kind::None };
+        self.kind = if is_present { register.kind() } else { Kind::None };
     }
 
     /// Returns the only kind that the key has whenever it exists, if that is clear without replaying its writes.
@@ -321,7 +325,7 @@ impl Entry {
         let registers = self.clear();
         self.show_bases(&registers);
         self.run(&registers, |stamp| stamp.time < floor);
-        let mut settled = Vec::new();
+        let mut compacted = Vec::new();
         for register in &registers {
             let cell = self.cell_mut(register);
             let old = cell.take_before(floor, usize::MAX);
@@ -329,20 +333,20 @@ impl Entry {
                 cell.set_base(cell.seen.clone());
                 cell.close();
             }
-            settled.push((register.clone(), old));
+            compacted.push((register.clone(), old));
         }
         self.rest.retain(|cell| !cell.is_vacant());
         self.recount();
         self.replay();
-        settled
+        compacted
     }
 
     /// Recomputes the summary of the writes since the key was last set or deleted.
     pub(super) fn recount(&mut self) {
-        if self.is_settled() {
+        if self.is_compacted() {
             return;
         }
-        let mut later = Later { last: self.born, ..Later::default() };
+        let mut later = WriteSummary { last: self.born, ..WriteSummary::default() };
         let rest = self.rest.iter();
         for (register, cell) in std::iter::once((&Register::Text, &self.text)).chain(rest) {
             if cell.base().is_some() {
@@ -359,7 +363,7 @@ impl Entry {
     }
 }
 
-impl Later {
+impl WriteSummary {
     fn note(&mut self, stamp: HlcTimestamp, register: &Register, action: Action) {
         let this = (stamp, register.kind());
         self.first = Some(self.first.map_or(this, |first| first.min(this)));

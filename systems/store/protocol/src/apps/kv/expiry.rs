@@ -13,7 +13,7 @@ use std::ops::Range;
 use smallvec::SmallVec;
 
 use super::Kind;
-use super::cell::{Action, beginning};
+use super::cell::{Action, first_timestamp_at};
 use super::entry::{Entry, Register};
 use super::ops::Ops;
 use crate::HlcTimestamp;
@@ -191,7 +191,7 @@ impl Replayed {
 
 /// The entry without the writes before the deadline.
 fn after(mut entry: Entry, deadline: u64) -> Box<Entry> {
-    entry.reset(beginning(nanos(deadline)), None);
+    entry.reset(first_timestamp_at(nanos(deadline)), None);
     Box::new(entry)
 }
 

@@ -34,8 +34,8 @@ impl HashIndex {
     /// Returns the indexed rows whose keys have this hash.
     #[inline]
     pub(super) fn of(&self, tag: u32) -> impl Iterator<Item = u32> {
-        let Set(hints) = &self.sets[self.set(tag)];
-        hints.iter().filter(move |hint| hint.0 == tag && **hint != FREE).map(|&(_, row)| row)
+        let Set(index) = &self.sets[self.set(tag)];
+        index.iter().filter(move |entry| entry.0 == tag && **entry != FREE).map(|&(_, row)| row)
     }
 
     /// Indexes a row that is not indexed yet, if its set has room.
@@ -54,7 +54,7 @@ impl HashIndex {
             return;
         }
         let before = std::mem::replace(self, Self::with_sets(needed));
-        for (tag, row) in before.sets.into_iter().flat_map(|set| set.0).filter(|hint| *hint != FREE) {
+        for (tag, row) in before.sets.into_iter().flat_map(|set| set.0).filter(|entry| *entry != FREE) {
             self.add(tag, row);
         }
     }
@@ -65,8 +65,8 @@ impl HashIndex {
 
     fn replace(&mut self, tag: u32, old: IndexEntry, new: IndexEntry) {
         let set = self.set(tag);
-        if let Some(hint) = self.sets[set].0.iter_mut().find(|hint| **hint == old) {
-            *hint = new;
+        if let Some(entry) = self.sets[set].0.iter_mut().find(|entry| **entry == old) {
+            *entry = new;
         }
     }
 }

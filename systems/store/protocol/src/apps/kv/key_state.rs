@@ -1,6 +1,6 @@
 //! The state of one key: its value and, if it has one, its deadline.
 
-use super::cell::beginning;
+use super::cell::first_timestamp_at;
 use super::entry::Entry;
 use super::expiry::{Expiry, has_passed, nanos};
 use super::{Kind, Place, compaction, part};
@@ -34,7 +34,7 @@ impl KeyState {
     }
 
     pub(super) fn is_compact(&self) -> bool {
-        self.entry.is_settled() && self.expiry.as_ref().is_none_or(|expiry| expiry.is_compact())
+        self.entry.is_compacted() && self.expiry.as_ref().is_none_or(|expiry| expiry.is_compact())
     }
 
     /// The time of the oldest write that awaits compaction.
@@ -103,12 +103,12 @@ impl KeyState {
         // Cells are compacted one by one, so their state before `floor` cannot be replayed. The deadline applies after
         // it.
         if replayed.deadline.is_some() {
-            expiry.writes.insert(beginning(floor), replayed.deadline);
-            note(beginning(floor));
+            expiry.writes.insert(first_timestamp_at(floor), replayed.deadline);
+            note(first_timestamp_at(floor));
         }
         if let Some(expired) = replayed.expired {
             self.note_all_parts(place, changed);
-            self.entry.reset(beginning(nanos(expired)), None);
+            self.entry.reset(first_timestamp_at(nanos(expired)), None);
             changed.part_with(|| part::encode(place, Some(&super::Register::Text), None));
         }
         self.rebuild();

@@ -152,10 +152,10 @@ impl Application for KeyValue {
                 self.with(&place, |state| state.compact_expiry(&place, floor, changed));
             }
             let state = self.entries.or_default(&place);
-            let settled = compaction::compact(&mut state.entry, floor, left, &mut |register, bucket| {
+            let compacted = compaction::compact(&mut state.entry, floor, left, &mut |register, bucket| {
                 changed.part_with(|| part::encode(&place, Some(register), bucket));
             });
-            left = left.saturating_sub(settled.max(1));
+            left = left.saturating_sub(compacted.max(1));
             let next = state.oldest();
             if state.is_vacant() {
                 self.entries.remove(&place);
@@ -186,7 +186,7 @@ impl Application for KeyValue {
                     }
                 }
             }
-            Some((bytes, None)) => crate::apps::part_after_no_name(self, bytes),
+            Some((bytes, None)) => crate::apps::part_after_invalid_name(self, bytes),
         }
     }
 

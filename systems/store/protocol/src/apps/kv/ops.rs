@@ -11,7 +11,7 @@ use super::cell::Action;
 use crate::HlcTimestamp;
 
 /// Maximum number of writes in one list.
-const FEW: usize = 64;
+const MAX_LIST_LEN: usize = 64;
 
 /// A sorted list of writes.
 type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
@@ -41,18 +41,18 @@ impl<A: Copy> Ops<A> {
         if let Some(&(last, _)) = self.newer.last()
             && last < stamp
         {
-            if self.newer.len() == FEW {
-                self.older.insert(last, std::mem::replace(&mut self.newer, List::with_capacity(FEW)));
+            if self.newer.len() == MAX_LIST_LEN {
+                self.older.insert(last, std::mem::replace(&mut self.newer, List::with_capacity(MAX_LIST_LEN)));
             }
             return self.newer.push((stamp, action));
         }
         let list = self.list_mut(stamp);
         match find(list, stamp) {
             Ok(place) => list[place].1 = action,
-            Err(place) if list.len() < FEW => list.insert(place, (stamp, action)),
+            Err(place) if list.len() < MAX_LIST_LEN => list.insert(place, (stamp, action)),
             Err(_) => {
-                let half: List<A> = list.drain(..FEW / 2).collect();
-                self.older.insert(half[FEW / 2 - 1].0, half);
+                let half: List<A> = list.drain(..MAX_LIST_LEN / 2).collect();
+                self.older.insert(half[MAX_LIST_LEN / 2 - 1].0, half);
                 self.insert(stamp, action);
             }
         }
@@ -121,17 +121,17 @@ fn find<A>(list: &List<A>, stamp: HlcTimestamp) -> Result<usize, usize> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::cell::beginning;
+    use super::super::cell::first_timestamp_at;
     use super::*;
 
     proptest! {
         #[test]
-        fn they_are_in_order_however_they_come_and_go(
-            steps in prop::collection::vec((0..100_i64, prop_oneof![0..3_u64, 0..300_u64]), 0..6 * FEW),
+        fn writes_stay_sorted_under_any_insertions_and_removals(
+            steps in prop::collection::vec((0..100_i64, prop_oneof![0..3_u64, 0..300_u64]), 0..6 * MAX_LIST_LEN),
         ) {
             let (mut ops, mut model) = (Ops::default(), BTreeMap::<HlcTimestamp, Action>::new());
             for (now, (what, ago)) in (300..).zip(steps) {
-                let stamp = beginning(now - ago);
+                let stamp = first_timestamp_at(now - ago);
                 prop_assert_eq!(ops.contains(stamp), model.contains_key(&stamp));
                 match what {
                     0 => {
@@ -153,7 +153,7 @@ mod tests {
                 }
                 prop_assert!(ops.since(stamp).eq(model.range(stamp..).map(|(&stamp, &action)| (stamp, action))));
                 prop_assert_eq!(ops.is_empty(), model.is_empty());
-                prop_assert!(ops.older.values().all(|list| (1..=FEW).contains(&list.len())));
+                prop_assert!(ops.older.values().all(|list| (1..=MAX_LIST_LEN).contains(&list.len())));
             }
             prop_assert!(ops.iter().eq(model.clone()));
             prop_assert!(std::iter::from_fn(|| ops.pop_before(u64::MAX)).eq(model));
@@ -162,17 +162,17 @@ mod tests {
     }
 
     #[test]
-    fn a_list_goes_with_its_last_write() {
-        let (mut ops, stamps) = (Ops::default(), (0..3 * FEW as u64).map(beginning));
+    fn a_list_is_dropped_with_its_last_write() {
+        let (mut ops, stamps) = (Ops::default(), (0..3 * MAX_LIST_LEN as u64).map(first_timestamp_at));
         stamps.clone().for_each(|stamp| ops.insert(stamp, Action::Add(1)));
         stamps.for_each(|stamp| ops.remove(stamp));
         assert!(ops.is_empty());
     }
 
     #[test]
-    fn writes_that_come_in_order_leave_no_room_unused() {
+    fn in_order_writes_waste_no_capacity() {
         let mut ops = Ops::default();
-        (0..100 * FEW as u64).for_each(|time| ops.insert(beginning(time), Action::Add(1)));
-        assert_eq!(ops.older.values().chain([&ops.newer]).map(List::capacity).sum::<usize>(), 100 * FEW);
+        (0..100 * MAX_LIST_LEN as u64).for_each(|time| ops.insert(first_timestamp_at(time), Action::Add(1)));
+        assert_eq!(ops.older.values().chain([&ops.newer]).map(List::capacity).sum::<usize>(), 100 * MAX_LIST_LEN);
     }
 }

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::cell::{Action, beginning};
+use super::cell::{Action, first_timestamp_at};
 use super::compaction::fits;
 use super::entry::{Entry, Register};
 use super::key_state::KeyState;
@@ -119,8 +119,8 @@ impl PartKey {
             _ => return None,
         };
         let place = Place::of(key);
-        let is_whole = bytes.is_empty() && place.hash == hash;
-        is_whole.then_some(Self { place, register, bucket })
+        let is_consistent = bytes.is_empty() && place.hash == hash;
+        is_consistent.then_some(Self { place, register, bucket })
     }
 }
 
@@ -149,7 +149,7 @@ impl KeyState {
 
     fn deadline_writes(&self, bucket: u64) -> Vec<DeadlineWrite> {
         let (from, to) = span(bucket);
-        let writes = self.expiry.iter().flat_map(|expiry| expiry.writes.since(beginning(from)));
+        let writes = self.expiry.iter().flat_map(|expiry| expiry.writes.since(first_timestamp_at(from)));
         writes.take_while(|(stamp, _)| stamp.time < to).collect()
     }
 
@@ -165,7 +165,7 @@ impl KeyState {
         };
         of_value.map(|(register, bucket)| (Some(register), bucket)).or_else(|| {
             let (next, _) =
-                self.expiry.as_ref()?.writes.since(beginning(from)).find(|(next, _)| next.time < u64::MAX)?;
+                self.expiry.as_ref()?.writes.since(first_timestamp_at(from)).find(|(next, _)| next.time < u64::MAX)?;
             Some((None, Some(bucket(next))))
         })
     }
@@ -244,7 +244,7 @@ impl Entry {
                 return Some((register.clone(), None));
             }
             let from = after.flatten().map_or(0, |bucket| span(bucket).1);
-            let (next, _) = cell.tail.as_ref()?.ops.since(beginning(from)).next()?;
+            let (next, _) = cell.tail.as_ref()?.ops.since(first_timestamp_at(from)).next()?;
             Some((register.clone(), Some(bucket(next))))
         })
     }
@@ -285,10 +285,10 @@ impl Entry {
             later.raise_base(kind);
         }
         let cell = self.cell_mut(register);
-        let (before, is_settled) = (cell.seen.is_some(), cell.tail.is_none());
+        let (before, is_compacted) = (cell.seen.is_some(), cell.tail.is_none());
         cell.set_base(Some(value));
         let is_sole = self.sole_kind().is_some_and(|sole| sole == kind || sole == Kind::None);
-        if is_settled && is_sole && (self.kind == kind || self.kind == Kind::None) {
+        if is_compacted && is_sole && (self.kind == kind || self.kind == Kind::None) {
             self.counted(register, before, true);
         } else {
             self.recount();

@@ -27,7 +27,7 @@ pub(super) struct Table<K, V>(Option<Box<Rows<K, V>>>);
 struct Rows<K, V> {
     chunks: Vec<Vec<(K, V)>>,
     numbers: BTreeMap<K, u32>,
-    hints: HashIndex,
+    index: HashIndex,
 }
 
 impl<K, V> Default for Table<K, V> {
@@ -43,15 +43,15 @@ impl<K: Key, V: Default> Table<K, V> {
 
     pub(super) fn get(&self, key: &K) -> Option<&V> {
         let rows = self.0.as_ref()?;
-        let number = rows.hinted(key.tag(), key).or_else(|| rows.numbers.get(key).copied())?;
+        let number = rows.indexed_row(key.tag(), key).or_else(|| rows.numbers.get(key).copied())?;
         Some(&rows.at(number).1)
     }
 
     /// Returns the value of a key, inserting the default if there is none.
     pub(super) fn or_default(&mut self, key: &K) -> &mut V {
-        let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), hints: HashIndex::default() });
+        let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), index: HashIndex::default() });
         let (rows, tag) = (self.0.get_or_insert_with(empty), key.tag());
-        let number = rows.hinted(tag, key).unwrap_or_else(|| rows.seat(tag, key));
+        let number = rows.indexed_row(tag, key).unwrap_or_else(|| rows.find_or_insert(tag, key));
         &mut rows.at_mut(number).1
     }
 
@@ -89,12 +89,12 @@ impl<K: Key, V: Default> Rows<K, V> {
         &mut self.chunks[number as usize / CHUNK][number as usize % CHUNK]
     }
 
-    fn hinted(&self, tag: u32, key: &K) -> Option<u32> {
-        self.hints.of(tag).find(|&number| self.at(number).0 == *key)
+    fn indexed_row(&self, tag: u32, key: &K) -> Option<u32> {
+        self.index.of(tag).find(|&number| self.at(number).0 == *key)
     }
 
     /// Finds or creates the row of a key that is not in the hash index, and indexes it.
-    fn seat(&mut self, tag: u32, key: &K) -> u32 {
+    fn find_or_insert(&mut self, tag: u32, key: &K) -> u32 {
         assert!(self.numbers.len() < u32::MAX as usize, "a table has fewer than 2³² keys");
         let next = self.numbers.len() as u32;
         let number = *self.numbers.entry(key.clone()).or_insert(next);
@@ -104,9 +104,9 @@ impl<K: Key, V: Default> Rows<K, V> {
                 Some(chunk) => chunk.push(row),
                 None => self.chunks.push(vec![row]),
             }
-            self.hints.fit(self.numbers.len());
+            self.index.fit(self.numbers.len());
         }
-        self.hints.add(tag, number);
+        self.index.add(tag, number);
         number
     }
 
@@ -114,16 +114,16 @@ impl<K: Key, V: Default> Rows<K, V> {
     fn remove(&mut self, key: &K) {
         let Some(number) = self.numbers.remove(key) else { return };
         let last = self.numbers.len() as u32;
-        self.hints.remove(key.tag(), number);
+        self.index.remove(key.tag(), number);
         let moved = self.chunks.last_mut().and_then(Vec::pop).filter(|_| number != last);
         self.chunks.pop_if(|chunk| chunk.is_empty());
         if let Some((key, value)) = moved {
-            self.hints.remove(key.tag(), last);
-            self.hints.add(key.tag(), number);
+            self.index.remove(key.tag(), last);
+            self.index.add(key.tag(), number);
             self.numbers.insert(key.clone(), number);
             *self.at_mut(number) = (key, value);
         }
-        self.hints.fit(self.numbers.len());
+        self.index.fit(self.numbers.len());
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(48))]
         #[test]
-        fn it_is_a_map_in_order_however_many_keys_collide(
+        fn a_table_behaves_like_an_ordered_map_despite_hash_collisions(
             seed: u64,
             keys in prop::sample::select(vec![3, 40, 3 * CHUNK as u64]),
             hashes in prop::sample::select(vec![1, 7, u64::MAX]),
@@ -173,12 +173,12 @@ mod tests {
     }
 
     #[test]
-    fn few_keys_are_without_a_hint() {
+    fn the_hash_index_covers_nearly_all_keys() {
         let mut table = Table::<_, ()>::default();
         (0..30_000).for_each(|number| *table.or_default(&(number, u64::MAX)));
         (0..10_000).for_each(|number| table.remove(&(number, u64::MAX)));
         let rows = table.0.unwrap();
-        let without = rows.numbers.keys().filter(|key| rows.hinted(key.tag(), key).is_none()).count();
+        let without = rows.numbers.keys().filter(|key| rows.indexed_row(key.tag(), key).is_none()).count();
         assert!(without < 600, "{without} of 20,000");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use rumormill_check::history::{Kind as Deed, Value};
+use rumormill_check::history::{Kind as Recorded, Value};
 use rumormill_core::Rng;
 
 use super::{Answer, KeyValue, Query, Update};
@@ -19,16 +19,16 @@ const COMMON: u64 = 3;
 const SAME: u64 = 16;
 
 /// Of every five keys, three are strings, one is a counter and one is a set. Their names give the type, which the
-/// checkers need: `text:0`, `counter:3`, `set:4`. Written values consist of the session and `nth`, and increments are
-/// 1. Keys are never deleted, because a read of a missing key could not be matched to one deletion. Set members are
+/// checkers need: `text:0`, `counter:3`, `set:4`. Written values consist of the session and `nth`, and counters add 1.
+/// Keys are never deleted, because a read of a missing key could not be matched to one deletion. Set members are
 /// removed and added again; some are shared by all clients, and some are private to one.
 impl Workload for KeyValue {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         let number = keys.start + rng.below(u64::from((keys.end - keys.start).max(1))) as u32;
         if !rng.chance(updates) {
-            return Op::Query(look(number));
+            return Op::Query(read_query(number));
         }
-        Op::Update(match look(number) {
+        Op::Update(match read_query(number) {
             Query::Members(key) => {
                 let members = vec![member(rng, session, nth)];
                 if rng.chance(REMOVALS) { Update::SetRemove { key, members } } else { Update::SetAdd { key, members } }
@@ -39,18 +39,18 @@ impl Workload for KeyValue {
     }
 
     fn survey(keys: Range<u32>) -> Vec<Query> {
-        keys.map(look).collect()
+        keys.map(read_query).collect()
     }
 
-    fn recorded(op: &OpOf<Self>, answer: Option<&Answer>) -> Vec<Deed> {
+    fn recorded(op: &OpOf<Self>, answer: Option<&Answer>) -> Vec<Recorded> {
         match op {
             Op::Update(_) if matches!(answer, Some(Answer::Error(_))) => vec![refused()],
             Op::Update(update) => {
-                let mut deeds = written(update);
+                let mut records = written(update);
                 if let (Update::Add { key, .. }, Some(Answer::Number(total))) = (update, answer) {
-                    deeds.push(Deed::Total { key: key.to_string(), total: *total });
+                    records.push(Recorded::Total { key: key.to_string(), total: *total });
                 }
-                deeds
+                records
             }
             Op::Query(query) => answer.map(|answer| seen(query, answer)).unwrap_or_default(),
         }
@@ -80,7 +80,7 @@ fn name(number: u32) -> Bytes {
 }
 
 /// Returns the query that reads a key's whole value.
-fn look(number: u32) -> Query {
+fn read_query(number: u32) -> Query {
     if number % 5 == 4 { Query::Members(name(number)) } else { Query::Get(name(number)) }
 }
 
@@ -89,8 +89,8 @@ fn is_counter(key: &[u8]) -> bool {
 }
 
 /// Records a failed update as a write to an unread key: it changed nothing, but it was still executed.
-fn refused() -> Deed {
-    Deed::Write { key: "refused".into(), value: None }
+fn refused() -> Recorded {
+    Recorded::Write { key: "refused".into(), value: None }
 }
 
 /// Returns the checkers' key for a field of a hash.
@@ -103,28 +103,29 @@ fn value(bytes: &Bytes) -> Value {
 }
 
 /// Translates an update into writes for the checkers.
-fn written(update: &Update) -> Vec<Deed> {
+fn written(update: &Update) -> Vec<Recorded> {
     match update {
         Update::Set(pairs) => {
-            let write = |(key, bytes): &(Bytes, Bytes)| Deed::Write { key: key.to_string(), value: Some(value(bytes)) };
+            let write =
+                |(key, bytes): &(Bytes, Bytes)| Recorded::Write { key: key.to_string(), value: Some(value(bytes)) };
             pairs.iter().map(write).collect()
         }
-        Update::Delete(keys) => keys.iter().map(|key| Deed::Write { key: key.to_string(), value: None }).collect(),
-        Update::Add { key, by } => vec![Deed::Add { key: key.to_string(), by: *by }],
-        Update::HashAdd { key, field: name, by } => vec![Deed::Add { key: field(key, name), by: *by }],
+        Update::Delete(keys) => keys.iter().map(|key| Recorded::Write { key: key.to_string(), value: None }).collect(),
+        Update::Add { key, by } => vec![Recorded::Add { key: key.to_string(), by: *by }],
+        Update::HashAdd { key, field: name, by } => vec![Recorded::Add { key: field(key, name), by: *by }],
         Update::HashSet { key, fields } => {
             let write =
-                |(name, bytes): &(Bytes, Bytes)| Deed::Write { key: field(key, name), value: Some(value(bytes)) };
+                |(name, bytes): &(Bytes, Bytes)| Recorded::Write { key: field(key, name), value: Some(value(bytes)) };
             fields.iter().map(write).collect()
         }
         Update::HashDelete { key, fields } => {
-            fields.iter().map(|name| Deed::Write { key: field(key, name), value: None }).collect()
+            fields.iter().map(|name| Recorded::Write { key: field(key, name), value: None }).collect()
         }
         Update::SetAdd { key, members } => {
-            members.iter().map(|name| Deed::Insert { key: key.to_string(), member: value(name) }).collect()
+            members.iter().map(|name| Recorded::Insert { key: key.to_string(), member: value(name) }).collect()
         }
         Update::SetRemove { key, members } => {
-            members.iter().map(|name| Deed::Remove { key: key.to_string(), member: value(name) }).collect()
+            members.iter().map(|name| Recorded::Remove { key: key.to_string(), member: value(name) }).collect()
         }
         // Neither `draw` nor `parse` makes these: the history checkers know no expiry, conditions or transactions.
         Update::Put(_) | Update::Expire { .. } | Update::Persist(_) | Update::Clear | Update::Transaction(_) => {
@@ -134,12 +135,13 @@ fn written(update: &Update) -> Vec<Deed> {
 }
 
 /// Translates a query and its answer into reads for the checkers.
-fn seen(query: &Query, answer: &Answer) -> Vec<Deed> {
-    let read = |key: String, bytes: &Option<Bytes>| Deed::Read { key, value: bytes.as_ref().map(value), from: None };
+fn seen(query: &Query, answer: &Answer) -> Vec<Recorded> {
+    let read =
+        |key: String, bytes: &Option<Bytes>| Recorded::Read { key, value: bytes.as_ref().map(value), from: None };
     match (query, answer) {
         (Query::Get(key), Answer::Value(digits)) if is_counter(key) => {
             let total = digits.as_ref().map_or(Some(0), |digits| super::cell::integer(digits));
-            total.into_iter().map(|total| Deed::Total { key: key.to_string(), total }).collect()
+            total.into_iter().map(|total| Recorded::Total { key: key.to_string(), total }).collect()
         }
         (Query::Get(key), Answer::Value(bytes)) => vec![read(key.to_string(), bytes)],
         (Query::GetMany(keys), Answer::Values(values)) => {
@@ -150,7 +152,7 @@ fn seen(query: &Query, answer: &Answer) -> Vec<Deed> {
             fields.iter().map(|(name, bytes)| read(field(key, name), &Some(bytes.clone()))).collect()
         }
         (Query::Members(key), Answer::Members(members)) => {
-            vec![Deed::Members { key: key.to_string(), members: members.iter().map(value).collect() }]
+            vec![Recorded::Members { key: key.to_string(), members: members.iter().map(value).collect() }]
         }
         _ => Vec::new(),
     }
@@ -176,15 +178,15 @@ mod tests {
                 let stamp = HlcTimestamp { time: nth, call: CallId { session, number: nth } };
                 let answer = state.update(stamp, update, &mut Changed::default());
                 match &KeyValue::recorded(&op, Some(&answer))[..] {
-                    [Deed::Write { key, value: Some(value) }] => {
+                    [Recorded::Write { key, value: Some(value) }] => {
                         assert!(key.starts_with("text:") && values.insert(value.clone()));
                     }
-                    [Deed::Insert { key, member } | Deed::Remove { key, member }] => {
+                    [Recorded::Insert { key, member } | Recorded::Remove { key, member }] => {
                         assert!(key.starts_with("set:"));
                         let done = sets.entry((key.clone(), member.clone())).or_default();
                         done[usize::from(matches!(update, Update::SetRemove { .. }))] += 1;
                     }
-                    [Deed::Add { key, by: 1 }, Deed::Total { .. }] => {
+                    [Recorded::Add { key, by: 1 }, Recorded::Total { .. }] => {
                         assert!(key.starts_with("counter:"));
                         adds += 1;
                     }
@@ -196,11 +198,11 @@ mod tests {
         let (mut total, mut members, mut texts) = (0, 0, 0);
         for query in KeyValue::survey(5..15) {
             let answer = state.query(&query);
-            for deed in KeyValue::recorded(&Op::Query(query), Some(&answer)) {
-                match deed {
-                    Deed::Total { total: count, .. } => total += count,
-                    Deed::Members { members: all, .. } => members += all.len(),
-                    Deed::Read { value, .. } => texts += usize::from(values.contains(&value.unwrap())),
+            for record in KeyValue::recorded(&Op::Query(query), Some(&answer)) {
+                match record {
+                    Recorded::Total { total: count, .. } => total += count,
+                    Recorded::Members { members: all, .. } => members += all.len(),
+                    Recorded::Read { value, .. } => texts += usize::from(values.contains(&value.unwrap())),
                     other => panic!("{other:?}"),
                 }
             }

@@ -51,7 +51,7 @@ impl Ratings {
                 let next = self.ratings.range((Excluded((movie, user)), Unbounded)).next();
                 next.map(|(&(movie, user), _)| rating_key(movie, user))
             }
-            Some((bytes, None)) => crate::apps::part_after_no_name(self, bytes),
+            Some((bytes, None)) => crate::apps::part_after_invalid_name(self, bytes),
         }
     }
 

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn titles_have_years_or_not() {
+    fn a_trailing_year_is_split_from_the_title() {
         let cases = [
             ("Toy Story (1995)", ("Toy Story", Some(1995))),
             (" Assembly (Ji jie hao) (2007) ", ("Assembly (Ji jie hao)", Some(2007))),

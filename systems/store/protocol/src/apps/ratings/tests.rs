@@ -169,7 +169,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(600, 3_000)))]
 
     #[test]
-    fn all_orders_come_to_the_same((updates, one, other) in cases()) {
+    fn all_execution_orders_converge((updates, one, other) in cases()) {
         let mut states = [one, other].map(|order| {
             let (mut state, mut changed, mut disk) = (Ratings::default(), Changed::default(), BTreeMap::new());
             for place in order {
@@ -207,7 +207,7 @@ proptest! {
     }
 
     #[test]
-    fn settling_changes_nothing_that_is_seen((updates, order, _) in cases(), at in 0_usize..14, restart: bool) {
+    fn compaction_does_not_change_the_visible_state((updates, order, _) in cases(), at in 0_usize..14, restart: bool) {
         let mut state = Ratings::default();
         for (done, &place) in order.iter().enumerate() {
             state.update(stamp(place as u64), &updates[place], &mut Changed::default());
@@ -245,7 +245,7 @@ fn a_movie_without_ratings_has_no_average() {
 }
 
 #[test]
-fn an_import_neither_overwrites_nor_brings_back() {
+fn an_import_neither_overwrites_ratings_nor_restores_deleted_ones() {
     let mut state = Ratings::default();
     let row = |user, time, stars| Row { user: UserId(user), movie: MovieId(1), score: score(stars), time };
     let data = Update::Import { movies: vec![movie(1, "Heat", 1995)], ratings: vec![row(1, 10, 2.0), row(2, 10, 2.0)] };
@@ -299,7 +299,7 @@ fn titles_are_found_exactly_then_in_any_case_then_by_words() {
 }
 
 #[test]
-fn a_movie_that_is_renamed_is_found_by_its_new_title_alone() {
+fn a_renamed_movie_is_found_only_by_its_new_title() {
     let mut state = Ratings::default();
     at(&mut state, 2, &import(vec![movie(1, "Heat", 1995)]));
     at(&mut state, 1, &import(vec![movie(1, "Haet", 1995)]));
@@ -313,7 +313,7 @@ fn a_movie_that_is_renamed_is_found_by_its_new_title_alone() {
 }
 
 #[test]
-fn stars_are_read_and_written() {
+fn scores_are_parsed_and_formatted() {
     let cases = [("4.5", "4.5"), ("5", "5.0"), (" 0 ", "0.0"), ("3.25", "3.25"), ("2.999", "3.0"), ("4.05", "4.05")];
     for (text, shown) in cases {
         assert_eq!(text.parse::<Score>().unwrap().to_string(), shown);

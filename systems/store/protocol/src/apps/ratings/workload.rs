@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_import_and_then_rate_with_ratings_of_their_own() {
+    fn clients_import_movies_and_then_write_unique_ratings() {
         let (mut rng, mut written) = (Rng::new(7), BTreeSet::new());
         for session in (0..128).map(SessionId) {
             let Op::Update(Update::Import { movies, .. }) = Ratings::draw(&mut rng, session, 1, 0.0, 3..6) else {

@@ -33,16 +33,16 @@ impl<A: Application> Replica<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         index: u64,
-        decree: LogCommand<A>,
+        command: LogCommand<A>,
     ) {
         // After a restart, Raft replays commands that the checkpoint already includes.
         if index <= self.council.cursor.index {
             return;
         }
         self.council.cursor.index = index;
-        match decree {
+        match command {
             LogCommand::Forced(ordered) => self.order(cx, *ordered, Order::Forced, None),
-            LogCommand::Round(minutes) => self.apply_barrier(cx, *minutes),
+            LogCommand::Round(result) => self.apply_barrier(cx, *result),
             LogCommand::Over(round) => {
                 let last = &mut self.council.cursor.round;
                 *last = round.max(*last);
@@ -54,14 +54,14 @@ impl<A: Application> Replica<A> {
                     members.push(peer);
                     self.set_members(cx, members);
                 }
-                self.admitted(peer);
+                self.on_admitted(peer);
             }
         }
     }
 
     /// Applies the result of a barrier.
-    fn apply_barrier(&mut self, cx: &mut Context<'_, Store<A>>, minutes: BarrierResult<A>) {
-        let BarrierResult { round, mut held, time, updates, ended, dismissed } = minutes;
+    fn apply_barrier(&mut self, cx: &mut Context<'_, Store<A>>, result: BarrierResult<A>) {
+        let BarrierResult { round, mut held, time, updates, ended, dismissed } = result;
         if round <= self.council.cursor.round {
             return;
         }
@@ -97,8 +97,8 @@ impl<A: Application> Replica<A> {
 
     /// Adopts this membership, unless the replica knows a later one.
     pub(in crate::replica) fn adopt_members(&mut self, cx: &mut Context<'_, Store<A>>, replicas: Replicas) {
-        let is_news = self.members.replicas.members.is_empty() || replicas.version > self.members.replicas.version;
-        if !is_news || !replicas.members.contains(&cx.me) {
+        let is_new = self.members.replicas.members.is_empty() || replicas.version > self.members.replicas.version;
+        if !is_new || !replicas.members.contains(&cx.me) {
             return;
         }
         cx.note(format_args!("the members are {:?}", replicas.members));
@@ -107,7 +107,7 @@ impl<A: Application> Replica<A> {
             // A newly admitted replica fetches a snapshot.
             self.recover(cx);
         } else if self.is_fenced() {
-            self.greet(cx);
+            self.announce(cx);
         }
     }
 }

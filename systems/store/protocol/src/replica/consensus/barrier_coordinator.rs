@@ -30,7 +30,7 @@ const MAX_BYTES: usize = 1 << 20;
 const MAX_CALLS: usize = 1 << 12;
 
 /// Number of election timeouts after which a barrier to retire incarnations is retried.
-const AGAIN: u32 = 4;
+const RETIRE_RETRY_TIMEOUTS: u32 = 4;
 
 /// The primary's state as barrier coordinator.
 #[derive(Clone, Debug, Serialize)]
@@ -138,7 +138,7 @@ impl<A: Application> Coordinator<A> {
 
     /// Returns whether the primary is still collecting the members' updates for a barrier.
     pub(super) fn is_gathering(&self) -> bool {
-        self.present.as_ref().is_some_and(|sitting| !sitting.is_proposed)
+        self.present.as_ref().is_some_and(|active| !active.is_proposed)
     }
 
     /// Whether a barrier is in progress.
@@ -148,18 +148,17 @@ impl<A: Application> Coordinator<A> {
 
     /// Returns the earliest time of the updates that are queued for a barrier or in the current one.
     pub(super) fn earliest(&self) -> Option<u64> {
-        let present = self.present.iter().flat_map(|sitting| &sitting.agenda.updates);
+        let present = self.present.iter().flat_map(|active| &active.agenda.updates);
         present.chain(&self.agenda.updates).map(|update| update.time).min()
     }
 
     /// Records that a member has stopped.
-    pub(super) fn hear_stopped(&mut self, from: PeerId, round: BarrierId, standing: StopReport) {
-        let Some(sitting) = self.present.as_mut().filter(|sitting| sitting.round == round && !sitting.is_proposed)
-        else {
+    pub(super) fn record_stop_report(&mut self, from: PeerId, round: BarrierId, report: StopReport) {
+        let Some(active) = self.present.as_mut().filter(|active| active.round == round && !active.is_proposed) else {
             return;
         };
-        if sitting.missing.remove(&from) {
-            sitting.standings.insert(from, standing);
+        if active.missing.remove(&from) {
+            active.standings.insert(from, report);
         }
     }
 }
@@ -172,10 +171,11 @@ impl<A: Application> Replica<A> {
         term: Option<u64>,
     ) -> Option<raft::Request<LogCommand<A>>> {
         let before = self.council.chair.take();
-        let asked = before.map(|chair| (chair.agenda, chair.present.filter(|sitting| !sitting.is_proposed)));
+        let asked =
+            before.map(|coordinator| (coordinator.agenda, coordinator.present.filter(|active| !active.is_proposed)));
         if let Some((next, present)) = asked {
             // Work that was never proposed cannot commit, so it is safe to refuse.
-            let present = present.map(|sitting| sitting.agenda);
+            let present = present.map(|active| active.agenda);
             present.into_iter().chain([next]).for_each(|agenda| self.fail(cx, agenda, Refusal::NotPrimary(None)));
         }
         self.council.chair = term.map(|term| Box::new(Coordinator::of(term, cx.now)));
@@ -193,13 +193,13 @@ impl<A: Application> Replica<A> {
         prev: &Timestamp,
     ) -> Result<(), Refusal> {
         let primary = self.council.primary();
-        let Some(chair) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
         let is_update = matches!(call.op, Op::Update(_));
         let known = |agenda: &BarrierWork<A>| agenda.has(call.id, is_update);
-        if known(&chair.agenda) || chair.present.as_ref().is_some_and(|sitting| known(&sitting.agenda)) {
+        if known(&coordinator.agenda) || coordinator.present.as_ref().is_some_and(|active| known(&active.agenda)) {
             return Ok(());
         }
-        let agenda = &mut chair.agenda;
+        let agenda = &mut coordinator.agenda;
         match &call.op {
             Op::Update(update) => {
                 let (prev, update) = (prev.clone(), update.clone());
@@ -211,7 +211,7 @@ impl<A: Application> Replica<A> {
                 }
                 agenda.bytes += bytes;
                 agenda.updates.push(ordered);
-                self.owe_ordered(Owed { front, id: call.id, wait: call.wait });
+                self.defer_until_ordered(Owed { front, id: call.id, wait: call.wait });
             }
             Op::Query(_) if agenda.queries.len() >= MAX_CALLS => return Err(Refusal::Overloaded),
             Op::Query(_) => agenda.queries.push((front, call.clone())),
@@ -222,13 +222,13 @@ impl<A: Application> Replica<A> {
     /// Queues the removal of a member: either with all that it holds, or without the updates that only it holds.
     pub(super) fn enqueue_removal(&mut self, peer: PeerId, is_lost: bool) -> Result<(), Refusal> {
         let primary = self.council.primary();
-        let Some(chair) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
         let going = Removal { peer, is_lost };
-        match chair.agenda.going {
+        match coordinator.agenda.going {
             // A repeated request for the removal in progress needs no second barrier.
-            None if chair.present.as_ref().is_some_and(|sitting| sitting.agenda.going == Some(going)) => {}
+            None if coordinator.present.as_ref().is_some_and(|active| active.agenda.going == Some(going)) => {}
             Some(other) if other.peer != peer => return Err(Refusal::Overloaded),
-            _ => chair.agenda.going = Some(going),
+            _ => coordinator.agenda.going = Some(going),
         }
         Ok(())
     }
@@ -236,10 +236,10 @@ impl<A: Application> Replica<A> {
     /// Makes all possible progress: begins a barrier if there is work, and proposes the result of one for which all
     /// members have stopped. Returns whether it did anything.
     pub(in crate::replica) fn advance_barriers(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        let Some(chair) = self.council.chair.as_deref() else { return false };
-        match &chair.present {
+        let Some(coordinator) = self.council.chair.as_deref() else { return false };
+        match &coordinator.present {
             None => self.begin_barrier(cx),
-            Some(sitting) if sitting.missing.is_empty() && !sitting.is_proposed => self.propose_barrier_result(cx),
+            Some(active) if active.missing.is_empty() && !active.is_proposed => self.propose_barrier_result(cx),
             Some(_) => false,
         }
     }
@@ -248,29 +248,32 @@ impl<A: Application> Replica<A> {
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         // Until this member has executed the last barrier's updates, it starts another only to retire incarnations,
         // which may establish that some of those updates are lost.
-        let goes_on = self.council.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
+        let is_idle = self.council.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
         let (is_waiting, is_fenced) = (self.is_stopped(), self.is_fenced());
-        let Some(chair) =
-            self.council.chair.as_deref_mut().filter(|chair| !is_waiting || chair.agenda.retires_incarnations())
+        let Some(coordinator) = self
+            .council
+            .chair
+            .as_deref_mut()
+            .filter(|coordinator| !is_waiting || coordinator.agenda.retires_incarnations())
         else {
             return false;
         };
-        if !goes_on || is_fenced {
+        if !is_idle || is_fenced {
             return false;
         }
         // The primary's state is complete only once it has applied all commands of earlier terms.
-        let is_open = self.council.cursor.round >= BarrierId { term: chair.term, number: 0 };
-        let is_free = is_open && chair.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
-        if !is_free || chair.agenda.is_empty() {
+        let is_open = self.council.cursor.round >= BarrierId { term: coordinator.term, number: 0 };
+        let is_free = is_open && coordinator.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
+        if !is_free || coordinator.agenda.is_empty() {
             return false;
         }
-        let agenda = std::mem::take(&mut chair.agenda);
-        chair.number += 1;
-        let round = BarrierId { term: chair.term, number: chair.number };
+        let agenda = std::mem::take(&mut coordinator.agenda);
+        coordinator.number += 1;
+        let round = BarrierId { term: coordinator.term, number: coordinator.number };
         let lost = agenda.going.filter(|going| going.is_lost).map(|going| going.peer);
         let others = self.members.others().into_iter().filter(|&peer| Some(peer) != lost);
         let missing: BTreeSet<PeerId> = others.collect();
-        if let Some(&absent) = missing.iter().find(|&&peer| !self.council.hears(peer, cx)) {
+        if let Some(&absent) = missing.iter().find(|&&peer| !self.council.is_responsive(peer, cx)) {
             // The barrier cannot succeed, so fail it without stopping any member.
             self.fail(cx, agenda, Refusal::Missing(absent));
             return true;
@@ -278,9 +281,9 @@ impl<A: Application> Replica<A> {
         for &peer in &missing {
             cx.send(peer, Message::Stop(round));
         }
-        let (standings, began_at, known) = (BTreeMap::new(), cx.now, self.lines());
-        if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.present =
+        let (standings, began_at, known) = (BTreeMap::new(), cx.now, self.known_streams());
+        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+            coordinator.present =
                 Some(ActiveBarrier { round, began_at, agenda, missing, standings, known, is_proposed: false });
         }
         self.stop(cx, round);
@@ -289,44 +292,45 @@ impl<A: Application> Replica<A> {
 
     /// Proposes the result of the barrier, once this member holds every update that the members reported.
     fn propose_barrier_result(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        let (held, lines) = (self.log.held().clone(), self.lines());
-        let Some(sitting) = self.council.chair.as_deref_mut().and_then(|chair| chair.present.as_mut()) else {
+        let (held, lines) = (self.log.held().clone(), self.known_streams());
+        let Some(active) = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut())
+        else {
             return false;
         };
         let ended = &self.members.ended;
-        let behind = |(_, standing): &(&PeerId, &StopReport)| !ended.covers(&held, &standing.held);
-        let ahead: Vec<PeerId> = sitting.standings.iter().filter(behind).map(|(&peer, _)| peer).collect();
+        let behind = |(_, report): &(&PeerId, &StopReport)| !ended.covers(&held, &report.held);
+        let ahead: Vec<PeerId> = active.standings.iter().filter(behind).map(|(&peer, _)| peer).collect();
         if !ahead.is_empty() {
-            ahead.into_iter().for_each(|peer| self.ask(cx, peer));
+            ahead.into_iter().for_each(|peer| self.request_updates(cx, peer));
             return false;
         }
-        sitting.is_proposed = true;
-        let time = sitting.standings.values().map(|standing| standing.time).fold(self.heard, u64::max);
-        let going = sitting.agenda.going;
-        let lives: BTreeSet<Slot> = sitting.standings.values().map(|standing| standing.line).collect();
+        active.is_proposed = true;
+        let time = active.standings.values().map(|report| report.time).fold(self.heard, u64::max);
+        let going = active.agenda.going;
+        let incarnations: BTreeSet<Slot> = active.standings.values().map(|report| report.line).collect();
         let goes = |slot: Slot| going.is_some_and(|going| going.peer == slot.replica);
-        let is_living = |slot: Slot| (slot == self.line || lives.contains(&slot)) && !goes(slot);
+        let is_alive = |slot: Slot| (slot == self.line || incarnations.contains(&slot)) && !goes(slot);
         let is_known = |slot: Slot| self.members.ended.get(slot).is_some();
-        let may_end = |slot: Slot| sitting.known.contains(&slot) || goes(slot);
-        let ended = lines.into_iter().filter(|&slot| may_end(slot) && !is_known(slot) && !is_living(slot)).collect();
-        let minutes = BarrierResult {
-            round: sitting.round,
+        let may_end = |slot: Slot| active.known.contains(&slot) || goes(slot);
+        let ended = lines.into_iter().filter(|&slot| may_end(slot) && !is_known(slot) && !is_alive(slot)).collect();
+        let result = BarrierResult {
+            round: active.round,
             held,
             time,
-            updates: std::mem::take(&mut sitting.agenda.updates),
+            updates: std::mem::take(&mut active.agenda.updates),
             ended,
             dismissed: going.map(|going| going.peer),
         };
-        let decree = LogCommand::Round(Box::new(minutes));
-        self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(decree)));
+        let command = LogCommand::Round(Box::new(result));
+        self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(command)));
         true
     }
 
     /// Answers the queries of this member's barrier, once it is decided and its updates are executed.
     pub(super) fn answer_barrier_queries(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
-        let Some(chair) = self.council.chair.as_deref_mut() else { return };
-        let Some(sitting) = chair.present.take_if(|sitting| sitting.round == round) else { return };
-        for (front, call) in sitting.agenda.queries {
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(active) = coordinator.present.take_if(|active| active.round == round) else { return };
+        for (front, call) in active.agenda.queries {
             let Op::Query(query) = &call.op else { continue };
             let answer = self.value.query_at(call.time.max(self.heard), query);
             self.counts.queries += 1;
@@ -337,13 +341,13 @@ impl<A: Application> Replica<A> {
     /// Refuses the calls of a barrier that has failed.
     fn fail(&mut self, cx: &mut Context<'_, Store<A>>, agenda: BarrierWork<A>, refusal: Refusal) {
         for update in agenda.updates {
-            self.refuse_owed(cx, update.call, refusal);
+            self.refuse_deferred(cx, update.call, refusal);
         }
         for (front, call) in agenda.queries {
             self.reply(cx, front, (call.id, false), Seen::Nothing, Err(refusal));
         }
-        if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.ended_at = Some(cx.now);
+        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+            coordinator.ended_at = Some(cx.now);
         }
     }
 
@@ -351,54 +355,54 @@ impl<A: Application> Replica<A> {
     pub(super) fn on_result_refused(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
-        minutes: BarrierResult<A>,
+        result: BarrierResult<A>,
         refusal: Refusal,
     ) -> Option<raft::Request<LogCommand<A>>> {
-        let BarrierResult { round, updates, .. } = minutes;
-        let chair = self.council.chair.as_deref_mut()?;
-        let sitting = chair.present.take_if(|sitting| sitting.round == round)?;
-        self.fail(cx, BarrierWork { updates, ..sitting.agenda }, refusal);
+        let BarrierResult { round, updates, .. } = result;
+        let coordinator = self.council.chair.as_deref_mut()?;
+        let active = coordinator.present.take_if(|active| active.round == round)?;
+        self.fail(cx, BarrierWork { updates, ..active.agenda }, refusal);
         Some(raft::Request::Propose(LogCommand::Over(round)))
     }
 
     /// Handles Raft refusing the abort too. It is proposed again at the next tick, because members stay stopped until
     /// then.
     pub(super) fn on_abort_refused(&mut self, round: BarrierId) {
-        if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.over = chair.over.max(Some(round));
+        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+            coordinator.over = coordinator.over.max(Some(round));
         }
     }
 
     /// Makes a member that has forgotten that it stopped stop again. If the result is already proposed, the member
     /// instead learns the decision before it rejoins the consensus group.
     pub(super) fn require_stop_again(&mut self, peer: PeerId) {
-        let sitting = self.council.chair.as_deref_mut().and_then(|chair| chair.present.as_mut());
-        if let Some(sitting) = sitting.filter(|sitting| !sitting.is_proposed && sitting.standings.contains_key(&peer)) {
-            sitting.standings.remove(&peer);
-            sitting.missing.insert(peer);
+        let active = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut());
+        if let Some(active) = active.filter(|active| !active.is_proposed && active.standings.contains_key(&peer)) {
+            active.standings.remove(&peer);
+            active.missing.insert(peer);
         }
     }
 
     /// Resends the stop request to members that have not stopped, and aborts a barrier that takes too long.
     pub(super) fn coordinator_tick(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let patience = cx.config.council.timeout * 2;
-        let Some(chair) = self.council.chair.as_deref_mut() else { return };
-        let absent = match &chair.present {
-            Some(sitting) if !sitting.is_proposed => {
-                for &peer in &sitting.missing {
-                    cx.send(peer, Message::Stop(sitting.round));
+        let timeout = cx.config.council.timeout * 2;
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let absent = match &coordinator.present {
+            Some(active) if !active.is_proposed => {
+                for &peer in &active.missing {
+                    cx.send(peer, Message::Stop(active.round));
                 }
-                let is_over = cx.now.since(sitting.began_at) >= patience;
-                is_over.then(|| sitting.missing.first().copied().unwrap_or(cx.me))
+                let is_over = cx.now.since(active.began_at) >= timeout;
+                is_over.then(|| active.missing.first().copied().unwrap_or(cx.me))
             }
             _ => None,
         };
-        let mut over = chair.over.take();
+        let mut over = coordinator.over.take();
         if let Some(absent) = absent
-            && let Some(sitting) = chair.present.take()
+            && let Some(active) = coordinator.present.take()
         {
-            over = over.max(Some(sitting.round));
-            self.fail(cx, sitting.agenda, Refusal::Missing(absent));
+            over = over.max(Some(active.round));
+            self.fail(cx, active.agenda, Refusal::Missing(absent));
         }
         if let Some(round) = over {
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(LogCommand::Over(round))));
@@ -406,7 +410,7 @@ impl<A: Application> Replica<A> {
     }
 
     /// Returns the update streams that this member holds updates of or waits for. No member may hold any of the latter.
-    fn lines(&self) -> BTreeSet<Slot> {
+    fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let lines = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);
         lines.filter(|&slot| slot != Slot::FORCED && slot != Slot::RETIRED).collect()
@@ -415,18 +419,18 @@ impl<A: Application> Replica<A> {
     /// Requests a barrier that fixes the length of dead incarnations' update streams, whose lost updates would
     /// otherwise block others.
     pub(super) fn look_for_dead_incarnations(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let pause = cx.config.council.timeout * AGAIN;
+        let pause = cx.config.council.timeout * RETIRE_RETRY_TIMEOUTS;
         let is_over = |slot: Slot| match self.members.incarnation(slot.replica) {
             _ if slot == self.line || self.members.ended.get(slot).is_some() => false,
             _ if slot.replica == cx.me || !self.members.replicas.members.contains(&slot.replica) => true,
-            Some(life) => life != slot.incarnation,
+            Some(incarnation) => incarnation != slot.incarnation,
             None => false,
         };
-        let has_ended = self.lines().into_iter().any(is_over);
-        let Some(chair) = self.council.chair.as_deref_mut() else { return };
-        if has_ended && chair.ended_at.is_none_or(|at| cx.now.since(at) >= pause) {
-            chair.ended_at = Some(cx.now);
-            chair.agenda.lines = true;
+        let has_ended = self.known_streams().into_iter().any(is_over);
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        if has_ended && coordinator.ended_at.is_none_or(|at| cx.now.since(at) >= pause) {
+            coordinator.ended_at = Some(cx.now);
+            coordinator.agenda.lines = true;
         }
     }
 }

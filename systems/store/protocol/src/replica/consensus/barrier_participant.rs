@@ -90,7 +90,7 @@ impl<A: Application> Replica<A> {
     /// it collects them.
     pub(in crate::replica) fn takes_records(&self) -> bool {
         let is_open = self.council.stop.as_ref().is_none_or(|stop| stop.until.is_some());
-        is_open || self.council.chair.as_ref().is_some_and(|chair| chair.is_gathering())
+        is_open || self.council.chair.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
     }
 
     /// Returns the number of calls that wait for the end of the barrier.
@@ -157,16 +157,16 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         from: PeerId,
         round: BarrierId,
-        standing: StopReport,
+        report: StopReport,
     ) {
-        if standing.line.replica != from {
+        if report.line.replica != from {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,
                 why: "a barrier acknowledgement on behalf of another replica",
             });
         }
-        if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.hear_stopped(from, round, standing);
+        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+            coordinator.record_stop_report(from, round, report);
         }
         self.finish(cx);
     }

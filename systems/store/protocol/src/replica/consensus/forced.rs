@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 
 use super::super::Replica;
 use super::super::call_table::Known;
-use super::super::log::Misfit;
+use super::super::log::AppendError;
 use super::super::outbox::Seen;
 use super::super::parked::Owed;
 use crate::{
@@ -21,15 +21,15 @@ use crate::{
 use rumormill_raft_protocol as raft;
 
 /// Maximum number of calls that wait to be ordered. Further ones are refused.
-const MAX_OWED: usize = 1 << 14;
+const MAX_UNORDERED: usize = 1 << 14;
 
 impl<A: Application> Replica<A> {
     pub(in crate::replica) fn has_room_to_order(&self) -> bool {
-        self.council.owed.len() < MAX_OWED
+        self.council.owed.len() < MAX_UNORDERED
     }
 
     /// Defers an answer until its call is ordered. Returns whether the call was already pending.
-    pub(super) fn owe_ordered(&mut self, owed: Owed) -> bool {
+    pub(super) fn defer_until_ordered(&mut self, owed: Owed) -> bool {
         let is_known = self.council.owed.contains_key(&owed.id);
         let waiting = self.council.owed.entry(owed.id).or_default();
         if !waiting.contains(&owed) {
@@ -40,31 +40,31 @@ impl<A: Application> Replica<A> {
 
     /// Proposes a forced update to the consensus group, unless it is already pending.
     pub(in crate::replica) fn force(&mut self, cx: &mut Context<'_, Store<A>>, ordered: Ordered<A>, owed: Owed) {
-        if !self.owe_ordered(owed) {
-            let decree = LogCommand::Forced(Box::new(ordered));
-            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(decree)));
+        if !self.defer_until_ordered(owed) {
+            let command = LogCommand::Forced(Box::new(ordered));
+            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(command)));
         }
     }
 
     /// Handles Raft refusing a command: its calls are refused, and other work is proposed again later. Returns a
     /// follow-up request for Raft, if any.
-    pub(super) fn hear_refused(
+    pub(super) fn on_proposal_refused(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
-        decree: LogCommand<A>,
+        command: LogCommand<A>,
         refusal: Refusal,
     ) -> Option<raft::Request<LogCommand<A>>> {
-        match decree {
-            LogCommand::Forced(ordered) => self.refuse_owed(cx, ordered.call, refusal),
-            LogCommand::Round(minutes) => return self.on_result_refused(cx, *minutes, refusal),
+        match command {
+            LogCommand::Forced(ordered) => self.refuse_deferred(cx, ordered.call, refusal),
+            LogCommand::Round(result) => return self.on_result_refused(cx, *result, refusal),
             LogCommand::Over(round) => self.on_abort_refused(round),
-            LogCommand::Admit(peer) => self.admission_is_refused(peer),
+            LogCommand::Admit(peer) => self.on_admission_refused(peer),
         }
         None
     }
 
     /// Sends a refusal to every front end that waits for this update to be ordered.
-    pub(super) fn refuse_owed(&mut self, cx: &mut Context<'_, Store<A>>, call: CallId, refusal: Refusal) {
+    pub(super) fn refuse_deferred(&mut self, cx: &mut Context<'_, Store<A>>, call: CallId, refusal: Refusal) {
         for owed in self.council.owed.remove(&call).unwrap_or_default() {
             self.reply(cx, owed.front, (owed.id, true), Seen::Nothing, Err(refusal));
         }
@@ -96,7 +96,7 @@ impl<A: Application> Replica<A> {
         let ts = self.without_lost(record.ts());
         let taken = self.take(cx, record);
         // The record may already have arrived by gossip.
-        debug_assert!(!matches!(taken, Err(Misfit::Gap)), "ordered updates come in order");
+        debug_assert!(!matches!(taken, Err(AppendError::Gap)), "ordered updates come in order");
         self.answer_ordered(cx, (slot, number), &ts, owed);
     }
 

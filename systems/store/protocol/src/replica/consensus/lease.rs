@@ -13,7 +13,7 @@ use crate::{Application, Message, Store};
 
 impl<A: Application> Replica<A> {
     /// Returns whether this member's lease has expired, so that it may have been evicted.
-    pub(in crate::replica) fn has_lost_touch(&self, cx: &Context<'_, Store<A>>) -> bool {
+    pub(in crate::replica) fn is_lease_expired(&self, cx: &Context<'_, Store<A>>) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let since = match self.council.chair {
             Some(_) => self.council.raft.majority_heard_at(),
@@ -51,7 +51,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn may_have_lease(&self, cx: &Context<'_, Store<A>>, peer: PeerId) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let is_recent = |at: Instant| cx.now.since(at) < lease + lease / 4;
-        let is_new = self.council.chair.as_ref().is_none_or(|chair| is_recent(chair.since));
+        let is_new = self.council.chair.as_ref().is_none_or(|coordinator| is_recent(coordinator.since));
         is_new || self.council.heard.get(&peer).is_some_and(|&at| is_recent(at))
     }
 }

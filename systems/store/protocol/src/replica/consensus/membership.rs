@@ -28,7 +28,7 @@ impl<A: Application> Replica<A> {
     pub(in crate::replica) fn change_members(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
-        errand: AdminCommand,
+        command: AdminCommand,
     ) -> Result<(), Refusal> {
         if self.is_fenced() {
             return Err(Refusal::Fenced);
@@ -38,7 +38,7 @@ impl<A: Application> Replica<A> {
             return Err(Refusal::NotPrimary(primary));
         }
         let members = &self.council.cursor.replicas.members;
-        match errand {
+        match command {
             AdminCommand::Add(peer) if members.contains(&peer) => Ok(()),
             AdminCommand::Add(peer) => self.admit(cx, peer),
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) if !members.contains(&peer) => Ok(()),
@@ -50,7 +50,7 @@ impl<A: Application> Replica<A> {
             }
             AdminCommand::Remove(peer) => self.enqueue_removal(peer, false),
             // A responsive member would keep serving calls after an eviction, so it is removed gracefully.
-            AdminCommand::Evict(peer) if self.council.hears(peer, cx) => self.enqueue_removal(peer, false),
+            AdminCommand::Evict(peer) if self.council.is_responsive(peer, cx) => self.enqueue_removal(peer, false),
             AdminCommand::Evict(peer) if self.may_have_lease(cx, peer) => Err(Refusal::Overloaded),
             AdminCommand::Evict(peer) => self.enqueue_removal(peer, true),
             AdminCommand::Status | AdminCommand::Switch(_) | AdminCommand::Gossip => Ok(()),
@@ -60,7 +60,7 @@ impl<A: Application> Replica<A> {
     /// Transfers leadership of the consensus group to another member, and returns that member.
     pub(in crate::replica) fn transfer_leadership(&mut self, cx: &mut Context<'_, Store<A>>) -> Option<PeerId> {
         let others = self.members.others();
-        let to = others.into_iter().find(|&peer| self.council.hears(peer, cx))?;
+        let to = others.into_iter().find(|&peer| self.council.is_responsive(peer, cx))?;
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::HandOver { to }));
         Some(to)
     }
@@ -68,17 +68,17 @@ impl<A: Application> Replica<A> {
     /// Starts adding a peer, which must have sent a join request.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) -> Result<(), Refusal> {
         let member = self.council.raft.members().iter().copied().find(|member| member.peer == peer);
-        let knocks = self.council.knocking.get(&peer).copied();
-        let Some(chair) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(None)) };
-        match &chair.joining {
+        let join_request = self.council.knocking.get(&peer).copied();
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(None)) };
+        match &coordinator.joining {
             Some(joining) if joining.peer == peer => return Ok(()),
             Some(_) => return Err(Refusal::Overloaded),
             None => {}
         }
         // Prefer the join request: the peer may have joined under an earlier primary and lost its disk since.
-        let Some(newcomer) = knocks.or(member) else { return Err(Refusal::Missing(peer)) };
+        let Some(newcomer) = join_request.or(member) else { return Err(Refusal::Missing(peer)) };
         let is_heard = member == Some(newcomer);
-        chair.joining = Some(Joining { peer, is_heard, is_proposed: false });
+        coordinator.joining = Some(Joining { peer, is_heard, is_proposed: false });
         if !is_heard {
             let change = raft::Request::Change(Change::Add(newcomer));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, change));
@@ -87,12 +87,12 @@ impl<A: Application> Replica<A> {
     }
 
     /// Handles a change of the consensus group's members.
-    pub(super) fn hear_members(&mut self, cx: &mut Context<'_, Store<A>>, members: &[Member]) {
+    pub(super) fn on_raft_members(&mut self, cx: &mut Context<'_, Store<A>>, members: &[Member]) {
         self.council.counts |= members.contains(&self.as_member(cx));
         // A replica that rejoins as a new incarnation may accept calls once the group includes it.
         self.lift_fence(cx);
         self.council.knocking.retain(|_, knocking| !members.contains(knocking));
-        let joining = self.council.chair.as_deref_mut().and_then(|chair| chair.joining.as_mut());
+        let joining = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining {
             joining.is_heard = members.iter().any(|member| member.peer == joining.peer);
         }
@@ -112,43 +112,50 @@ impl<A: Application> Replica<A> {
     }
 
     /// Handles Raft rejecting a change of its members.
-    pub(super) fn hear_unchanged(&mut self, change: Change) {
-        let Some(chair) = self.council.chair.as_deref_mut() else { return };
-        chair.joining.take_if(|joining| Change::Add(change.member()) == change && joining.peer == change.member().peer);
+    pub(super) fn on_raft_change_refused(&mut self, change: Change) {
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        coordinator
+            .joining
+            .take_if(|joining| Change::Add(change.member()) == change && joining.peer == change.member().peer);
     }
 
     /// Completes the addition of a peer.
-    pub(super) fn admitted(&mut self, peer: PeerId) {
-        if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.joining.take_if(|joining| joining.peer == peer);
+    pub(super) fn on_admitted(&mut self, peer: PeerId) {
+        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+            coordinator.joining.take_if(|joining| joining.peer == peer);
         }
     }
 
     /// Handles Raft refusing the command that admits this peer, which is then proposed again.
-    pub(super) fn admission_is_refused(&mut self, peer: PeerId) {
-        let joining = self.council.chair.as_deref_mut().and_then(|chair| chair.joining.as_mut());
+    pub(super) fn on_admission_refused(&mut self, peer: PeerId) {
+        let joining = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining.filter(|joining| joining.peer == peer) {
             joining.is_proposed = false;
         }
     }
 
     /// Returns whether this peer is being added, and so may fetch a snapshot before it is a member.
-    pub(in crate::replica) fn may_come(&self, peer: PeerId) -> bool {
-        self.council.chair.as_ref().and_then(|chair| chair.joining).is_some_and(|joining| joining.peer == peer)
+    pub(in crate::replica) fn is_being_added(&self, peer: PeerId) -> bool {
+        self.council
+            .chair
+            .as_ref()
+            .and_then(|coordinator| coordinator.joining)
+            .is_some_and(|joining| joining.peer == peer)
     }
 
     /// Advances the addition of a peer, and removes peers that have left the store from the consensus group.
     pub(super) fn reconcile(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(chair) = self.council.chair.as_deref_mut() else { return };
-        let is_sitting = Coordinator::is_barrier_active(chair);
-        let joining = chair.joining.as_mut();
-        if let Some(joining) = joining.filter(|joining| joining.is_heard && !joining.is_proposed && !is_sitting) {
+        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let is_barrier_active = Coordinator::is_barrier_active(coordinator);
+        let joining = coordinator.joining.as_mut();
+        if let Some(joining) = joining.filter(|joining| joining.is_heard && !joining.is_proposed && !is_barrier_active)
+        {
             joining.is_proposed = true;
-            let decree = LogCommand::Admit(joining.peer);
-            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(decree)));
+            let command = LogCommand::Admit(joining.peer);
+            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(command)));
             return;
         }
-        let coming = chair.joining.map(|joining| joining.peer);
+        let coming = coordinator.joining.map(|joining| joining.peer);
         let members = &self.council.cursor.replicas.members;
         let stays = |member: &&Member| members.contains(&member.peer) || coming == Some(member.peer);
         let gone = self.council.raft.members().iter().find(|member| !stays(member)).copied();

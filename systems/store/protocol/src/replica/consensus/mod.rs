@@ -31,7 +31,7 @@ pub(super) use barrier_participant::is_barrier;
 pub(super) const PREFIX: &str = "council/";
 
 /// Number of applied entries retained in the Raft log, so that slightly lagging members need no snapshot.
-const SLACK: u64 = 1_024;
+const RETAINED_ENTRIES: u64 = 1_024;
 
 /// The maximum number of pending join requests.
 const MAX_JOIN_REQUESTS: usize = 64;
@@ -40,11 +40,11 @@ const MAX_JOIN_REQUESTS: usize = 64;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum BootMode {
     /// Restart from the existing disk.
-    Again,
+    Restart,
     /// Start empty, as a new replica or after losing the disk.
-    Anew,
+    Empty,
     /// Bootstrap the store with these initial members.
-    Founding(Vec<PeerId>),
+    Bootstrap(Vec<PeerId>),
 }
 
 /// This replica's view of the consensus group.
@@ -121,34 +121,34 @@ impl<A: Application> ConsensusGroup<A> {
     }
 
     /// Returns whether a member has sent a message within the last two election timeouts.
-    fn hears(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
+    fn is_responsive(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
         self.heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
     }
 }
 
 impl<A: Application> Replica<A> {
     /// Boots this replica's member of the consensus group.
-    pub(super) fn boot_consensus(&mut self, cx: &mut Context<'_, Store<A>>, birth: BootMode) {
-        if birth != BootMode::Anew {
+    pub(super) fn boot_consensus(&mut self, cx: &mut Context<'_, Store<A>>, mode: BootMode) {
+        if mode != BootMode::Empty {
             self.boot_stopped(cx);
         }
         self.drive_raft(cx, |raft, cx| {
             // After a lost disk, the keys that are being removed must not be read.
-            if birth == BootMode::Anew {
+            if mode == BootMode::Empty {
                 raft.start_empty(cx)
             } else {
                 raft.on_start(cx)
             }
             raft.guard_against_rollback(cx);
         });
-        let request = match birth {
-            BootMode::Again => {
+        let request = match mode {
+            BootMode::Restart => {
                 // Raft replays the membership changes in the uncompacted part of its log.
                 self.council.counts = self.council.raft.compacted().members.contains(&self.as_member(cx));
                 return;
             }
-            BootMode::Founding(members) => raft::Request::Found { members },
-            BootMode::Anew => return,
+            BootMode::Bootstrap(members) => raft::Request::Found { members },
+            BootMode::Empty => return,
         };
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, request));
     }
@@ -208,14 +208,16 @@ impl<A: Application> Replica<A> {
                 let is_me = member.is_some_and(|member| member.peer == cx.me);
                 return self.on_leader_change(cx, is_me.then_some(term));
             }
-            raft::Indication::Members { members, .. } => self.hear_members(cx, &members),
+            raft::Indication::Members { members, .. } => self.on_raft_members(cx, &members),
             raft::Indication::Knocks { member } => return self.on_join_request(member),
-            raft::Indication::Unchanged { change, .. } => self.hear_unchanged(change),
+            raft::Indication::Unchanged { change, .. } => self.on_raft_change_refused(change),
             raft::Indication::NeedsSnapshot { member } => cx.send(member.peer, Message::Behind),
             raft::Indication::NotLeader { leader, command } => {
-                return self.hear_refused(cx, command, Refusal::NotPrimary(leader));
+                return self.on_proposal_refused(cx, command, Refusal::NotPrimary(leader));
             }
-            raft::Indication::Refused { command, .. } => return self.hear_refused(cx, command, Refusal::Overloaded),
+            raft::Indication::Refused { command, .. } => {
+                return self.on_proposal_refused(cx, command, Refusal::Overloaded);
+            }
             raft::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
             // The store never requests a ReadIndex.
             raft::Indication::Confirmed { .. } | raft::Indication::Unconfirmed { .. } => {}
@@ -237,7 +239,7 @@ impl<A: Application> Replica<A> {
     fn limit_low_watermark(&mut self) {
         let raft = &self.council.raft;
         let open = (raft.commit() + 1..=raft.last_index()).filter_map(|index| match &raft.entry(index)?.payload {
-            raft::Payload::Command(decree) => decree.time(),
+            raft::Payload::Command(command) => command.time(),
             _ => None,
         });
         let asked = self.council.chair.as_ref().and_then(|chair| chair.earliest());
@@ -247,8 +249,8 @@ impl<A: Application> Replica<A> {
     /// Compacts the Raft log after a checkpoint of the current state.
     pub(super) fn compact_raft_log(&mut self, cx: &mut Context<'_, Store<A>>) {
         let index = self.council.cursor.index;
-        if index >= self.council.raft.compacted().index + 2 * SLACK {
-            let upto = index - SLACK;
+        if index >= self.council.raft.compacted().index + 2 * RETAINED_ENTRIES {
+            let upto = index - RETAINED_ENTRIES;
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Compact { upto }));
         }
     }
@@ -262,14 +264,14 @@ impl<A: Application> Replica<A> {
     }
 
     /// Adopts the metadata of another member's state, which has applied more log commands.
-    pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, seal: &SnapshotMetadata) {
-        if seal.cursor.index > self.council.cursor.index {
-            self.council.cursor = seal.cursor.clone();
-            self.adopt_members(cx, seal.cursor.replicas.clone());
+    pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, metadata: &SnapshotMetadata) {
+        if metadata.cursor.index > self.council.cursor.index {
+            self.council.cursor = metadata.cursor.clone();
+            self.adopt_members(cx, metadata.cursor.replicas.clone());
             self.on_barrier_decided();
         }
         // An earlier incarnation of this member may also have stopped for that barrier.
-        if let Some(round) = seal.stopped.filter(|&round| round > self.council.cursor.round) {
+        if let Some(round) = metadata.stopped.filter(|&round| round > self.council.cursor.round) {
             self.stop(cx, round);
         }
     }
@@ -277,7 +279,7 @@ impl<A: Application> Replica<A> {
     /// Returns whether a committed membership includes this incarnation. A replica that lost its disk must wait for
     /// that before it accepts calls: it may have forgotten that it stopped, and a barrier could be decided without its
     /// knowledge. With two members, the other one is the rest of the group and has already informed it.
-    pub(super) fn is_heard(&self) -> bool {
+    pub(super) fn is_in_consensus_group(&self) -> bool {
         self.council.counts || self.members.replicas.members.len() <= 2
     }
 
@@ -287,9 +289,9 @@ impl<A: Application> Replica<A> {
     }
 
     /// Tells Raft that the snapshot is on disk, so that its log continues after it.
-    pub(super) fn install_raft_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, seal: SnapshotMetadata) {
+    pub(super) fn install_raft_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, metadata: SnapshotMetadata) {
         let is_further = |mark: &raft::SnapshotMetadata| mark.index > self.council.raft.commit() && mark.is_sound();
-        if let Some(mark) = seal.mark.filter(is_further) {
+        if let Some(mark) = metadata.mark.filter(is_further) {
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Installed(mark)));
         }
     }

@@ -10,15 +10,15 @@ fn ordered(order: Order, call: Call<Ledger>) -> Message<Ledger> {
 /// Sends a call, delivers all resulting messages and returns the answers.
 fn ask(replicas: &mut [Replica], place: usize, message: Message<Ledger>) -> Vec<(Reply<Ledger>, Timestamp)> {
     let effects = replicas[place].message(FRONT, message);
-    answers(&talk(replicas, place, effects))
+    answers(&deliver(replicas, place, effects))
 }
 
-fn told(effects: &Effects) -> Result<(), Refusal> {
+fn admin_result(effects: &Effects) -> Result<(), Refusal> {
     let told = effects.iter().find_map(|effect| match effect {
         Effect::Send { to: FRONT, message: Message::Told { result, .. } } => Some(*result),
         _ => None,
     });
-    told.expect("an errand is answered")
+    told.expect("an admin command is answered")
 }
 
 fn sent(effects: &Effects, kind: &str) -> usize {
@@ -27,10 +27,10 @@ fn sent(effects: &Effects, kind: &str) -> usize {
 }
 
 #[test]
-fn the_primary_orders_and_others_name_it() {
+fn the_primary_orders_forced_updates_and_others_redirect_to_it() {
     let mut replicas = three(Ack::Fsync);
     let lost = ask(&mut replicas, 1, ordered(Order::Forced, update(id(1, 1), 100)));
-    assert_eq!(lost[0].0.result, Err(Refusal::NotPrimary(None)), "nobody leads yet");
+    assert_eq!(lost[0].0.result, Err(Refusal::NotPrimary(None)), "there is no primary yet");
     make_primary(&mut replicas, 0);
     let elsewhere = ask(&mut replicas, 1, ordered(Order::Forced, update(id(1, 1), 100)));
     assert_eq!(elsewhere[0].0.result, Err(Refusal::NotPrimary(Some(PeerId(1)))));
@@ -41,14 +41,14 @@ fn the_primary_orders_and_others_name_it() {
         assert_eq!(label.get(Slot::FORCED), session);
     }
     let copy = ask(&mut replicas, 2, ordered(Order::Forced, update(id(2, 1), 100)));
-    assert!(copy[0].0.result.is_ok(), "a copy of what is executed is answered by anybody");
+    assert!(copy[0].0.result.is_ok(), "any replica answers a duplicate of an executed call");
     for replica in &replicas {
-        assert_eq!(inner(replica).value().len(), 3, "all hear of it without gossip");
+        assert_eq!(inner(replica).value().len(), 3, "all execute them without gossip");
     }
 }
 
 #[test]
-fn an_immediate_call_comes_after_everything_that_was_answered_anywhere() {
+fn an_immediate_call_sees_every_update_answered_at_any_replica() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     write(&mut replicas[1], 1);
@@ -65,7 +65,7 @@ fn an_immediate_call_comes_after_everything_that_was_answered_anywhere() {
 }
 
 #[test]
-fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
+fn a_stopped_replica_delays_calls_until_the_barrier_ends_even_after_a_crash() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 100)));
@@ -77,14 +77,14 @@ fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
     let stopped = replicas[1].message(PeerId(1), stop.unwrap());
     assert_eq!(sent(&stopped, "barrier_ack"), 1);
     let probes = reboot(&mut replicas[1]);
-    talk(&mut replicas, 1, probes);
+    deliver(&mut replicas, 1, probes);
     assert!(inner(&replicas[1]).is_stopped());
     let asked = replicas[1].message(FRONT, calls(&Timestamp::new(), vec![query(id(2, 1))]));
     assert!(answers(&asked).is_empty());
-    let mut all = talk(&mut replicas, 0, effects);
-    all.extend(round(&mut replicas));
-    pass(&mut replicas, Duration::from_secs(1));
-    all.extend(round(&mut replicas));
+    let mut all = deliver(&mut replicas, 0, effects);
+    all.extend(gossip_round(&mut replicas));
+    advance_time(&mut replicas, Duration::from_secs(1));
+    all.extend(gossip_round(&mut replicas));
     assert!(replicas.iter().all(|replica| !inner(replica).is_stopped()));
     let query = answers(&all).into_iter().find(|(reply, _)| !reply.update);
     assert!(matches!(query.unwrap().0.result, Ok(Some(Answer::Entries(entries))) if entries.len() == 1));
@@ -92,30 +92,30 @@ fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
 
 /// The next barrier may be aborted before this one's updates have arrived.
 #[test]
-fn who_stops_again_still_executes_what_the_round_before_found() {
+fn a_replica_that_stops_again_still_executes_the_previous_barriers_updates() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
-    let round = |number| BarrierId { term: 1, number };
-    let (held, updates, ended) = (named(&[(3, 1)]), Vec::new(), Vec::new());
-    let minutes = BarrierResult { round: round(1), held, time: 0, updates, ended, dismissed: None };
-    let hear = |replica: &mut Replica, index, decree| {
+    let barrier = |number| BarrierId { term: 1, number };
+    let (held, updates, ended) = (clock(&[(3, 1)]), Vec::new(), Vec::new());
+    let result = BarrierResult { round: barrier(1), held, time: 0, updates, ended, dismissed: None };
+    let apply = |replica: &mut Replica, index, command| {
         replica.activate(|state, cx| {
             let Store::Replica(replica) = state else { panic!("a front end") };
-            replica.apply_command(cx, index, decree);
+            replica.apply_command(cx, index, command);
             replica.finish(cx);
         });
     };
-    hear(&mut replicas[1], 100, LogCommand::Round(Box::new(minutes)));
-    replicas[1].message(PeerId(1), Message::Stop(round(2)));
-    hear(&mut replicas[1], 101, LogCommand::Over(round(2)));
+    apply(&mut replicas[1], 100, LogCommand::Round(Box::new(result)));
+    replicas[1].message(PeerId(1), Message::Stop(barrier(2)));
+    apply(&mut replicas[1], 101, LogCommand::Over(barrier(2)));
     assert!(inner(&replicas[1]).is_stopped(), "it lacks an update of replica 3");
-    let lacked = record(line(3), 1, Timestamp::new(), id(1, 1));
+    let lacked = record(slot(3), 1, Timestamp::new(), id(1, 1));
     replicas[1].message(PeerId(3), super::pitfalls::gossip(3, &Timestamp::new(), vec![lacked]));
     assert!(!inner(&replicas[1]).is_stopped());
 }
 
 #[test]
-fn an_update_timed_before_an_immediate_one_is_timed_anew() {
+fn an_update_timestamped_before_an_immediate_call_needs_a_new_timestamp() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 105)));
@@ -127,22 +127,22 @@ fn an_update_timed_before_an_immediate_one_is_timed_anew() {
 }
 
 #[test]
-fn nobody_stops_for_a_round_that_cannot_be_held() {
+fn no_replica_stops_for_a_barrier_that_cannot_succeed() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
-    pass(&mut replicas, Duration::from_secs(3));
+    advance_time(&mut replicas, Duration::from_secs(3));
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 103)));
-    assert_eq!(answers(&effects)[0].0.result, Err(Refusal::Missing(PeerId(2))), "none was heard of for seconds");
+    assert_eq!(answers(&effects)[0].0.result, Err(Refusal::Missing(PeerId(2))), "no member has responded for seconds");
     assert_eq!(sent(&effects, "barrier"), 0);
     assert!(!inner(&replicas[0]).is_stopped());
 }
 
 #[test]
-fn who_is_dead_is_evicted_and_who_comes_back_is_told() {
+fn an_unresponsive_replica_is_evicted_and_notified_when_it_returns() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     write(&mut replicas[2], 5);
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     // Replica 3 is partitioned from the other two.
     let [first, second, third] = &mut replicas;
     let between = |first: &mut Replica, second: &mut Replica, effects: Effects| {
@@ -170,11 +170,11 @@ fn who_is_dead_is_evicted_and_who_comes_back_is_told() {
     }
     let errand = AdminCommand::Evict(PeerId(3));
     let effects = first.message(FRONT, Message::Manage { ticket: 1, errand });
-    assert_eq!(told(&effects), Ok(()));
+    assert_eq!(admin_result(&effects), Ok(()));
     between(first, second, effects);
     for replica in [&*first, &*second] {
         assert_eq!(inner(replica).status().members, [PeerId(1), PeerId(2)]);
-        assert_eq!(inner(replica).value().len(), 1, "what others held of it stays");
+        assert_eq!(inner(replica).value().len(), 1, "its gossiped update survives");
     }
     let hello = third.timer(crate::Timer::Replica(super::super::Timer::Gossip));
     let Some(gossip) = hello.into_iter().find_map(|effect| match effect {
@@ -188,7 +188,7 @@ fn who_is_dead_is_evicted_and_who_comes_back_is_told() {
         .into_iter()
         .find(|effect| matches!(effect, Effect::Send { to: PeerId(3), message: Message::Dismissed { .. } }))
     else {
-        panic!("it is told that it is none")
+        panic!("it is told that it was removed")
     };
     third.message(PeerId(1), message);
     assert!(!inner(third).is_member() && inner(third).value().len() == 0);
@@ -201,7 +201,7 @@ fn write(replica: &mut Replica, number: u64) -> Effects {
 
 /// Raft has no room for the barrier's result, so its calls are refused and no replica stays stopped.
 #[test]
-fn a_round_that_the_council_refuses_is_over() {
+fn a_barrier_whose_result_raft_refuses_is_aborted() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
         let mut replicas = three(Ack::Fsync);
         make_primary(&mut replicas, 0);
@@ -213,7 +213,7 @@ fn a_round_that_the_council_refuses_is_over() {
         assert_eq!(refused.len(), 2);
         assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::Overloaded)), "{refused:?}");
         replicas[0].config.council = council;
-        round(&mut replicas);
+        gossip_round(&mut replicas);
         assert!(replicas.iter().all(|replica| !inner(replica).is_stopped()));
         let again = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
         assert!(matches!(again[0].0.result, Ok(Some(_))), "{again:?}");
@@ -221,7 +221,7 @@ fn a_round_that_the_council_refuses_is_over() {
 }
 
 #[test]
-fn a_forced_update_that_the_council_refuses_is_refused() {
+fn a_forced_update_that_raft_refuses_is_refused_to_the_caller() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     replicas[0].config.council.uncommitted_max = 0;
@@ -234,12 +234,12 @@ fn a_forced_update_that_the_council_refuses_is_refused() {
 
 /// A primary starts no barrier until the first command of its term is applied.
 #[test]
-fn a_primary_whose_first_decree_was_refused_holds_rounds_later() {
+fn a_primary_whose_first_command_was_refused_can_run_barriers_later() {
     let mut replicas = three(Ack::Fsync);
     replicas[0].config.council.uncommitted_max = 0;
     make_primary(&mut replicas, 0);
     replicas[0].config.council.uncommitted_max = 10;
-    round(&mut replicas);
+    gossip_round(&mut replicas);
     let answered = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));
     assert!(matches!(answered[0].0.result, Ok(Some(_))), "{answered:?}");
 }
@@ -249,52 +249,52 @@ fn immediate(call: Call<Ledger>) -> Call<Ledger> {
 }
 
 #[test]
-fn whom_the_council_had_no_room_to_admit_is_admitted_later() {
+fn an_admission_that_raft_refuses_is_retried() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     assert_eq!(manage(&mut replicas, AdminCommand::Remove(PeerId(3))), Ok(()));
     assert!(!inner(&replicas[2]).is_member());
-    knock(&mut replicas, 2);
+    request_join(&mut replicas, 2);
     assert_eq!(manage(&mut replicas, AdminCommand::Add(PeerId(3))), Ok(()));
     replicas[0].config.council.uncommitted_max = 0;
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2)]);
     replicas[0].config.council.uncommitted_max = 10;
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[0]).status().members, [PeerId(1), PeerId(2), PeerId(3)]);
 }
 
 /// Requests a membership change from the first replica and delivers all resulting messages.
 fn manage(replicas: &mut [Replica], errand: AdminCommand) -> Result<(), Refusal> {
     let effects = replicas[0].message(FRONT, Message::Manage { ticket: 1, errand });
-    told(&talk(replicas, 0, effects))
+    admin_result(&deliver(replicas, 0, effects))
 }
 
 #[test]
-fn who_is_let_go_twice_goes_once() {
+fn a_repeated_removal_is_applied_once() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let errand = Message::Manage { ticket: 1, errand: AdminCommand::Remove(PeerId(3)) };
     let stops = replicas[0].message(FRONT, errand.clone());
     let again = replicas[0].message(FRONT, errand);
-    assert_eq!((told(&stops), told(&again)), (Ok(()), Ok(())));
-    talk(&mut replicas, 0, stops);
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    assert_eq!((admin_result(&stops), admin_result(&again)), (Ok(()), Ok(())));
+    deliver(&mut replicas, 0, stops);
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     for replica in &replicas[..2] {
         assert_eq!(inner(replica).status().members, [PeerId(1), PeerId(2)]);
         assert_eq!(
             inner(replica).snapshot_metadata().cursor.round,
             BarrierId { term: 1, number: 1 },
-            "there was one round"
+            "there was one barrier"
         );
     }
     // The same holds if two barriers remove it.
     let round = BarrierId { term: 1, number: 2 };
     let (held, updates, ended) = (Timestamp::new(), Vec::new(), Vec::new());
-    let minutes = BarrierResult { round, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };
+    let result = BarrierResult { round, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };
     replicas[1].activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
-        replica.apply_command(cx, 100, LogCommand::Round(Box::new(minutes)));
+        replica.apply_command(cx, 100, LogCommand::Round(Box::new(result)));
         replica.finish(cx);
     });
     assert_eq!(inner(&replicas[1]).status().version, 1);
@@ -302,12 +302,12 @@ fn who_is_let_go_twice_goes_once() {
 
 /// Without the refusal, the front end would have to treat the outcome as unknown.
 #[test]
-fn who_presides_no_more_refuses_what_it_has_not_proposed() {
+fn a_deposed_primary_refuses_the_calls_it_has_not_proposed() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let both = [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec();
     replicas[0].message(FRONT, calls(&Timestamp::new(), both));
-    pass(&mut replicas, Duration::from_secs(3));
+    advance_time(&mut replicas, Duration::from_secs(3));
     let beat = raft::Timer::Beat(1);
     let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(beat)));
     let refused = answers(&effects);
@@ -316,12 +316,12 @@ fn who_presides_no_more_refuses_what_it_has_not_proposed() {
 }
 
 #[test]
-fn a_status_tells_who_has_lost_touch() {
+fn the_status_reports_an_expired_lease() {
     let mut replicas = three(Ack::Fsync);
     replicas.iter_mut().for_each(|replica| replica.config.lease = Some(Duration::from_secs(5)));
     make_primary(&mut replicas, 0);
-    round(&mut replicas);
-    round(&mut replicas);
+    gossip_round(&mut replicas);
+    gossip_round(&mut replicas);
     let mut status = |span| {
         replicas[1].now = replicas[1].now + span;
         let effects = replicas[1].message(FRONT, Message::Manage { ticket: 1, errand: AdminCommand::Status });

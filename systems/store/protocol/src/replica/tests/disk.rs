@@ -23,7 +23,7 @@ fn save(replica: &mut Replica) -> Effects {
 
 /// However much of a checkpoint was written before a power cut, the disk is consistent and has every answered update.
 #[test]
-fn a_crash_may_come_between_any_two_writes() {
+fn a_crash_between_any_two_checkpoint_writes_loses_nothing() {
     let mut replica = replica(1, Ack::Fsync);
     (1..=5).for_each(|number| drop(write(&mut replica, number)));
     let before = replica.host.disk.borrow().clone();
@@ -50,18 +50,18 @@ fn a_crash_may_come_between_any_two_writes() {
             reboot(&mut replica);
             let state = inner(&replica);
             assert_eq!((state.value().len(), state.value().twice), (5, 0), "{kept} writes, boot {boot}");
-            assert_eq!(state.replica_timestamp(), &named(&[(1, 5)]));
+            assert_eq!(state.replica_timestamp(), &clock(&[(1, 5)]));
             assert_eq!(state.log_len(), 5, "the others lack them");
         }
         let copy = answers(&write(&mut replica, 3));
         assert!(copy[0].0.result.is_ok());
-        assert_eq!(inner(&replica).value().len(), 5, "a copy is known after a reboot");
+        assert_eq!(inner(&replica).value().len(), 5, "a duplicate is recognized after a restart");
     }
 }
 
 /// One update arrives between every two slices.
 #[test]
-fn a_state_has_in_it_what_came_while_it_was_written() {
+fn a_checkpoint_includes_updates_that_arrive_while_it_is_written() {
     let mut replica = replica(1, Ack::Fsync);
     let put = |replica: &mut Replica, number: u64, key: u64| {
         let write = Write { key: key as u8, value: number, seen: Vec::new() };
@@ -84,18 +84,18 @@ fn a_state_has_in_it_what_came_while_it_was_written() {
 }
 
 #[test]
-fn batches_leave_the_disk_when_all_hold_them() {
+fn batches_are_deleted_once_all_members_hold_their_records() {
     let mut replicas = three(Ack::Fsync);
     (1..=9).for_each(|number| drop(write(&mut replicas[0], number)));
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     replicas.iter_mut().for_each(|replica| drop(save(replica)));
-    round(&mut replicas);
+    gossip_round(&mut replicas);
     for replica in &mut replicas {
         let keys: Vec<_> = replica.host.disk.borrow().keys().map(|(_, key)| key.clone()).collect();
         assert!(!keys.iter().any(|key| key.starts_with(b"log/")), "{keys:?}");
         reboot(replica);
         assert_eq!((inner(replica).value().len(), inner(replica).log_len()), (9, 0));
-        assert_eq!(inner(replica).replica_timestamp(), &named(&[(1, 9)]));
+        assert_eq!(inner(replica).replica_timestamp(), &clock(&[(1, 9)]));
     }
 }
 
@@ -119,53 +119,53 @@ fn a_restart_replays_more_incarnations_than_a_vector_clock_holds() {
 }
 
 #[test]
-fn what_is_only_in_memory_may_be_lost_so_a_reboot_begins_another_line() {
+fn a_restart_that_loses_unwritten_updates_begins_a_new_incarnation() {
     let mut replica = replica(1, Ack::Memory);
     write(&mut replica, 1);
     replica.timer(crate::Timer::Replica(super::super::Timer::Flush));
     write(&mut replica, 2);
     reboot(&mut replica);
-    assert_eq!(inner(&replica).replica_timestamp(), &named(&[(1, 1)]));
+    assert_eq!(inner(&replica).replica_timestamp(), &clock(&[(1, 1)]));
     let label = label_of(&write(&mut replica, 3));
-    assert_eq!(label.get(line(1)), 0, "the number 2 of the old line may be in use: {label:?}");
+    assert_eq!(label.get(slot(1)), 0, "number 2 of the old stream may be in use: {label:?}");
     assert_eq!(inner(&replica).value().len(), 2);
 }
 
 #[test]
-fn who_lost_the_disk_takes_calls_only_with_the_state_of_another() {
+fn after_disk_loss_a_replica_refuses_calls_until_it_has_a_snapshot() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 1);
     (1..=9).for_each(|number| drop(write(&mut replicas[0], number)));
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     assert_eq!(inner(&replicas[1]).log_len(), 0, "gossip cannot bring them back");
     replicas[0].host.disk.borrow_mut().clear();
     let effects = reboot(&mut replicas[0]);
     assert!(inner(&replicas[0]).is_recovering());
     assert_eq!(answers(&write(&mut replicas[0], 10))[0].0.result, Err(Refusal::Fenced));
-    talk(&mut replicas, 0, effects);
-    round(&mut replicas);
+    deliver(&mut replicas, 0, effects);
+    gossip_round(&mut replicas);
     let is_admitted = inner(&replicas[0]).council.raft.role() == raft::Role::Follower;
     assert_eq!(
         inner(&replicas[0]).is_recovering(),
         !is_admitted,
         "it takes calls once its new incarnation is a member"
     );
-    knock(&mut replicas, 0);
+    request_join(&mut replicas, 0);
     assert!(!inner(&replicas[0]).is_recovering());
     assert_eq!(inner(&replicas[0]).value().len(), 9);
     let copy = answers(&write(&mut replicas[0], 9));
     assert!(copy[0].0.result.is_ok());
     assert_eq!(inner(&replicas[0]).value().len(), 9, "it knows which calls are executed");
     let label = label_of(&replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 10), 109)])));
-    assert!(label.parts().any(|(slot, number)| slot.incarnation != 0 && number == 1), "a line of its own: {label:?}");
-    round(&mut replicas);
+    assert!(label.parts().any(|(slot, number)| slot.incarnation != 0 && number == 1), "a new update stream: {label:?}");
+    gossip_round(&mut replicas);
     assert_eq!(replicas.each_ref().map(|replica| inner(replica).value().len()), [10, 10, 10]);
     reboot(&mut replicas[0]);
     assert_eq!(inner(&replicas[0]).value().len(), 10, "it is on the new disk");
 }
 
 #[test]
-fn a_snapshot_comes_in_pieces_and_is_of_one_moment() {
+fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
     let mut replicas = three(Ack::Fsync);
     for key in 0..200_u8 {
         let write = Write { key, value: 1, seen: vec![(0, stamp()); 4000] };
@@ -179,7 +179,7 @@ fn a_snapshot_comes_in_pieces_and_is_of_one_moment() {
     while let Some(place) =
         open.iter().position(|e| matches!(e, Effect::Send { message: Message::WantPiece { .. }, .. }))
     {
-        let Effect::Send { message, .. } = open.remove(place) else { panic!("a question") };
+        let Effect::Send { message, .. } = open.remove(place) else { panic!("not a chunk request") };
         pieces += 1;
         extra += 1;
         replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(900, extra), 100)]));
@@ -193,10 +193,10 @@ fn a_snapshot_comes_in_pieces_and_is_of_one_moment() {
             }
         }
     }
-    assert!(pieces > 3, "{pieces} pieces");
+    assert!(pieces > 3, "{pieces} chunks");
     let taken = inner(&replicas[2]).value();
-    assert_eq!((taken.len(), taken.twice), (201, 0), "what was there when the first piece was asked for");
-    round(&mut replicas);
+    assert_eq!((taken.len(), taken.twice), (201, 0), "the state at the first chunk request");
+    gossip_round(&mut replicas);
     assert_eq!(inner(&replicas[2]).value().len() as u64, 200 + extra);
 }
 
@@ -210,7 +210,7 @@ fn stamp() -> HlcTimestamp {
 }
 
 #[test]
-fn a_disk_with_something_else_on_it_counts_as_lost() {
+fn an_undecodable_disk_counts_as_lost() {
     let slice = [&b"state/"[..], &1_u64.to_be_bytes(), &0_u32.to_be_bytes()].concat();
     for key in [&b"meta"[..], b"life", b"log/abc", &slice, b"floor"] {
         let mut replica = replica(2, Ack::Fsync);
@@ -226,17 +226,17 @@ fn a_disk_with_something_else_on_it_counts_as_lost() {
 
 /// Until its membership is committed, a barrier could be decided without its knowledge.
 #[test]
-fn who_lost_the_disk_takes_calls_only_when_its_new_life_is_decided() {
+fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committed() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 1);
     replicas[0].host.disk.borrow_mut().clear();
     let effects = reboot(&mut replicas[0]);
-    talk(&mut replicas, 0, effects);
-    pass(&mut replicas, Duration::from_secs(3));
-    let knock = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
+    deliver(&mut replicas, 0, effects);
+    advance_time(&mut replicas, Duration::from_secs(3));
+    let request_join = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
     let known = inner(&replicas[1]).council.raft.last_index();
     // The replica receives the Raft entry but not the news that it is committed.
-    let (mut open, mut late) = (VecDeque::from([(0, knock)]), Vec::new());
+    let (mut open, mut late) = (VecDeque::from([(0, request_join)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
         for effect in effects {
             let Effect::Send { to: PeerId(to @ 1..=3), message } = effect else { continue };
@@ -252,12 +252,12 @@ fn who_lost_the_disk_takes_calls_only_when_its_new_life_is_decided() {
             open.push_back((to as usize - 1, replicas[to as usize - 1].message(sender, message)));
         }
     }
-    round(&mut replicas);
+    gossip_round(&mut replicas);
     assert_eq!(inner(&replicas[0]).council.raft.role(), raft::Role::Follower);
     assert!(inner(&replicas[0]).is_recovering());
     for message in late {
         let effects = replicas[0].message(PeerId(2), message);
-        talk(&mut replicas, 0, effects);
+        deliver(&mut replicas, 0, effects);
     }
     assert!(!inner(&replicas[0]).is_recovering());
 }

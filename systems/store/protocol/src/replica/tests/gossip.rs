@@ -10,62 +10,62 @@ fn fill(replica: &mut Replica, updates: u64) {
     }
 }
 
-fn told(effects: &Effects) -> Vec<(PeerId, crate::Gossip<Ledger>)> {
-    let told = effects.iter().filter_map(|effect| match effect {
+fn sent_gossip(effects: &Effects) -> Vec<(PeerId, crate::Gossip<Ledger>)> {
+    let sent_gossip = effects.iter().filter_map(|effect| match effect {
         Effect::Send { to, message: Message::Gossip(gossip) } => Some((*to, gossip.as_ref().clone())),
         _ => None,
     });
-    told.collect()
+    sent_gossip.collect()
 }
 
 #[test]
-fn after_a_round_all_hold_everything_and_logs_empty() {
+fn gossip_makes_replicas_converge_and_empties_their_logs() {
     let mut replicas = three(Ack::Fsync);
     replicas.iter_mut().for_each(|replica| fill(replica, 20));
-    (0..3).for_each(|_| drop(round(&mut replicas)));
+    (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
     let digests = replicas.each_ref().map(|replica| inner(replica).value().digest());
     assert!(digests[0] == digests[1] && digests[1] == digests[2]);
     assert_eq!(replicas.each_ref().map(|replica| inner(replica).log_len()), [0, 0, 0]);
-    pass(&mut replicas, Duration::from_millis(100));
-    let said = told(&replicas[0].timer(crate::Timer::Replica(super::super::Timer::Gossip)));
-    assert!(said.len() <= 2, "when all is said, at most a new floor is told: {said:?}");
+    advance_time(&mut replicas, Duration::from_millis(100));
+    let said = sent_gossip(&replicas[0].timer(crate::Timer::Replica(super::super::Timer::Gossip)));
+    assert!(said.len() <= 2, "a quiescent replica gossips at most a new low watermark: {said:?}");
 }
 
 /// Each message carries the timestamp of the prefix that it completes, and the next one continues from there.
 #[test]
-fn batches_are_bounded_and_name_what_is_in_them() {
+fn gossip_batches_are_bounded_and_their_timestamps_match_their_records() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 20_000);
     let effects = replicas[0].request(Request::Gossip);
-    let to_two: Vec<_> = told(&effects).into_iter().filter(|(to, _)| *to == PeerId(2)).collect();
+    let to_two: Vec<_> = sent_gossip(&effects).into_iter().filter(|(to, _)| *to == PeerId(2)).collect();
     assert_eq!(to_two.len(), 3);
     let mut since = 0;
     for (_, gossip) in &to_two {
-        assert_eq!(gossip.since.get(line(1)), since);
+        assert_eq!(gossip.since.get(slot(1)), since);
         since += gossip.records.len() as u64;
-        assert_eq!((gossip.upto.get(line(1)), gossip.held.get(line(1))), (since, 20_000));
+        assert_eq!((gossip.upto.get(slot(1)), gossip.held.get(slot(1))), (since, 20_000));
     }
-    talk(&mut replicas, 0, effects);
+    deliver(&mut replicas, 0, effects);
     assert_eq!(inner(&replicas[1]).value().len(), 20_000);
 }
 
 #[test]
-fn a_message_that_was_lost_is_asked_for() {
+fn the_updates_of_a_lost_message_are_pulled() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 1);
     let lost = replicas[0].request(Request::Gossip);
-    assert!(!told(&lost).is_empty());
+    assert!(!sent_gossip(&lost).is_empty());
     replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 2), 100)]));
     let effects = replicas[0].request(Request::Gossip);
-    talk(&mut replicas, 0, effects);
+    deliver(&mut replicas, 0, effects);
     assert_eq!(inner(&replicas[1]).value().len(), 2);
 }
 
 #[test]
-fn old_and_doubled_gossip_does_no_harm_and_forged_gossip_is_reported() {
+fn stale_and_duplicate_gossip_is_harmless_and_forged_gossip_is_reported() {
     let mut replica = replica(1, Ack::Fsync);
     let records = |numbers: std::ops::RangeInclusive<u64>| -> Vec<_> {
-        numbers.map(|number| record(line(2), number, Timestamp::new(), id(1, number))).collect()
+        numbers.map(|number| record(slot(2), number, Timestamp::new(), id(1, number))).collect()
     };
     let (first, both) = (gossip(2, &Timestamp::new(), records(1..=1)), gossip(2, &Timestamp::new(), records(1..=2)));
     for message in [both.clone(), first.clone(), both, first] {
@@ -74,7 +74,7 @@ fn old_and_doubled_gossip_does_no_harm_and_forged_gossip_is_reported() {
     assert_eq!((inner(&replica).value().len(), inner(&replica).value().twice), (2, 0));
     let forged = [
         (PeerId(3), gossip(2, &Timestamp::new(), Vec::new())),
-        (PeerId(2), gossip(2, &Timestamp::new(), vec![record(line(2), 3, named(&[(2, 3)]), id(1, 3))])),
+        (PeerId(2), gossip(2, &Timestamp::new(), vec![record(slot(2), 3, clock(&[(2, 3)]), id(1, 3))])),
     ];
     for (from, message) in forged {
         let effects = replica.message(from, message);
@@ -82,21 +82,21 @@ fn old_and_doubled_gossip_does_no_harm_and_forged_gossip_is_reported() {
     }
     assert_eq!(inner(&replica).value().len(), 2);
     let strange = replica.message(PeerId(77), gossip(77, &Timestamp::new(), Vec::new()));
-    let told = |effect: &EffectOf<Store<Ledger>>| {
+    let is_dismissal = |effect: &EffectOf<Store<Ledger>>| {
         matches!(effect, Effect::Send { to: PeerId(77), message: Message::Dismissed { .. } })
     };
-    assert!(strange.iter().all(told), "who is no member is not heard, and told so: {strange:?}");
+    assert!(strange.iter().all(is_dismissal), "a non-member gets only a removal notice: {strange:?}");
 }
 
 #[test]
-fn an_update_that_two_must_hold_is_neither_answered_nor_shown_before() {
+fn an_update_is_neither_answered_nor_visible_until_a_write_quorum_holds_it() {
     let mut replicas = three(Ack::Replicas(1));
     let quick = Call { wait: false, ..update(id(2, 1), 100) };
     let effects = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![update(id(1, 1), 100), quick]));
     assert!(answers(&effects).is_empty());
     let read = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![query(id(3, 1))]));
     assert_eq!(shown(&read), 0);
-    let rest = talk(&mut replicas, 0, effects);
+    let rest = deliver(&mut replicas, 0, effects);
     let said: Vec<_> = answers(&rest).into_iter().map(|(reply, _)| (reply.id, reply.result)).collect();
     assert_eq!(said.len(), 2, "both are answered once another holds them: {said:?}");
     let read = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![query(id(3, 2))]));
@@ -104,7 +104,7 @@ fn an_update_that_two_must_hold_is_neither_answered_nor_shown_before() {
 }
 
 #[test]
-fn who_is_switched_off_refuses_calls_and_gossips_on() {
+fn an_offline_replica_refuses_calls_but_keeps_gossiping() {
     let mut replicas = three(Ack::Fsync);
     fill(&mut replicas[0], 1);
     for (service, refusal, measured) in [
@@ -119,7 +119,7 @@ fn who_is_switched_off_refuses_calls_and_gossips_on() {
         let effects = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![query(id(1, 1))]));
         assert_eq!(answers(&effects)[0].0.result, Err(refusal));
     }
-    round(&mut replicas);
+    gossip_round(&mut replicas);
     assert_eq!(inner(&replicas[1]).value().len(), 1);
     replicas[0].request(Request::Switch(Service::Online));
     replicas[0].config.overload = 0.5;
@@ -131,13 +131,13 @@ fn who_is_switched_off_refuses_calls_and_gossips_on() {
 }
 
 #[test]
-fn what_is_not_acknowledged_is_sent_again_after_two_rounds() {
+fn unacknowledged_records_are_resent_after_two_gossip_rounds() {
     let [mut first, ..] = three(Ack::Fsync);
     first.config.gossip_every = Duration::from_secs(1);
     fill(&mut first, 1);
     let mut sent = |span| {
         first.now = first.now + span;
-        let said = told(&first.timer(crate::Timer::Replica(super::super::Timer::Gossip)));
+        let said = sent_gossip(&first.timer(crate::Timer::Replica(super::super::Timer::Gossip)));
         said.iter().map(|(_, gossip)| gossip.records.len()).sum::<usize>()
     };
     assert_eq!(sent(Duration::ZERO), 2, "to both others");

@@ -63,7 +63,7 @@ fn replica(number: u32, ack: Ack) -> Replica {
 /// Returns three replicas after one gossip round.
 fn three(ack: Ack) -> [Replica; 3] {
     let mut replicas = [1, 2, 3].map(|number| replica(number, ack));
-    round(&mut replicas);
+    gossip_round(&mut replicas);
     replicas
 }
 
@@ -102,12 +102,12 @@ fn calls(label: &Timestamp, calls: Vec<Call<Ledger>>) -> Message<Ledger> {
     Message::Calls(Calls { labels: vec![label.clone()], calls, finished: Vec::new(), knows: 0 })
 }
 
-fn line(replica: u64) -> Slot {
+fn slot(replica: u64) -> Slot {
     Slot { replica: PeerId(replica), incarnation: 0 }
 }
 
-fn named(parts: &[(u64, u64)]) -> Timestamp {
-    parts.iter().map(|&(replica, count)| (line(replica), count)).collect()
+fn clock(parts: &[(u64, u64)]) -> Timestamp {
+    parts.iter().map(|&(replica, count)| (slot(replica), count)).collect()
 }
 
 fn record(slot: Slot, number: u64, prev: Timestamp, call: CallId) -> Record<Ledger> {
@@ -145,7 +145,7 @@ fn shown(effects: &Effects) -> usize {
 }
 
 /// Delivers messages between the replicas until none remain, and returns all other effects.
-fn talk(replicas: &mut [Replica], from: usize, effects: Effects) -> Effects {
+fn deliver(replicas: &mut [Replica], from: usize, effects: Effects) -> Effects {
     let (mut open, mut rest) = (VecDeque::from([(from, effects)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
         for effect in effects {
@@ -162,34 +162,34 @@ fn talk(replicas: &mut [Replica], from: usize, effects: Effects) -> Effects {
 }
 
 /// Runs a gossip round at each replica in turn, and returns the effects other than messages between them.
-fn round(replicas: &mut [Replica]) -> Effects {
+fn gossip_round(replicas: &mut [Replica]) -> Effects {
     let mut rest = Vec::new();
     for from in 0..replicas.len() {
         let effects = replicas[from].timer(crate::Timer::Replica(super::Timer::Gossip));
-        rest.extend(talk(replicas, from, effects));
+        rest.extend(deliver(replicas, from, effects));
     }
     rest
 }
 
 /// Makes this replica the primary.
 fn make_primary(replicas: &mut [Replica], place: usize) {
-    pass(replicas, Duration::from_secs(3));
+    advance_time(replicas, Duration::from_secs(3));
     let effects = replicas[place].activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
         replica.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Campaign));
         replica.finish(cx);
     });
-    talk(replicas, place, effects);
+    deliver(replicas, place, effects);
     assert_eq!(inner(&replicas[place]).status().primary, Some(replicas[place].me));
 }
 
 /// Makes a replica whose incarnation is not in the consensus group send a join request.
-fn knock(replicas: &mut [Replica], place: usize) {
-    pass(replicas, Duration::from_secs(3));
+fn request_join(replicas: &mut [Replica], place: usize) {
+    advance_time(replicas, Duration::from_secs(3));
     let effects = replicas[place].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));
-    talk(replicas, place, effects);
+    deliver(replicas, place, effects);
 }
 
-fn pass(replicas: &mut [Replica], span: Duration) {
+fn advance_time(replicas: &mut [Replica], span: Duration) {
     replicas.iter_mut().for_each(|replica| replica.now = replica.now + span);
 }

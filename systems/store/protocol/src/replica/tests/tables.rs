@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::super::call_table::{CallTable, Known};
-use super::super::log::{Entry, Log, Misfit};
+use super::super::log::{AppendError, Entry, Log};
 use super::super::outbox::{Outbox, Seen};
 use super::super::parked::{Chain, Owed, Parked};
 use super::*;
@@ -14,49 +14,49 @@ fn entry(slot: Slot, number: u64) -> Entry<Ledger> {
 }
 
 #[test]
-fn a_line_has_no_gaps_and_is_collected_as_far_as_it_is_executed_and_known() {
+fn a_stream_has_no_gaps_and_only_its_executed_and_replicated_prefix_is_truncated() {
     let mut log = Log::default();
-    assert_eq!(log.fits(line(1), 2), Err(Misfit::Gap));
-    (1..=5).for_each(|number| log.append(entry(line(1), number)));
-    assert_eq!(log.fits(line(1), 5), Err(Misfit::Known));
-    assert!(log.execute(line(1), 1));
-    assert!(!log.execute(line(1), 1), "once");
-    [3, 4].into_iter().for_each(|number| assert!(log.execute(line(1), number)));
-    assert_eq!(log.executed(), &named(&[(1, 1)]), "the second is missing");
+    assert_eq!(log.fits(slot(1), 2), Err(AppendError::Gap));
+    (1..=5).for_each(|number| log.append(entry(slot(1), number)));
+    assert_eq!(log.fits(slot(1), 5), Err(AppendError::Known));
+    assert!(log.execute(slot(1), 1));
+    assert!(!log.execute(slot(1), 1), "once");
+    [3, 4].into_iter().for_each(|number| assert!(log.execute(slot(1), number)));
+    assert_eq!(log.executed(), &clock(&[(1, 1)]), "the second is missing");
     log.collect(|_| 3, |_| ());
-    assert_eq!((log.len(), log.collected()), (4, &named(&[(1, 1)])));
-    log.execute(line(1), 2);
-    assert_eq!(log.executed(), &named(&[(1, 4)]));
+    assert_eq!((log.len(), log.collected()), (4, &clock(&[(1, 1)])));
+    log.execute(slot(1), 2);
+    assert_eq!(log.executed(), &clock(&[(1, 4)]));
     let mut gone = Vec::new();
     log.collect(|_| 3, |entry| gone.push(entry.record.number));
-    assert_eq!((gone, log.len(), log.held()), (vec![2, 3], 2, &named(&[(1, 5)])));
-    assert!(log.get(line(1), 3).is_none() && log.get(line(1), 4).is_some());
+    assert_eq!((gone, log.len(), log.held()), (vec![2, 3], 2, &clock(&[(1, 5)])));
+    assert!(log.get(slot(1), 3).is_none() && log.get(slot(1), 4).is_some());
 }
 
 #[test]
-fn what_lies_between_timestamps_comes_in_the_order_of_stamps() {
+fn records_between_two_vector_clocks_come_in_hlc_order() {
     let mut log = Log::default();
     for number in 1..=4 {
-        log.append(entry(line(1), number));
-        log.append(entry(line(2), number));
+        log.append(entry(slot(1), number));
+        log.append(entry(slot(2), number));
     }
     let between = |since: &Timestamp, upto: &Timestamp| -> Vec<_> {
         log.between(since, upto).map(|entry| (entry.record.slot, entry.record.number)).collect()
     };
-    assert_eq!(between(&named(&[(1, 2), (2, 3)]), log.held()), [(line(1), 3), (line(1), 4), (line(2), 4)]);
-    assert_eq!(between(&named(&[(1, 2)]), &named(&[(1, 3), (2, 1)])), [(line(2), 1), (line(1), 3)]);
-    assert_eq!(between(&named(&[(1, 9), (2, 9)]), log.held()), []);
+    assert_eq!(between(&clock(&[(1, 2), (2, 3)]), log.held()), [(slot(1), 3), (slot(1), 4), (slot(2), 4)]);
+    assert_eq!(between(&clock(&[(1, 2)]), &clock(&[(1, 3), (2, 1)])), [(slot(2), 1), (slot(1), 3)]);
+    assert_eq!(between(&clock(&[(1, 9), (2, 9)]), log.held()), []);
 }
 
 fn executed(table: &mut CallTable<Ledger>, session_number: u64, number: u64, seconds: u64) {
     let stamp = HlcTimestamp { time: seconds * SECOND, call: id(session_number, number) };
     if let Some(session) = table.execute(stamp, false) {
-        session.keep(number, (line(1), number), Answer::Written);
+        session.keep(number, (slot(1), number), Answer::Written);
     }
 }
 
 #[test]
-fn a_call_is_known_until_no_copy_can_come() {
+fn a_call_is_remembered_until_no_duplicate_can_arrive() {
     let mut table = CallTable::default();
     executed(&mut table, 1, 1, 10);
     executed(&mut table, 1, 3, 20);
@@ -65,7 +65,11 @@ fn a_call_is_known_until_no_copy_can_come() {
     table.finish(&[id(1, 2)], true);
     assert!(matches!(table.find(id(1, 1)), Known::Executed(None)), "its answer need not be kept");
     assert!(matches!(table.find(id(1, 2)), Known::Finished));
-    assert_eq!((table.news(), table.news()), (vec![id(1, 2)], vec![]), "the others are told once");
+    assert_eq!(
+        (table.take_pending_acks(), table.take_pending_acks()),
+        (vec![id(1, 2)], vec![]),
+        "an acknowledgement is gossiped once"
+    );
     table.compact(20 * SECOND);
     assert_eq!(table.len(), 1, "an update of that very time may come");
     table.compact(20 * SECOND + 1);
@@ -74,23 +78,23 @@ fn a_call_is_known_until_no_copy_can_come() {
 
 /// A long-lived session does not accumulate gaps, because calls below the low watermark never arrive.
 #[test]
-fn gaps_close_when_what_is_missing_cannot_come_any_more() {
+fn gaps_in_call_numbers_close_below_the_low_watermark() {
     let mut table = CallTable::default();
     for number in 1..=4000 {
         executed(&mut table, 1, 2 * number, number);
         table.compact(number.saturating_sub(10) * SECOND);
         assert!(table.has_room(session(1)), "after {number}");
     }
-    assert!(matches!(table.find(id(1, 7)), Known::Executed(_)), "an odd number of long ago counts as done");
-    assert!(matches!(table.find(id(1, 7999)), Known::New), "one of late does not");
+    assert!(matches!(table.find(id(1, 7)), Known::Executed(_)), "an old missing number counts as executed");
+    assert!(matches!(table.find(id(1, 7999)), Known::New), "a recent one does not");
 }
 
 #[test]
-fn rows_come_back_from_their_encoding_and_others_are_refused() {
+fn call_table_rows_round_trip_and_invalid_ones_are_rejected() {
     let mut table = CallTable::default();
     executed(&mut table, 5, 1, 10);
-    assert!(!table.has_changed(), "nobody wants to know");
-    table.note(true);
+    assert!(!table.has_changed(), "changes are not tracked yet");
+    table.track_changes(true);
     executed(&mut table, 5, 2, 10);
     executed(&mut table, 6, 1, 10);
     table.compact(0);
@@ -108,7 +112,7 @@ fn rows_come_back_from_their_encoding_and_others_are_refused() {
 }
 
 #[test]
-fn a_session_has_one_parked_chain_and_an_answer_is_owed_once() {
+fn a_session_has_one_parked_chain_and_an_answer_is_deferred_once() {
     let mut parked = Parked::default();
     let chain = |number| {
         let calls = [(Timestamp::new(), query(id(1, number)))].into();
@@ -122,27 +126,27 @@ fn a_session_has_one_parked_chain_and_an_answer_is_owed_once() {
     assert_eq!(parked.older_than(101 * SECOND), [second]);
     assert_eq!((parked.take(second).unwrap().calls.len(), parked.len()), (2, 0));
     let owed = |wait| Owed { front: FRONT, id: id(1, 1), wait };
-    [true, true, false].into_iter().for_each(|wait| parked.owe((line(1), 1), owed(wait)));
-    assert_eq!(parked.due((line(1), 1), |owed| !owed.wait).as_slice(), [owed(false)]);
-    assert_eq!(parked.due((line(1), 1), |_| true).as_slice(), [owed(true)]);
+    [true, true, false].into_iter().for_each(|wait| parked.defer_answer((slot(1), 1), owed(wait)));
+    assert_eq!(parked.due((slot(1), 1), |owed| !owed.wait).as_slice(), [owed(false)]);
+    assert_eq!(parked.due((slot(1), 1), |_| true).as_slice(), [owed(true)]);
     assert_eq!(parked.len(), 0);
 }
 
 #[test]
-fn answers_to_updates_with_one_label_share_one() {
+fn updates_with_the_same_label_share_a_reply_label() {
     let mut replica = replica(1, Ack::Fsync);
     let effects = replica.activate(|_, cx| {
         let mut outbox: Outbox<Ledger> = Outbox::default();
         for number in 1..=3 {
-            let seen = Seen::Shared { from: 0, ts: &named(&[(1, number)]) };
+            let seen = Seen::Shared { from: 0, ts: &clock(&[(1, number)]) };
             outbox.answer(FRONT, (id(number, 1), true), seen, Ok(None));
         }
-        outbox.answer(FRONT, (id(4, 1), true), Seen::Exactly(&named(&[(3, 1)])), Ok(None));
+        outbox.answer(FRONT, (id(4, 1), true), Seen::Exactly(&clock(&[(3, 1)])), Ok(None));
         outbox.answer(FRONT, (id(5, 1), false), Seen::Value, Ok(None));
-        outbox.send(cx, &named(&[(1, 9)]), 7);
+        outbox.send(cx, &clock(&[(1, 9)]), 7);
     });
     let labels: Vec<_> = answers(&effects).into_iter().map(|(_, label)| label).collect();
-    let (all, exact, value) = (named(&[(1, 3)]), named(&[(3, 1)]), named(&[(1, 9)]));
+    let (all, exact, value) = (clock(&[(1, 3)]), clock(&[(3, 1)]), clock(&[(1, 9)]));
     assert_eq!(labels, [all.clone(), all.clone(), all, exact, value]);
 }
 
@@ -166,10 +170,10 @@ fn an_answer_that_is_too_large_for_a_message_is_refused_at_once() {
 }
 
 #[test]
-fn labels_count_for_the_length_of_a_message() {
+fn labels_count_toward_the_message_size_limit() {
     use rumormill_core::Wire as _;
     let mut replica = replica(1, Ack::Fsync);
-    let longest = |nth: u64| (0..128).map(|part| (line(u64::MAX - part), u64::MAX - nth)).collect::<Timestamp>();
+    let longest = |nth: u64| (0..128).map(|part| (slot(u64::MAX - part), u64::MAX - nth)).collect::<Timestamp>();
     let effects = replica.activate(|_, cx| {
         let mut outbox: Outbox<Ledger> = Outbox::default();
         for number in 1..=4_096 {

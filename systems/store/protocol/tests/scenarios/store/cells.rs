@@ -117,7 +117,7 @@ impl Workload for Cells {
 
     fn recorded(op: &Op<Change, u32>, answer: Option<&Answer>) -> Vec<Kind> {
         let key = |key: &u32| format!("k{key}");
-        let deed = match op {
+        let record = match op {
             Op::Update(Change::Write(at, value)) => {
                 return vec![Kind::Write { key: key(at), value: value.clone().map(Into::into) }];
             }
@@ -137,7 +137,7 @@ impl Workload for Cells {
                 Kind::Members { key: key(at), members: members.into_iter().map(Into::into).collect() }
             }
         });
-        deed.map(|(_, deed)| deed).into_iter().chain(read).collect()
+        record.map(|(_, record)| record).into_iter().chain(read).collect()
     }
 
     fn parse(text: &str) -> Option<Op<Change, u32>> {

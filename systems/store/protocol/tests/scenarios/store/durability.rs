@@ -6,7 +6,7 @@ use rumormill_test_kit::scaled;
 use rumormill_test_kit::world::one;
 
 use super::cells::Cells;
-use super::world::{World, first_wrong, millis};
+use super::world::{World, first_failure, millis};
 
 /// A store with forced updates whose clients are busy for about ten seconds.
 fn busy(ack: &str) -> World {
@@ -29,19 +29,19 @@ fn damaged(seed: u64) -> World {
     let copied = millis(500 + rng.below(2_000));
     let hit = copied + millis(1_500 + rng.below(2_000));
     let back = hit + millis(100 + rng.below(1_000));
-    let world = if seed.is_multiple_of(2) { busy("f+1").rough() } else { busy("f+1") };
+    let world = if seed.is_multiple_of(2) { busy("f+1").with_unreliable_network() } else { busy("f+1") };
     let world = world.at(copied, disk(DiskFault::Copy)).at(hit, disk(fault)).at(back, disk(DiskFault::Free));
     world.at(back, Fault::Restart { peers, disk: DiskFate::Kept })
 }
 
 #[test]
 fn with_f_plus_1_no_fault_of_one_disk_loses_an_update() {
-    assert_eq!(first_wrong(1..=scaled(10, 2_000), damaged), None);
+    assert_eq!(first_failure(1..=scaled(10, 2_000), damaged), None);
 }
 
 #[test]
 fn a_rolled_back_replica_that_continues_its_incarnation_is_caught() {
-    assert!(first_wrong(1..=100, |seed| damaged(5 * seed + 3).flawed("reused-incarnation")).is_some());
+    assert!(first_failure(1..=100, |seed| damaged(5 * seed + 3).with_bug("reused-incarnation")).is_some());
 }
 
 #[test]
@@ -52,8 +52,8 @@ fn a_shutdown_of_all_replicas_loses_nothing_even_from_memory() {
             .at(at, stop(all.clone()))
             .at(at + millis(500), Fault::Restart { peers: all, disk: DiskFate::Kept })
     };
-    assert_eq!(first_wrong(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers })), None);
-    assert!(first_wrong(1..=20, |seed| world(seed, |peers| Fault::Crash { peers })).is_some());
+    assert_eq!(first_failure(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers })), None);
+    assert!(first_failure(1..=20, |seed| world(seed, |peers| Fault::Crash { peers })).is_some());
 }
 
 /// Updates after the newest copy are lost, but the replicas must agree on the rest.

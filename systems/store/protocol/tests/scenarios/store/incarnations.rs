@@ -57,25 +57,25 @@ fn replica(simulation: &Simulation<Store<Cells>>, peer: u32) -> &Replica<Cells> 
 /// Crashes replicas one at a time, each after all have recovered. Returns the most entries that a timestamp had.
 fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -> usize {
     let (mut rng, mut most) = (Rng::new(seed ^ 0x11_7e5), 0);
-    for life in 0..crashes() {
+    for crash_number in 0..crashes() {
         let peers = Peers::Numbers(vec![1 + rng.below(REPLICAS.into()) as u32]);
         simulation.inject(Fault::Crash { peers: peers.clone() }).unwrap();
         assert_eq!(simulation.run_for(Duration::from_millis(rng.below(1_000))), None);
         simulation.inject(Fault::Restart { peers, disk }).unwrap();
-        let is_whole = |simulation: &Simulation<_>| {
+        let is_recovered = |simulation: &Simulation<_>| {
             (1..=REPLICAS).all(|peer| simulation.is_up(peer) && !replica(simulation, peer).is_recovering())
         };
         let span = Duration::from_millis(4_000 + rng.below(2_000));
-        let mut rests = (0..30).map(|_| simulation.run_for(span).is_none() && is_whole(simulation));
-        assert!(rests.any(|is_whole| is_whole), "seed {seed}: all are whole again after crash {life}");
+        let mut rests = (0..30).map(|_| simulation.run_for(span).is_none() && is_recovered(simulation));
+        assert!(rests.any(|is_recovered| is_recovered), "seed {seed}: all have recovered after crash {crash_number}");
         let parts = (1..=REPLICAS).map(|peer| replica(simulation, peer).replica_timestamp().len());
         most = most.max(parts.max().unwrap());
     }
     most
 }
 
-/// Finishes the run and returns its violations. Asserts that more than `lives` incarnations retired and were pruned.
-fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, lives: usize) -> Vec<String> {
+/// Finishes the run and returns its violations. Asserts that more than `incarnations` incarnations retired and were pruned.
+fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, incarnations: usize) -> Vec<String> {
     let report = simulation.run();
     for peer in 1..=REPLICAS {
         let (one, first) = (replica(simulation, peer), replica(simulation, 1));
@@ -84,7 +84,7 @@ fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, lives: usize) -> Ve
         assert!(one.replica_timestamp().len() <= REPLICAS as usize + 4, "seed {seed}: {:?}", one.replica_timestamp());
         assert!(one.value_timestamp().len() <= REPLICAS as usize + 4, "seed {seed}: {:?}", one.value_timestamp());
         let ended = one.value_timestamp().get(Slot::RETIRED);
-        assert!(ended > lives as u64, "seed {seed}: only {ended} lines have ended");
+        assert!(ended > incarnations as u64, "seed {seed}: only {ended} incarnations have retired");
     }
     let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
     // Once every replica has lost its disk, no history shows the order of the earliest executions.
@@ -92,7 +92,7 @@ fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, lives: usize) -> Ve
 }
 
 #[test]
-fn any_number_of_disks_may_be_lost_one_after_the_other() {
+fn the_store_survives_many_successive_disk_losses() {
     let mut simulation = store(1, "f+1");
     let most = crash(&mut simulation, 1, DiskFate::Lost);
     assert!(most < 20, "timestamps had up to {most} parts");
@@ -100,7 +100,7 @@ fn any_number_of_disks_may_be_lost_one_after_the_other() {
 }
 
 #[test]
-fn any_number_of_memories_may_be_lost() {
+fn replicas_converge_after_many_crashes_that_lose_unwritten_updates() {
     for seed in rumormill_test_kit::seeds(2..6) {
         let mut simulation = store(seed, "memory");
         let most = crash(&mut simulation, seed, DiskFate::Kept);

@@ -19,13 +19,13 @@ pub static LOSES: AtomicBool = AtomicBool::new(false);
 
 /// A store with one of these bugs.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Planted {
+pub struct Buggy {
     store: KeyValue,
     /// The time of the newest update.
     newest: u64,
 }
 
-impl Application for Planted {
+impl Application for Buggy {
     type Update = Update;
     type Query = Query;
     type Answer = Answer;
@@ -63,7 +63,7 @@ impl Application for Planted {
     }
 }
 
-impl Workload for Planted {
+impl Workload for Buggy {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         match KeyValue::draw(rng, session, nth, updates, keys) {
             Op::Update(update) => Op::Update(update),

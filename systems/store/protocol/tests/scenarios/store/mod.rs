@@ -7,18 +7,18 @@ mod injected_bug;
 mod transactions;
 mod world;
 
-use injected_bug::{LOSES, Planted};
+use injected_bug::{Buggy, LOSES};
 use rumormill_core::plan::{Conditions, Fault, Peers};
 use rumormill_core::{Launch, Outcome, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::apps::{Bundle, KeyValue};
 use rumormill_store_protocol::{Store, Workload};
-use world::{World, first_wrong, first_wrong_of, millis, seconds};
+use world::{World, first_failure, first_failure_of, millis, seconds};
 
 use rumormill_test_kit::world::one;
 
 /// A replica that boots this late with an empty disk does not bootstrap, whatever its clock skew.
-const FOUNDED: std::time::Duration = millis(5_000);
+const AFTER_BOOTSTRAP: std::time::Duration = millis(5_000);
 
 /// Seeds from 1: a tenth of `last`, or all of them under `cargo xtask test --full`.
 fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
@@ -26,57 +26,68 @@ fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
 }
 
 #[test]
-fn without_faults_every_promise_is_kept() {
-    assert_eq!(first_wrong(up_to(20), |_| World::new()), None);
+fn all_properties_hold_without_faults() {
+    assert_eq!(first_failure(up_to(20), |_| World::new()), None);
 }
 
 #[test]
-fn in_memory_every_promise_is_kept_as_long_as_no_replica_crashes() {
-    assert_eq!(first_wrong(up_to(50), |_| World::new().rough().with("ack", Value::Text("memory".into()))), None);
+fn all_properties_hold_with_memory_acks_if_no_replica_crashes() {
+    assert_eq!(
+        first_failure(up_to(50), |_| World::new().with_unreliable_network().with("ack", Value::Text("memory".into()))),
+        None
+    );
 }
 
 #[test]
-fn with_all_faults_every_promise_is_kept() {
+fn all_properties_hold_under_all_faults() {
     let world = |seed: u64| {
-        let world = World::new().rough().battered(seed);
+        let world = World::new().with_unreliable_network().with_random_faults(seed);
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_wrong(up_to(300), world), None);
+    assert_eq!(first_failure(up_to(300), world), None);
 }
 
 #[test]
-fn with_a_lost_disk_besides_every_promise_is_kept() {
-    let world =
-        |seed| World::new().rough().battered(seed).with_lost_disk(seed, FOUNDED).with("calls", Value::Count(60));
-    assert_eq!(first_wrong(up_to(100), world), None);
+fn all_properties_hold_under_all_faults_and_a_lost_disk() {
+    let world = |seed| {
+        World::new()
+            .with_unreliable_network()
+            .with_random_faults(seed)
+            .with_lost_disk(seed, AFTER_BOOTSTRAP)
+            .with("calls", Value::Count(60))
+    };
+    assert_eq!(first_failure(up_to(100), world), None);
 }
 
 /// Asserts that one of these properties finds the bug within 100 seeds, and that the scenario passes without the bug.
-fn is_caught(flaw: &str, by: &[&str], world: impl Fn(u64) -> World + Sync) {
-    assert_eq!(first_wrong(up_to(100), &world), None, "{flaw}: the world is fair");
-    let why = first_wrong(1..=100, |seed| world(seed).flawed(flaw)).unwrap_or_else(|| panic!("{flaw} was not caught"));
-    assert!(by.iter().any(|promise| why.contains(&format!("\n{promise}: "))), "{flaw}: {why}");
+fn is_caught(bug: &str, by: &[&str], world: impl Fn(u64) -> World + Sync) {
+    assert_eq!(first_failure(up_to(100), &world), None, "{bug}: the scenario passes without the bug");
+    let why =
+        first_failure(1..=100, |seed| world(seed).with_bug(bug)).unwrap_or_else(|| panic!("{bug} was not caught"));
+    assert!(by.iter().any(|property| why.contains(&format!("\n{property}: "))), "{bug}: {why}");
 }
 
 #[test]
-fn updates_and_queries_that_do_not_wait_are_caught() {
-    is_caught("no-prev", &["causal", "causal_delivery", "read_your_writes"], |_| World::new().rough());
+fn ignoring_dependencies_is_caught() {
+    is_caught("no-prev", &["causal", "causal_delivery", "read_your_writes"], |_| {
+        World::new().with_unreliable_network()
+    });
 }
 
 #[test]
-fn copies_that_are_executed_again_are_caught() {
-    is_caught("no-call-table", &["exactly_once"], |_| World::new().rough());
+fn executing_duplicates_again_is_caught() {
+    is_caught("no-call-table", &["exactly_once"], |_| World::new().with_unreliable_network());
 }
 
 #[test]
-fn a_copy_whose_timestamp_is_not_merged_is_caught() {
-    is_caught("duplicate-not-merged", &["answered", "log_empties"], |_| World::new().rough());
+fn not_merging_the_timestamp_of_a_duplicate_is_caught() {
+    is_caught("duplicate-not-merged", &["answered", "log_empties"], |_| World::new().with_unreliable_network());
 }
 
 /// Messages delayed by seconds arrive after the buggy call table has forgotten their calls.
 #[test]
-fn a_delta_that_is_too_short_is_caught() {
+fn a_deduplication_window_that_is_too_short_is_caught() {
     let slow = Conditions { duplication: 0.3, reordering: 0.3, reordering_by: seconds(3), ..Conditions::default() };
     let world = |_| {
         let mut world = World::new();
@@ -87,8 +98,8 @@ fn a_delta_that_is_too_short_is_caught() {
 }
 
 #[test]
-fn an_incarnation_that_is_used_again_is_caught() {
-    let world = |seed| World::new().rough().with_lost_disk(seed, millis(900));
+fn reusing_an_incarnation_is_caught() {
+    let world = |seed| World::new().with_unreliable_network().with_lost_disk(seed, millis(900));
     is_caught("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"], world);
 }
 
@@ -96,7 +107,7 @@ fn an_incarnation_that_is_used_again_is_caught() {
 /// at the partitioned replica 3. That front end's clients have seen none of these and must not wait for them, even
 /// after a late duplicate of a call is answered.
 #[test]
-fn the_replica_timestamp_as_an_answer_is_caught() {
+fn answering_with_the_replica_timestamp_is_caught() {
     let late = Conditions { duplication: 0.3, reordering: 0.2, reordering_by: seconds(3), ..Conditions::default() };
     let dead = Conditions { loss: 1.0, ..Conditions::default() };
     let cut = |from: u32, to: &[u32]| Fault::Cut { from: one(from), to: Peers::Numbers(to.into()), both: true };
@@ -122,30 +133,31 @@ fn the_replica_timestamp_as_an_answer_is_caught() {
 
 /// A scenario whose clients add members to a few sets and remove them again.
 fn with_sets(seed: u64) -> World {
-    let world = World::new().rough().battered(seed).with("updates", Value::Number(0.7));
+    let world = World::new().with_unreliable_network().with_random_faults(seed).with("updates", Value::Number(0.7));
     world.with("keys", Value::Count(5)).with("calls", Value::Count(60))
 }
 
 #[test]
-fn members_that_are_removed_are_judged() {
-    assert_eq!(first_wrong_of::<KeyValue>(up_to(60), with_sets), None);
-    assert!(clients_see::<Planted>(), "a removal that takes more along");
+fn bugs_in_the_removal_of_set_members_are_caught() {
+    assert_eq!(first_failure_of::<KeyValue>(up_to(60), with_sets), None);
+    assert!(clients_see::<Buggy>(), "a late removal that overrides newer additions");
     LOSES.store(true, std::sync::atomic::Ordering::Relaxed);
-    assert!(clients_see::<Planted>(), "a removal that is lost");
+    assert!(clients_see::<Buggy>(), "a removal that is lost");
 }
 
 /// Returns whether the bug shows in the clients' histories, and not only in the replicas' states.
 fn clients_see<A: Workload>() -> bool {
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
     (1..=60)
-        .filter_map(|seed| first_wrong_of::<A>(seed..=seed, with_sets))
-        .any(|why| by.iter().any(|promise| why.contains(&format!("\n{promise}: "))))
+        .filter_map(|seed| first_failure_of::<A>(seed..=seed, with_sets))
+        .any(|why| by.iter().any(|property| why.contains(&format!("\n{property}: "))))
 }
 
 /// The bundle is the application that real servers run.
 #[test]
-fn the_bundle_keeps_every_promise() {
-    let wrong = first_wrong_of::<Bundle>(up_to(40), |seed| World::new().rough().battered(seed));
+fn all_properties_hold_for_the_bundle() {
+    let wrong =
+        first_failure_of::<Bundle>(up_to(40), |seed| World::new().with_unreliable_network().with_random_faults(seed));
     assert_eq!(wrong, None);
 }
 
@@ -160,31 +172,32 @@ fn strict(world: World) -> World {
 
 #[test]
 fn an_earlier_forced_update_that_wins_over_a_later_one_is_caught() {
-    is_caught("callers-time", &["forced_order"], |_| strict(World::new().rough()));
+    is_caught("callers-time", &["forced_order"], |_| strict(World::new().with_unreliable_network()));
 }
 
 #[test]
-fn stricter_orders_are_kept_without_faults() {
-    assert_eq!(first_wrong(up_to(50), |_| strict(World::new())), None);
+fn stricter_orders_hold_without_faults() {
+    assert_eq!(first_failure(up_to(50), |_| strict(World::new())), None);
 }
 
 #[test]
-fn stricter_orders_are_kept_with_all_faults() {
+fn stricter_orders_hold_under_all_faults() {
     let world = |seed: u64| {
-        let world = strict(World::new().rough().battered(seed));
+        let world = strict(World::new().with_unreliable_network().with_random_faults(seed));
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_wrong(up_to(300), world), None);
+    assert_eq!(first_failure(up_to(300), world), None);
 }
 
 #[test]
-fn stricter_orders_are_kept_with_a_lost_disk() {
+fn stricter_orders_hold_with_a_lost_disk() {
     let world = |seed| {
-        let world = World::new().rough().battered(seed).with_lost_disk(seed, FOUNDED);
+        let world =
+            World::new().with_unreliable_network().with_random_faults(seed).with_lost_disk(seed, AFTER_BOOTSTRAP);
         strict(world).with("calls", Value::Count(60))
     };
-    assert_eq!(first_wrong(up_to(300), world), None);
+    assert_eq!(first_failure(up_to(300), world), None);
 }
 
 /// Adds two spares and these membership changes.
@@ -198,21 +211,26 @@ fn changing(world: World, changes: &str) -> World {
 }
 
 #[test]
-fn members_come_and_go_under_load() {
-    let world = |_| changing(strict(World::new().rough()), "add 6 at 2s, remove 1 at 4s, add 7 at 6s, remove 3 at 7s");
-    assert_eq!(first_wrong(up_to(60), world), None);
+fn members_join_and_leave_under_load() {
+    let world = |_| {
+        changing(
+            strict(World::new().with_unreliable_network()),
+            "add 6 at 2s, remove 1 at 4s, add 7 at 6s, remove 3 at 7s",
+        )
+    };
+    assert_eq!(first_failure(up_to(60), world), None);
 }
 
 /// A removed replica discards its state and can be added again.
 #[test]
-fn who_was_let_go_may_come_back() {
+fn a_removed_replica_can_rejoin() {
     let world = |_| {
         changing(
-            strict(World::new().rough()),
+            strict(World::new().with_unreliable_network()),
             "remove 1 at 2s, add 6 at 3s, add 1 at 4s, remove 6 at 6s, remove 1 at 7s, add 1 at 8s",
         )
     };
-    assert_eq!(first_wrong(up_to(150), world), None);
+    assert_eq!(first_failure(up_to(150), world), None);
 }
 
 /// With `f+1`, evicting a dead replica loses no update.
@@ -220,11 +238,11 @@ fn who_was_let_go_may_come_back() {
 fn a_dead_member_is_evicted_and_another_takes_its_place() {
     let world = |seed: u64| {
         let dead = 1 + (seed % 3) as u32;
-        changing(strict(World::new().rough()), &format!("evict {dead} at 5s, add 6 at 6s"))
+        changing(strict(World::new().with_unreliable_network()), &format!("evict {dead} at 5s, add 6 at 6s"))
             .with("ack", Value::Text("f+1".into()))
             .at(seconds(4), Fault::Crash { peers: one(dead) })
     };
-    assert_eq!(first_wrong(up_to(60), world), None);
+    assert_eq!(first_failure(up_to(60), world), None);
 }
 
 /// Runs a key-value store in which one of these calls is typed at a front end every second.
@@ -258,7 +276,7 @@ fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
 
 /// Typed calls have a shorter timeout than synthetic ones, and the user sees their failure.
 #[test]
-fn a_typed_call_that_fails_breaks_no_promise() {
+fn a_failed_typed_call_violates_no_property() {
     let away = Fault::Cut { from: one(4), to: Peers::Numbers(vec![1, 2, 3]), both: true };
     let world = World::new().at(millis(0), away).at(seconds(6), Fault::Heal);
     assert_eq!(succeeded(&typed(world, &["set x 5"])), [false]);
@@ -266,7 +284,7 @@ fn a_typed_call_that_fails_breaks_no_promise() {
 
 /// Typed calls may overwrite a counter or increment a string, which synthetic clients never do.
 #[test]
-fn typed_removals_break_no_promise() {
+fn typed_removals_and_overwrites_violate_no_property() {
     let world = World::new().with("calls", Value::Count(100));
     let calls =
         ["sadd set:4 here", "srem set:4 here", "set counter:3 1000", "forced set text:0 7", "forced incr text:0"];

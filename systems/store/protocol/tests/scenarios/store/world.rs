@@ -54,8 +54,8 @@ impl World {
         self
     }
 
-    pub fn flawed(self, flaw: &str) -> Self {
-        self.with("flaw", Value::Text(flaw.into()))
+    pub fn with_bug(self, bug: &str) -> Self {
+        self.with("flaw", Value::Text(bug.into()))
     }
 
     pub fn at(mut self, at: Duration, fault: Fault) -> Self {
@@ -64,7 +64,7 @@ impl World {
     }
 
     /// Adds message loss, duplication and reordering.
-    pub fn rough(mut self) -> Self {
+    pub fn with_unreliable_network(mut self) -> Self {
         self.plan.network.conditions = Conditions {
             loss: 0.08,
             duplication: 0.1,
@@ -76,7 +76,7 @@ impl World {
     }
 
     /// Adds random partitions, crashes, pauses and clock skew. In the end the network is healed and all peers are up.
-    pub fn battered(mut self, seed: u64) -> Self {
+    pub fn with_random_faults(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;
         // Widen the bootstrap window so that clock skew does not make an initial replica miss it.
@@ -149,7 +149,7 @@ impl World {
     }
 
     /// Runs the scenario with this seed and describes any violations.
-    pub fn judge<A: Workload>(&self, seed: u64) -> Result<(), String> {
+    pub fn check<A: Workload>(&self, seed: u64) -> Result<(), String> {
         let mut simulation = self.simulation::<A>(seed);
         let report = simulation.run();
         let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
@@ -194,15 +194,18 @@ impl World {
 }
 
 /// Runs the scenario of each seed, on two threads, and describes the failure of the lowest failing seed.
-pub fn first_wrong(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
-    first_wrong_of::<Cells>(seeds, world)
+pub fn first_failure(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
+    first_failure_of::<Cells>(seeds, world)
 }
 
-/// Like `first_wrong`, for any application.
-pub fn first_wrong_of<A: Workload>(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
-    let judge = |seed| match world(seed).judge::<A>(seed) {
+/// Like `first_failure`, for any application.
+pub fn first_failure_of<A: Workload>(
+    seeds: RangeInclusive<u64>,
+    world: impl Fn(u64) -> World + Sync,
+) -> Option<String> {
+    let check = |seed| match world(seed).check::<A>(seed) {
         Ok(()) => Verdict::Holds,
         Err(why) => Verdict::Fails(why),
     };
-    explore(seeds, 2, judge, |_| {}, &AtomicBool::new(false)).failing.map(|(_, why)| why)
+    explore(seeds, 2, check, |_| {}, &AtomicBool::new(false)).failing.map(|(_, why)| why)
 }

@@ -80,8 +80,8 @@ impl Application for Ledger {
     type Answer = Answer;
 
     fn update(&mut self, stamp: HlcTimestamp, write: &Write, changed: &mut Changed) -> Answer {
-        let is_there = |key, stamp| self.pages.get(key).is_some_and(|page| page.entries.contains_key(stamp));
-        self.missed.extend(write.seen.iter().filter(|(key, stamp)| !is_there(key, stamp)).map(|(_, stamp)| *stamp));
+        let is_present = |key, stamp| self.pages.get(key).is_some_and(|page| page.entries.contains_key(stamp));
+        self.missed.extend(write.seen.iter().filter(|(key, stamp)| !is_present(key, stamp)).map(|(_, stamp)| *stamp));
         self.below_floor += u64::from(stamp.time < self.floor);
         let page = self.pages.entry(write.key).or_default();
         let times = page.entries.entry(stamp).or_default();

@@ -94,7 +94,7 @@ fn answers(effects: &[EffectOf<Store<Tally>>]) -> Vec<(Timestamp, Option<u64>)> 
 }
 
 /// Delivers messages between the replicas until none remain. Returns the answers of `first` and the message count.
-fn talk(
+fn deliver(
     replicas: &mut [Replica],
     first: usize,
     effects: Vec<EffectOf<Store<Tally>>>,
@@ -138,7 +138,7 @@ fn a_read_after_100_000_unread_updates_takes_few_messages() {
     }
     let calls = Calls { labels: vec![label], calls: vec![call(1, 1, Op::Query(()))], finished: Vec::new(), knows: 0 };
     let effects = replicas[2].message(FRONT, Message::Calls(calls));
-    let (said, messages) = talk(&mut replicas, 2, effects);
+    let (said, messages) = deliver(&mut replicas, 2, effects);
     assert_eq!(said.iter().map(|(_, answer)| *answer).collect::<Vec<_>>(), [Some(UPDATES)]);
     assert!(messages < 100, "{messages} messages");
 }

@@ -68,14 +68,14 @@ impl Protocol for Peer {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         match self {
-            Self::Replica(replica) => told(cx, |cx| replica.on_start(cx)),
+            Self::Replica(replica) => activate_replica(cx, |cx| replica.on_start(cx)),
             Self::Client(_) => cx.set_timer(Duration::from_millis(cx.me.0 * 3), Timer::Next),
         }
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<Ledger>) {
         match (self, message) {
-            (Self::Replica(replica), message) => told(cx, |cx| replica.on_message(cx, from, message)),
+            (Self::Replica(replica), message) => activate_replica(cx, |cx| replica.on_message(cx, from, message)),
             (Self::Client(client), Message::Replies(replies)) => client.take(cx, replies),
             // A replica that lost its disk sends its join request to every peer.
             (Self::Client(_), Message::Council(_)) => {}
@@ -85,22 +85,22 @@ impl Protocol for Peer {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match (self, timer) {
-            (Self::Replica(replica), Timer::Store(timer)) => told(cx, |cx| replica.on_timer(cx, timer)),
+            (Self::Replica(replica), Timer::Store(timer)) => activate_replica(cx, |cx| replica.on_timer(cx, timer)),
             (Self::Client(client), Timer::Next) => client.next(cx),
             (Self::Client(client), Timer::Again { number, tries }) => client.wake(cx, number, tries),
-            (_, timer) => panic!("a timer of another: {timer:?}"),
+            (_, timer) => panic!("a timer for another role: {timer:?}"),
         }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: store::Request<Ledger>) {
         if let Self::Replica(replica) = self {
-            told(cx, |cx| replica.on_request(cx, request));
+            activate_replica(cx, |cx| replica.on_request(cx, request));
         }
     }
 }
 
 /// Activates a replica and asserts that it reports no misbehaving peer.
-fn told(cx: &mut Context<'_, Peer>, activate: impl FnOnce(&mut Context<'_, Store<Ledger>>)) {
+fn activate_replica(cx: &mut Context<'_, Peer>, activate: impl FnOnce(&mut Context<'_, Store<Ledger>>)) {
     for indication in cx.embed::<Store<Ledger>>(activate) {
         assert!(!matches!(indication, store::Indication::Misbehaved { .. }), "{indication:?}");
         cx.indicate(indication);
@@ -240,8 +240,8 @@ fn lose_disks(simulation: &mut Simulation<Peer>, case: &Case) {
     let mut rng = Rng::new(case.seed ^ 0xd15c);
     for _ in 0..6 {
         simulation.run_for(Duration::from_secs_f64(1.0 + rng.unit() * 3.0));
-        let is_whole = |peer: u32| simulation.is_up(peer) && !replica(simulation, peer).is_recovering();
-        if (1..=case.replicas).all(is_whole) {
+        let is_recovered = |peer: u32| simulation.is_up(peer) && !replica(simulation, peer).is_recovering();
+        if (1..=case.replicas).all(is_recovered) {
             let peers = Peers::Numbers(vec![1 + rng.below(case.replicas.into()) as u32]);
             simulation.inject(Fault::Crash { peers: peers.clone() }).unwrap();
             simulation.run_for(Duration::from_secs_f64(rng.unit()));
@@ -293,7 +293,7 @@ impl Run {
                 return Err(format!("{} read backwards, {lost} acknowledged updates lost", client.backwards));
             }
             if !may_lose && client.unheard > 0 {
-                return Err(format!("{} calls depend on what nobody has heard of", client.unheard));
+                return Err(format!("{} calls depend on updates that no replica knows", client.unheard));
             }
             if !may_lose && !client.is_done() {
                 return Err(format!("a client is stuck: {client:?}"));
@@ -316,7 +316,7 @@ fn all_hold(seeds: std::ops::Range<u64>, case: impl Fn(u64) -> Case, may_lose: b
         acknowledged += run.acknowledged();
     }
     let most = seeds.count() * CLIENTS as usize * 30;
-    assert!(acknowledged > most / 2, "the clients get on: {acknowledged} of about {most}");
+    assert!(acknowledged > most / 2, "the clients make progress: {acknowledged} of about {most}");
 }
 
 fn replicas(seed: u64) -> u32 {
@@ -324,7 +324,7 @@ fn replicas(seed: u64) -> u32 {
 }
 
 #[test]
-fn all_end_the_same_when_messages_are_lost_and_clocks_are_apart() {
+fn replicas_converge_under_message_loss_and_clock_skew() {
     let case = |seed| Case {
         seed,
         replicas: replicas(seed),
@@ -337,7 +337,7 @@ fn all_end_the_same_when_messages_are_lost_and_clocks_are_apart() {
 }
 
 #[test]
-fn nothing_that_was_written_is_lost_when_disks_are_kept() {
+fn no_acknowledged_update_is_lost_in_crashes_that_keep_disks() {
     let case = |seed| Case {
         seed,
         replicas: replicas(seed),
@@ -350,7 +350,7 @@ fn nothing_that_was_written_is_lost_when_disks_are_kept() {
 }
 
 #[test]
-fn nothing_that_two_hold_is_lost_with_one_disk() {
+fn no_update_on_two_disks_is_lost_with_one_disk() {
     let case = |seed| Case {
         seed,
         replicas: replicas(seed),
@@ -363,7 +363,7 @@ fn nothing_that_two_hold_is_lost_with_one_disk() {
 }
 
 #[test]
-fn all_end_the_same_when_memory_is_lost() {
+fn replicas_converge_when_unwritten_updates_are_lost() {
     let case = |seed| Case {
         seed,
         replicas: replicas(seed),
@@ -377,7 +377,7 @@ fn all_end_the_same_when_memory_is_lost() {
 
 /// Shows that these tests can fail. One injected bug is skipped because it needs forced updates, which this load lacks.
 #[test]
-fn every_planted_mistake_is_found() {
+fn every_injected_bug_is_found() {
     for (flaw, name) in InjectedBug::ALL.into_iter().filter(|&(flaw, _)| flaw != InjectedBug::CallersTime) {
         let restarts = if flaw == InjectedBug::ReusedIncarnation { Restarts::Lost } else { Restarts::None };
         let case = |seed| Case { seed, replicas: 3, ack: Ack::Fsync, restarts, skew: false, flaw: Some(flaw) };

@@ -26,7 +26,7 @@ const EAGER_RATINGS_MAX: u64 = 20_000;
 pub(super) fn movies(args: &MoviesArgs) -> CommandResult {
     let mut servers = open(args)?;
     match &args.action {
-        Some(action) => one(args, action, &mut *servers),
+        Some(action) => run_action(args, action, &mut *servers),
         None => {
             shell::Shell::new(servers).map_err(Failure::Run)?.run(args.user);
             Ok(Exit::Success)
@@ -63,7 +63,7 @@ pub(crate) fn read(path: Option<&Path>, bar: &Bar) -> Result<Spool, DataError> {
 /// Imports the data, unless the servers already have as much.
 pub(crate) fn fill(servers: &mut dyn Servers, data: &Spool, bar: &Bar) -> Result<(), ServersError> {
     let has_all = |counts: Counts| counts.movies >= data.movies.len() as u64 && counts.ratings >= data.count;
-    if let Answer::Counts(counts) = until_taken(|| servers.query(Query::Counts))?
+    if let Answer::Counts(counts) = retry_while_busy(|| servers.query(Query::Counts))?
         && has_all(counts)
     {
         return Ok(());
@@ -91,7 +91,7 @@ fn import(
     mut progress: impl FnMut(u64),
 ) -> Result<(), ServersError> {
     for update in updates {
-        until_taken(|| servers.update(update.clone()))?;
+        retry_while_busy(|| servers.update(update.clone()))?;
         if let Update::Import { movies, ratings } = &update {
             progress((movies.len() + ratings.len()) as u64);
         }
@@ -100,7 +100,7 @@ fn import(
 }
 
 /// Retries a call for as long as all servers are busy. This is for imports, where no user waits for a single answer.
-fn until_taken(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result<Answer, ServersError> {
+fn retry_while_busy(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result<Answer, ServersError> {
     loop {
         match call() {
             Err(ServersError::Busy) => {}
@@ -109,7 +109,7 @@ fn until_taken(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result
     }
 }
 
-fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> CommandResult {
+fn run_action(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> CommandResult {
     let (text, action) = match action {
         ActionArgs::Find { movie } => (movie, Action::Find),
         ActionArgs::View { movie } => (movie, Action::View),
@@ -131,14 +131,14 @@ fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> Com
     }
     let user = UserId(args.user.unwrap_or_default());
     if let Some(times) = args.repeat {
-        return again(args, servers, text, (action, user), times);
+        return repeat(args, servers, text, (action, user), times);
     }
     let movie = match action::movie(servers, text.trim()) {
         Ok((movie, _)) => movie,
         Err(error) => return Err(failure(error)),
     };
     let outcome = action.execute(servers, &movie, user).map_err(failure)?;
-    tell(args, &outcome);
+    print(args, &outcome);
     if args.server.is_none() && matches!(action, Action::Rate(_) | Action::Delete) {
         output::note(&output::quiet("this command's servers exit with it; use --server URL for a running store"));
     }
@@ -146,7 +146,7 @@ fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> Com
 }
 
 /// Repeats a call, and counts how often all servers were busy.
-fn again(
+fn repeat(
     args: &MoviesArgs,
     servers: &mut dyn Servers,
     text: &str,
@@ -175,7 +175,7 @@ fn again(
         last.as_ref().map_or_else(|| "all servers were busy every time".to_string(), |outcome| outcome.text.clone());
     let text = format!("{outcome}\n{busy} of {times} calls found all servers busy: {:.2} %", share * 100.0);
     let answer = last.map(|outcome| outcome.json);
-    tell(args, &Outcome { text, json: json!({ "calls": times, "busy": busy, "share": share, "answer": answer }) });
+    print(args, &Outcome { text, json: json!({ "calls": times, "busy": busy, "share": share, "answer": answer }) });
     Ok(Exit::Success)
 }
 
@@ -187,11 +187,11 @@ fn change(args: &MoviesArgs, servers: &mut dyn Servers, server: Option<u32>, sta
         })?),
     };
     let outcome = action::change(servers, server, service).map_err(|error| failure(error.into()))?;
-    tell(args, &outcome);
+    print(args, &outcome);
     Ok(Exit::Success)
 }
 
-fn tell(args: &MoviesArgs, outcome: &Outcome) {
+fn print(args: &MoviesArgs, outcome: &Outcome) {
     if args.json { output::json(&outcome.json) } else { output::line(&outcome.text) }
 }
 

@@ -73,13 +73,13 @@ impl Shell {
         output::line(MENU);
         // Ctrl-C cancels an action, and exits at this prompt.
         while let Ok(word) = self.ask("action: ", Asked::Word) {
-            if let Err(Unanswered::Over) = self.obey(&word, user) {
+            if let Err(Unanswered::Over) = self.run_action(&word, user) {
                 return;
             }
         }
     }
 
-    fn obey(&mut self, word: &str, user: UserId) -> Result<(), Unanswered> {
+    fn run_action(&mut self, word: &str, user: UserId) -> Result<(), Unanswered> {
         match word.to_ascii_lowercase().as_str() {
             "find" => self.perform(Action::Find, user),
             "view" => self.perform(Action::View, user),

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use rumormill_cli::bar::Bar;
 
 /// Interval between status requests.
-const ASK_EVERY: Duration = Duration::from_millis(50);
+const POLL_EVERY: Duration = Duration::from_millis(50);
 
 /// How long to wait without progress before assuming that a replica is down or too slow.
 const STALL_TIMEOUT: Duration = Duration::from_secs(15);
@@ -52,9 +52,9 @@ type Counts = BTreeMap<(Option<u32>, u32), u64>;
 struct Goal(Counts);
 
 impl Goal {
-    fn of(told: &[Replica]) -> Self {
+    fn of(statuses: &[Replica]) -> Self {
         let mut most = Counts::new();
-        for line in told.iter().flat_map(|replica| &replica.lines) {
+        for line in statuses.iter().flat_map(|replica| &replica.lines) {
             let held = most.entry((line.replica, line.incarnation)).or_default();
             *held = line.held.max(*held);
         }
@@ -74,9 +74,9 @@ impl Goal {
     }
 
     /// Returns the numbers of the replicas that have not executed all of them.
-    fn lacking(&self, told: &[Replica]) -> Vec<u32> {
+    fn lacking(&self, statuses: &[Replica]) -> Vec<u32> {
         let lacks = |replica: &&Replica| !replica.reached || self.executed(replica) < self.total();
-        told.iter().filter(lacks).map(|replica| replica.replica).collect()
+        statuses.iter().filter(lacks).map(|replica| replica.replica).collect()
     }
 }
 
@@ -98,21 +98,21 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
             // The front end may be restarting.
             Err(error) if changed.elapsed() >= stall_timeout => return Err(error),
             Err(_) => {}
-            Ok(told) => {
-                let goal = goal.get_or_insert_with(|| Goal::of(&told));
-                let done = told.iter().map(|replica| goal.executed(replica)).sum();
+            Ok(statuses) => {
+                let goal = goal.get_or_insert_with(|| Goal::of(&statuses));
+                let done = statuses.iter().map(|replica| goal.executed(replica)).sum();
                 if done > most {
                     (most, changed) = (done, Instant::now());
                 }
-                let lacking = goal.lacking(&told);
+                let lacking = goal.lacking(&statuses);
                 if lacking.is_empty() || changed.elapsed() >= stall_timeout {
                     bar.clear();
                     return Ok(lacking);
                 }
-                bar.set(done, goal.total() * told.len() as u64, || "waiting for all replicas".into());
+                bar.set(done, goal.total() * statuses.len() as u64, || "waiting for all replicas".into());
             }
         }
-        std::thread::sleep(ASK_EVERY);
+        std::thread::sleep(POLL_EVERY);
     }
 }
 
@@ -143,8 +143,8 @@ mod tests {
             for at in 0.. {
                 let (mut socket, _) = listener.accept().unwrap();
                 let _ = socket.read(&mut [0; 2048]);
-                if let Some(told) = &answers[at.min(answers.len() - 1)] {
-                    let body = told.to_string();
+                if let Some(statuses) = &answers[at.min(answers.len() - 1)] {
+                    let body = statuses.to_string();
                     let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n", body.len());
                     let _ = socket.write_all(format!("{head}{body}").as_bytes());
                 }
@@ -154,7 +154,7 @@ mod tests {
     }
 
     /// Builds the status of replicas that have executed these numbers of replica 1's updates. `None` is unreachable.
-    fn told(executed: &[Option<u64>]) -> Option<Value> {
+    fn statuses(executed: &[Option<u64>]) -> Option<Value> {
         let held = executed.iter().flatten().max();
         let replica = |(executed, number): (&Option<u64>, u32)| match executed {
             None => json!({ "replica": number, "reached": false }),
@@ -166,39 +166,39 @@ mod tests {
         Some(json!({ "replicas": executed.iter().zip(1..).map(replica).collect::<Vec<_>>() }))
     }
 
-    fn settled(answers: Vec<Option<Value>>, stall_timeout: Duration) -> Vec<u32> {
+    fn lagging(answers: Vec<Option<Value>>, stall_timeout: Duration) -> Vec<u32> {
         await_convergence_within(front(answers), &Bar::new(), stall_timeout).unwrap()
     }
 
     #[test]
-    fn all_are_waited_for() {
+    fn convergence_waits_for_all_replicas() {
         let steps = [[Some(9), Some(0), None], [Some(9), Some(4), Some(0)], [Some(9), Some(9), Some(8)], [Some(9); 3]];
-        assert!(settled(steps.iter().map(|step| told(step)).collect(), Duration::from_secs(60)).is_empty());
+        assert!(lagging(steps.iter().map(|step| statuses(step)).collect(), Duration::from_secs(60)).is_empty());
     }
 
     #[test]
-    fn what_is_written_meanwhile_is_not_waited_for() {
-        let steps = vec![told(&[Some(9), Some(0)]), told(&[Some(100), Some(9)])];
-        assert!(settled(steps, Duration::from_secs(60)).is_empty());
+    fn convergence_ignores_later_writes() {
+        let steps = vec![statuses(&[Some(9), Some(0)]), statuses(&[Some(100), Some(9)])];
+        assert!(lagging(steps, Duration::from_secs(60)).is_empty());
     }
 
     #[test]
-    fn one_that_is_down_is_not_waited_for_for_ever() {
-        let steps = vec![told(&[Some(9), Some(0), None, Some(8)]), told(&[Some(9), Some(9), None, Some(8)])];
-        assert_eq!(settled(steps, Duration::from_millis(300)), [3, 4]);
+    fn stalled_replicas_are_reported_after_a_timeout() {
+        let steps = vec![statuses(&[Some(9), Some(0), None, Some(8)]), statuses(&[Some(9), Some(9), None, Some(8)])];
+        assert_eq!(lagging(steps, Duration::from_millis(300)), [3, 4]);
     }
 
     #[test]
-    fn spares_are_not_waited_for() {
-        let mut step = told(&[Some(9), Some(9), Some(0)]).unwrap();
+    fn convergence_ignores_spares() {
+        let mut step = statuses(&[Some(9), Some(9), Some(0)]).unwrap();
         step["replicas"][2]["member"] = json!(false);
-        assert!(settled(vec![Some(step)], Duration::from_secs(60)).is_empty());
+        assert!(lagging(vec![Some(step)], Duration::from_secs(60)).is_empty());
     }
 
     #[test]
-    fn a_front_end_may_come_back() {
-        let steps = vec![told(&[Some(9), Some(0)]), None, None, told(&[Some(9), Some(9)])];
-        assert!(settled(steps, Duration::from_secs(60)).is_empty());
+    fn a_temporary_outage_of_the_front_end_is_tolerated() {
+        let steps = vec![statuses(&[Some(9), Some(0)]), None, None, statuses(&[Some(9), Some(9)])];
+        assert!(lagging(steps, Duration::from_secs(60)).is_empty());
         let gone = await_convergence_within(front(vec![None]), &Bar::new(), Duration::from_millis(200));
         assert!(gone.is_err());
     }

@@ -25,13 +25,13 @@ const LEASE_MOST_MS: u64 = 60_000;
 /// Opens the store in `folder`, creating it if there is none.
 pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let file = folder.join(CLUSTER_FILE);
-    let cluster = if file.exists() { go_on(&file, args, ports)? } else { create(folder, args, ports)? };
+    let cluster = if file.exists() { resume(&file, args, ports)? } else { create(folder, args, ports)? };
     cluster.write(&file)?;
     Ok(cluster)
 }
 
 /// Resumes an existing store. The arguments may change its settings, but not its nodes.
-fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
+fn resume(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::read(file)?;
     let there = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
     let said = [args.replicas, args.front_ends, args.spares];

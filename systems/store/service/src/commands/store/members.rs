@@ -54,12 +54,12 @@ impl Verb {
 /// Requests a membership change and waits for its completion.
 pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
     let (server, number) = (Server::find(&args.server)?, args.number);
-    let (tell, told) = mpsc::channel();
+    let (sender, told) = mpsc::channel();
     thread::Builder::new()
         .name("change".into())
         .spawn(move || {
             // The receiver is gone if the program is exiting.
-            let _ = tell.send(server.put(&format!("/v1/replicas/{number}/member"), &verb.body()));
+            let _ = sender.send(server.put(&format!("/v1/replicas/{number}/member"), &verb.body()));
         })
         .map_err(Failure::run)?;
     let mut answer = told.recv_timeout(SILENCE);
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_says_what_is_to_be_known() {
+    fn a_row_shows_the_status_of_a_replica() {
         let line = |executed: u64| json!({ "replica": 1, "incarnation": 0, "held": 9, "executed": executed });
         let up = json!({
             "replica": 1, "reached": true, "member": true, "fenced": false, "stopped": false, "service": "online",
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn the_word_for_a_replica_says_most() {
+    fn the_service_column_shows_the_most_significant_state() {
         let word = |member, fenced, stopped| {
             service(&json!({ "member": member, "fenced": fenced, "stopped": stopped, "service": "offline" }))
         };

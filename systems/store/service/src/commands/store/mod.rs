@@ -6,8 +6,8 @@ mod convergence;
 mod create;
 mod init;
 mod members;
-mod one;
 mod ports;
+mod serve;
 mod server;
 mod up;
 
@@ -21,15 +21,15 @@ pub(super) fn store(command: &StoreCommand) -> CommandResult {
     match command {
         StoreCommand::Up(args) => up::up(args),
         StoreCommand::Init(args) => init::init(args),
-        StoreCommand::Serve(args) => one::serve(args),
+        StoreCommand::Serve(args) => serve::serve(args),
         StoreCommand::Add(args) => members::change(Verb::Add, args),
         StoreCommand::Remove(args) => members::change(Verb::Remove, args),
         StoreCommand::Evict(args) => members::change(Verb::Evict, args),
         StoreCommand::Status(args) => members::status(args),
         StoreCommand::Backup(args) => backup::backup(args),
         StoreCommand::Restore(args) => backup::restore(args),
-        StoreCommand::Replica(args) => one::replica(args),
-        StoreCommand::Frontend(args) => one::front_end(args),
+        StoreCommand::Replica(args) => serve::replica(args),
+        StoreCommand::Frontend(args) => serve::front_end(args),
     }
 }
 

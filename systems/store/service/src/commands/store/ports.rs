@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn no_port_is_chosen_twice_though_nobody_listens_yet() {
+    fn no_port_is_chosen_twice_even_before_it_is_bound() {
         let mut stores = [from(RANGE.end - 9), from(RANGE.end - 9)];
         let chosen: BTreeSet<u16> = (0..40).map(|nth| next(&mut stores[nth % 2]).port()).collect();
         assert_eq!(chosen.len(), 40);
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn ports_in_use_and_those_that_a_store_keeps_are_passed_over() {
+    fn bound_and_reserved_ports_are_skipped() {
         let mut before = from(26_500);
         let taken = [(); 3].map(|()| next(&mut before));
         drop(before);

@@ -49,7 +49,7 @@ impl Server {
     }
 
     pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
-        self.understood(self.agent.get(format!("{}{path}", self.url)).call())
+        self.parse_response(self.agent.get(format!("{}{path}", self.url)).call())
     }
 
     /// Requests a file of any length, and returns the response unless it is an error.
@@ -57,17 +57,17 @@ impl Server {
         let request = self.agent.get(format!("{}{path}", self.url)).config().timeout_global(None);
         match request.timeout_recv_response(Some(TIMEOUT)).build().call() {
             Ok(response) if response.status().is_success() => Ok(response),
-            failed => self.understood(failed).and(Err(Failure::Run(anyhow!("{} sent no file", self.url)))),
+            failed => self.parse_response(failed).and(Err(Failure::Run(anyhow!("{} sent no file", self.url)))),
         }
     }
 
     pub(super) fn put(&self, path: &str, body: &Value) -> Result<Value, Failure> {
         let request = self.agent.put(format!("{}{path}", self.url)).header("Content-Type", "application/json");
-        self.understood(request.send(body.to_string()))
+        self.parse_response(request.send(body.to_string()))
     }
 
     /// Parses a response. Statuses 400 and 404 count as errors in the user's input.
-    fn understood(&self, answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Result<Value, Failure> {
+    fn parse_response(&self, answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Result<Value, Failure> {
         let url = &self.url;
         let mut answer = answer.map_err(|error| Failure::Run(anyhow!("{url} does not respond: {error}")))?;
         let status = answer.status();
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_only_store_is_meant() {
+    fn the_only_running_store_is_the_default() {
         let stores = [store("/shop", "127.0.0.1:40123"), store("/bar", "127.0.0.1:40124")];
         assert_eq!(only(&stores[..1]).unwrap(), "http://127.0.0.1:40123");
         let which = only(&stores).unwrap_err().to_string();
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_may_be_short() {
+    fn server_addresses_are_normalized_and_validated() {
         for text in ["127.0.0.1:80", "http://127.0.0.1:80/", "http://127.0.0.1:80"] {
             assert_eq!(checked(text).unwrap(), "http://127.0.0.1:80");
         }

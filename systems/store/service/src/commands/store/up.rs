@@ -33,16 +33,16 @@ struct Up<'a> {
 }
 
 /// The data to import, which is read before any process starts.
-struct Filling {
+struct Import {
     data: Spool,
     bar: Bar,
 }
 
 /// Starts a store and supervises it until it is interrupted.
 pub(super) fn up(args: &UpArgs) -> CommandResult {
-    let fleeting = Folder::of(args.dir.as_deref(), "store").map_err(Failure::run)?;
-    let folder = fleeting.path().to_path_buf();
-    let filling = filling(args)?;
+    let store_folder = Folder::of(args.dir.as_deref(), "store").map_err(Failure::run)?;
+    let folder = store_folder.path().to_path_buf();
+    let import = import(args)?;
     rumormill_fs::create_directories(&folder).map_err(|error| {
         Failure::input(anyhow::Error::new(error).context(format!("cannot create the folder {}", folder.display())))
     })?;
@@ -50,7 +50,7 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
     token::protect(&folder)?;
     warn_if_exposed(&cluster.front_ends);
-    LocalSet::new().block_on(&runtime()?, keep(args, cluster, &folder, filling))
+    LocalSet::new().block_on(&runtime()?, supervise(args, cluster, &folder, import))
 }
 
 /// Warns of each address of these front ends that other machines can use without a token.
@@ -61,16 +61,16 @@ pub(super) fn warn_if_exposed<'a>(front_ends: impl IntoIterator<Item = &'a Place
     }
 }
 
-fn filling(args: &UpArgs) -> Result<Option<Filling>, Failure> {
+fn import(args: &UpArgs) -> Result<Option<Import>, Failure> {
     if args.data.is_none() && !args.sample {
         return Ok(None);
     }
     let bar = Bar::new();
     let data = movies::read(args.data.as_deref(), &bar).map_err(Failure::input)?;
-    Ok(Some(Filling { data, bar }))
+    Ok(Some(Import { data, bar }))
 }
 
-async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Option<Filling>) -> CommandResult {
+async fn supervise(args: &UpArgs, mut cluster: Cluster, folder: &Path, import: Option<Import>) -> CommandResult {
     let (file, replicas) = (folder.join(CLUSTER_FILE), cluster.replicas.len() as u32);
     let program = std::env::current_exe().map_err(Failure::run)?;
     let spec = LaunchSpec { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
@@ -85,10 +85,10 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
     }
     // Announce the store before the import, so that the lab can show it.
     let announcement = announce(&supervisor.ready(), replicas, folder);
-    if let Some(filling) = filling {
+    if let Some(import) = import {
         let ready = supervisor.ready();
         tokio::select! {
-            filled = fill(&ready, filling) => if let Err(error) = filled {
+            filled = fill(&ready, import) => if let Err(error) = filled {
                 supervisor.stop().await;
                 return Err(Failure::Run(error));
             },
@@ -98,7 +98,7 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
             }
         }
     }
-    say_ready(args, &supervisor.ready(), (folder, replicas), announcement.is_some());
+    print_ready(args, &supervisor.ready(), (folder, replicas), announcement.is_some());
     shutdown.notified().await;
     output::note("stopping the store");
     supervisor.stop().await;
@@ -107,15 +107,15 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
 
 /// Imports movies and ratings through the first front end, and waits until every replica has them. This runs on its
 /// own thread, so that the supervisor keeps restarting processes meanwhile.
-async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result<()> {
+async fn fill(ready: &[Ready], Import { data, bar }: Import) -> anyhow::Result<()> {
     let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end cannot import data")?;
-    let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
+    let (sender, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
     std::thread::Builder::new().name("fill".into()).spawn(move || {
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, &data, &bar));
         let settled =
             filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
         // The receiver is gone after an interrupt.
-        let _ = tell.send(settled);
+        let _ = sender.send(settled);
     })?;
     for replica in told.await?? {
         output::note(&format!("replica {replica} does not have all of the data yet; it gets the rest by gossip"));
@@ -135,7 +135,7 @@ fn announce(ready: &[Ready], replicas: u32, folder: &Path) -> Option<Announcemen
     })
 }
 
-fn say_ready(args: &UpArgs, ready: &[Ready], (folder, replicas): (&Path, u32), announced: bool) {
+fn print_ready(args: &UpArgs, ready: &[Ready], (folder, replicas): (&Path, u32), announced: bool) {
     let (front_ends, holders): (Vec<&Ready>, Vec<&Ready>) = ready.iter().partition(|ready| ready.http.is_some());
     let (replicas, spares): (Vec<&Ready>, Vec<&Ready>) =
         holders.into_iter().partition(|ready| ready.number <= replicas);

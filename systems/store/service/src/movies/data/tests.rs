@@ -35,7 +35,7 @@ fn imported(data: &Data) -> Ratings {
 }
 
 #[test]
-fn what_movielens_writes_is_read() {
+fn the_movielens_format_is_parsed() {
     let text = "\u{feff}movieId,title,genres\r\n\
                 11,\"American President, The (1995)\",Comedy|Drama|Romance\r\n\
                 171749,Death Note: Desu nôto (2006–2007),(no genres listed)\r\n\
@@ -53,7 +53,7 @@ fn what_movielens_writes_is_read() {
 }
 
 #[test]
-fn what_is_wrong_is_said_with_its_line() {
+fn errors_name_the_file_and_line() {
     let head = "movieId,title,genres\n1,One (1990),Drama\n";
     let cases = [
         (
@@ -96,7 +96,7 @@ fn what_is_wrong_is_said_with_its_line() {
 }
 
 #[test]
-fn the_sample_has_what_is_hard_about_such_data() {
+fn the_sample_covers_the_edge_cases_of_real_data() {
     let data = Data::sample().unwrap();
     let summary = data.summary();
     assert!(summary.movies >= 25 && summary.ratings >= 200 && summary.strangers == 0, "{summary:?}");
@@ -114,7 +114,7 @@ fn the_sample_has_what_is_hard_about_such_data() {
 }
 
 #[test]
-fn a_folder_is_read_with_its_progress() {
+fn reading_a_folder_reports_progress() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join(MOVIES), include_str!("../sample/movies.csv")).unwrap();
     fs::write(folder.path().join(RATINGS), include_str!("../sample/ratings.csv")).unwrap();
@@ -244,7 +244,7 @@ fn every_layout_gives_the_same_data_zipped_or_not() {
 }
 
 #[test]
-fn spooled_ratings_come_back_by_movie() {
+fn spooled_ratings_can_be_read_by_movie() {
     let folder = tempfile::tempdir().unwrap();
     let lines: String = (0..9_000).map(|user| format!("{user},{},4\n", [1, 257, 2][user % 3])).collect();
     fs::write(folder.path().join(MOVIES), "movieId,title\n1,One\n2,Two\n").unwrap();

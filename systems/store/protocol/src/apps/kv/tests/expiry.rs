@@ -86,7 +86,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(500, 40_000)))]
 
     #[test]
-    fn in_order_the_answers_are_those_of_the_model((updates, _) in cases()) {
+    fn in_order_answers_match_the_model((updates, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Timed::default());
         for (time, update) in &updates {
             prop_assert_eq!(state.update(stamp(*time), update, &mut Changed::default()), model.execute(*time, update));
@@ -206,7 +206,7 @@ fn clearing_leaves_nothing_on_disk() {
 }
 
 #[test]
-fn a_transaction_with_too_much_to_say_still_writes() {
+fn a_transaction_with_oversized_replies_still_applies_its_writes() {
     let mut state = KeyValue::default();
     at(&mut state, 1, &Update::Set([("long".into(), vec![b'x'; 600_000].into())].into()));
     let get = Op::Query(Query::Get("long".into()));

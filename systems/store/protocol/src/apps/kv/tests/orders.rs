@@ -99,7 +99,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 6_000)))]
 
     #[test]
-    fn in_order_it_answers_as_redis((updates, _, _) in cases()) {
+    fn in_order_answers_match_the_redis_model((updates, _, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Model::default());
         for (time, update) in &updates {
             let answer = state.update(stamp(*time), update, &mut Changed::default());
@@ -110,7 +110,7 @@ proptest! {
     }
 
     #[test]
-    fn all_orders_come_to_the_same((updates, one, other) in cases()) {
+    fn all_execution_orders_converge((updates, one, other) in cases()) {
         let mut states = [one, other].map(|order| {
             let (mut state, mut disk, mut changed) = (KeyValue::default(), Disk::default(), Changed::default());
             for place in order {
@@ -140,7 +140,7 @@ proptest! {
     }
 
     #[test]
-    fn settling_changes_nothing_that_is_seen((updates, order, _) in cases(), at in 0_usize..14, restart: bool) {
+    fn compaction_does_not_change_the_visible_state((updates, order, _) in cases(), at in 0_usize..14, restart: bool) {
         let (mut state, mut disk, mut changed) = (KeyValue::default(), Disk::default(), Changed::default());
         for (done, &place) in order.iter().enumerate() {
             let (time, update) = &updates[place];
@@ -164,12 +164,12 @@ proptest! {
     }
 
     #[test]
-    fn parts_in_any_order_make_the_state_again((updates, order, _) in cases(), seed: u64, settled in 0_usize..14) {
+    fn parts_restore_the_state_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
         let mut state = KeyValue::default();
         for place in order {
             state.update(stamp(updates[place].0), &updates[place].1, &mut Changed::default());
         }
-        if let Some((floor, _)) = updates.get(settled) {
+        if let Some((floor, _)) = updates.get(compacted) {
             state.settle(*floor, &mut Changed::default());
         }
         let mut all: Vec<_> = parts(&state).into_iter().collect();

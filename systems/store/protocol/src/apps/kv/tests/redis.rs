@@ -22,7 +22,7 @@ fn at(state: &mut KeyValue, time: u64, update: &Update) -> Answer {
 }
 
 #[test]
-fn errors_are_worded_as_by_redis() {
+fn errors_use_the_wording_of_redis() {
     let mut state = KeyValue::default();
     at(&mut state, 1, &set("s", "abc"));
     assert_eq!(at(&mut state, 2, &add("s", 1)), Answer::Error(Error::NotAnInteger));
@@ -37,7 +37,7 @@ fn errors_are_worded_as_by_redis() {
 }
 
 #[test]
-fn answers_in_between_tell_what_is_seen() {
+fn out_of_order_updates_are_answered_from_the_visible_state() {
     let mut state = KeyValue::default();
     at(&mut state, 10, &add("n", 5));
     assert_eq!(at(&mut state, 9, &add("n", 2)), Answer::Number(7));
@@ -50,7 +50,7 @@ fn answers_in_between_tell_what_is_seen() {
 }
 
 #[test]
-fn a_scan_meets_every_key_that_was_there_all_the_time() {
+fn a_scan_returns_every_key_that_existed_throughout() {
     let mut state = KeyValue::default();
     for number in 1..=1_000 {
         at(&mut state, number, &set(&format!("key:{number}"), "v"));
@@ -87,7 +87,7 @@ fn a_scan_meets_every_key_that_was_there_all_the_time() {
 }
 
 #[test]
-fn a_counter_that_is_incremented_all_over_stays_fast_and_settles() {
+fn a_counter_with_many_out_of_order_increments_stays_fast_and_compacts() {
     let (mut state, mut changed) = (KeyValue::default(), Changed::default());
     let count = 200_000;
     // Increments from two replicas, those of the second arriving late, and one write of another kind.
@@ -113,7 +113,7 @@ fn a_counter_that_is_incremented_all_over_stays_fast_and_settles() {
 }
 
 #[test]
-fn foreign_parts_are_refused() {
+fn malformed_parts_are_rejected() {
     let mut state = KeyValue::default();
     let mut changed = Changed::default();
     state.update(stamp(1), &add("n", 1), &mut changed);

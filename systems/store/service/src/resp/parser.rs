@@ -31,29 +31,29 @@ pub(crate) struct Found<'a> {
 
 /// An incremental parser that finds commands in the read buffer.
 #[derive(Debug, Default)]
-pub(crate) struct CommandLine {
+pub(crate) struct CommandParser {
     /// Minimum length of the next command. A shorter buffer is not scanned.
     needed: usize,
     /// Scan progress in the next command, so that sending it byte by byte does not cost quadratic time.
-    looked: Looked,
+    scanned: Scanned,
 }
 
 /// The validated prefix of a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Looked {
+struct Scanned {
     /// Its length in bytes.
     at: usize,
     /// Number of array elements that remain, once the array's header is read.
     left: usize,
 }
 
-impl CommandLine {
+impl CommandParser {
     /// Returns the command at the start of `read`, or `None` if it is incomplete.
     pub(crate) fn next<'a>(&mut self, read: &'a [u8]) -> Result<Option<Found<'a>>, ProtocolError> {
         if read.is_empty() || read.len() < self.needed {
             return Ok(None);
         }
-        let extent = if read[0] == b'*' { array(read, &mut self.looked)? } else { line(read, &mut self.looked)? };
+        let extent = if read[0] == b'*' { array(read, &mut self.scanned)? } else { line(read, &mut self.scanned)? };
         match extent {
             Extent::Whole(length) => {
                 *self = Self::default();
@@ -76,17 +76,17 @@ enum Extent {
 }
 
 /// Finds the end of the array at the start of `bytes`.
-fn array(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
-    if looked.at == 0 {
+fn array(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
+    if scanned.at == 0 {
         let Some((count, at)) = header(bytes, 0)? else { return Ok(Extent::Needs(bytes.len() + 1)) };
         let left = usize::try_from(count).unwrap_or(0);
         if left > MAX_WORDS {
             return Err(ProtocolError("invalid multibulk length".into()));
         }
-        *looked = Looked { at, left };
+        *scanned = Scanned { at, left };
     }
-    while looked.left > 0 {
-        let at = looked.at;
+    while scanned.left > 0 {
+        let at = scanned.at;
         match bytes.get(at) {
             None => return Ok(Extent::Needs(at + 1)),
             Some(b'$') => {}
@@ -105,9 +105,9 @@ fn array(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
         if &bytes[end - 2..end] != b"\r\n" {
             return Err(ProtocolError("bulk string longer than its declared length".into()));
         }
-        *looked = Looked { at: end, left: looked.left - 1 };
+        *scanned = Scanned { at: end, left: scanned.left - 1 };
     }
-    Ok(Extent::Whole(looked.at))
+    Ok(Extent::Whole(scanned.at))
 }
 
 /// Returns the number after the type byte at `at` and the end of its line, or `None` if the line is incomplete.
@@ -132,13 +132,13 @@ fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError
 }
 
 /// Finds the end of the inline command at the start of `bytes`.
-fn line(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
+fn line(bytes: &[u8], scanned: &mut Scanned) -> Result<Extent, ProtocolError> {
     let ends = bytes.len().min(MAX_LINE_BYTES);
-    match bytes[looked.at..ends].iter().position(|&byte| byte == b'\n') {
-        Some(end) => Ok(Extent::Whole(looked.at + end + 1)),
+    match bytes[scanned.at..ends].iter().position(|&byte| byte == b'\n') {
+        Some(end) => Ok(Extent::Whole(scanned.at + end + 1)),
         None if bytes.len() >= MAX_LINE_BYTES => Err(ProtocolError("too big inline request".into())),
         None => {
-            looked.at = ends;
+            scanned.at = ends;
             Ok(Extent::Needs(bytes.len() + 1))
         }
     }
@@ -174,12 +174,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn commands_come_out_as_they_went_in(
+        fn fragmented_commands_round_trip(
             commands in prop::collection::vec(prop::collection::vec(prop::collection::vec(any::<u8>(), 0..40), 1..6), 1..6),
             cuts in prop::collection::vec(1..60_usize, 1..40),
         ) {
             let all: Vec<u8> = commands.iter().flat_map(|command| encoded(command).to_vec()).collect();
-            let (mut read, mut line, mut out) = (BytesMut::new(), CommandLine::default(), Vec::new());
+            let (mut read, mut line, mut out) = (BytesMut::new(), CommandParser::default(), Vec::new());
             let (mut rest, mut cuts) = (&all[..], cuts.into_iter().cycle());
             while !rest.is_empty() {
                 let (piece, after) = rest.split_at(cuts.next().unwrap_or(1).min(rest.len()));
@@ -192,15 +192,15 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_commands_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn arbitrary_bytes_parse_as_commands_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             super::super::fuzz(&bytes);
         }
     }
 
     #[test]
-    fn a_line_of_words_is_a_command() {
+    fn inline_commands_are_parsed() {
         let mut read = BytesMut::from(&b"SET  a 1\r\n\r\nget a\n"[..]);
-        let mut line = CommandLine::default();
+        let mut line = CommandParser::default();
         let mut next = || next(&mut line, &mut read).unwrap();
         assert_eq!(next(), [&b"SET"[..], b"a", b"1"]);
         assert!(next().is_empty());
@@ -208,15 +208,15 @@ mod tests {
     }
 
     #[test]
-    fn an_array_without_words_is_no_command() {
+    fn an_empty_array_has_no_words() {
         for empty in [&b"*0\r\n"[..], b"*-1\r\n"] {
-            let found = CommandLine::default().next(empty).unwrap().unwrap();
+            let found = CommandParser::default().next(empty).unwrap().unwrap();
             assert_eq!((found.words.len(), found.length), (0, empty.len()));
         }
     }
 
     #[test]
-    fn what_no_client_sends_ends_the_connection() {
+    fn malformed_input_is_a_protocol_error() {
         let nested: Vec<u8> = b"*1\r\n".repeat(50_000);
         for (bytes, why) in [
             (&nested[..], "expected '$', got '*'"),
@@ -227,27 +227,27 @@ mod tests {
             (b"*x\r\n", "invalid length"),
             (b"*1\r\n$1\r\nabc\r\n", "bulk string longer than its declared length"),
         ] {
-            let error = CommandLine::default().next(bytes).unwrap_err();
+            let error = CommandParser::default().next(bytes).unwrap_err();
             assert_eq!(error.to_string(), format!("ERR Protocol error: {why}"));
         }
     }
 
     #[test]
-    fn what_was_looked_at_is_not_looked_at_again() {
-        let mut line = CommandLine::default();
+    fn a_partial_command_is_not_rescanned() {
+        let mut line = CommandParser::default();
         let mut read = BytesMut::from(&b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n"[..]);
         assert_eq!(next(&mut line, &mut read), None);
-        assert_eq!(line.looked, Looked { at: read.len(), left: 1 });
+        assert_eq!(line.scanned, Scanned { at: read.len(), left: 1 });
         read.extend_from_slice(b"$1\r\nb\r\nGET a");
         assert_eq!(next(&mut line, &mut read).unwrap(), [&b"SET"[..], b"a", b"b"]);
-        assert_eq!((next(&mut line, &mut read), line.looked.at), (None, 5));
+        assert_eq!((next(&mut line, &mut read), line.scanned.at), (None, 5));
         read.extend_from_slice(b"b\n");
         assert_eq!(next(&mut line, &mut read).unwrap(), [&b"GET"[..], b"ab"]);
     }
 
     #[test]
-    fn a_long_value_is_looked_at_once_it_is_there() {
-        let mut line = CommandLine::default();
+    fn a_long_value_is_not_scanned_until_it_is_complete() {
+        let mut line = CommandParser::default();
         let read = b"*2\r\n$3\r\nGET\r\n$500000\r\n";
         assert_eq!(line.next(read).unwrap(), None);
         assert_eq!(line.needed, read.len() + 500_002);

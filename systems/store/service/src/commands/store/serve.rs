@@ -57,7 +57,7 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
     // One thread, because two would only pass the same work back and forth. No `LocalSet`, whose tasks wake each other
     // through the operating system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
-    let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args, on_start));
+    let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, who, args, on_start));
     match done {
         Ok(()) => Ok(Exit::Success),
         Err(error @ ServeError::Cluster(ClusterError::NoSuch { .. })) => Err(Failure::input(error)),
@@ -66,7 +66,7 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
 }
 
 /// Starts the nodes, prints a line of JSON for each, and waits for a signal.
-async fn live(
+async fn run_nodes(
     cluster: &Cluster,
     folder: &Path,
     who: (Option<u32>, &[u32]),
@@ -79,12 +79,12 @@ async fn live(
     process.ready().iter().for_each(output::json_line);
     tokio::select! {
         ended = process.ended() => ended,
-        () = asked_to_end() => process.stop().await,
+        () = shutdown_requested() => process.stop().await,
     }
 }
 
 /// Waits for Ctrl-C or a request to terminate.
-async fn asked_to_end() {
+async fn shutdown_requested() {
     let heard = |kind| async move {
         match signal(kind) {
             Ok(mut signal) => drop(signal.recv().await),
