@@ -55,7 +55,7 @@ fn a_simulator_snapshot_of_format_4_keeps_its_held_messages() {
 #[test]
 fn a_saved_counterexample_fails_in_the_same_way() {
     let failure = rumormill::sim::testing::replay::<Flood>(fixture::path("counterexample.json")).unwrap_err();
-    assert!(failure.to_string().contains("property everyone_has_all was violated"), "{failure}");
+    assert!(failure.to_string().contains("property eventual_delivery was violated"), "{failure}");
 }
 
 /// The chart of the snapshots, with a region, history, a periodic timer, a deferred event and an outgoing event.

@@ -1,5 +1,6 @@
 //! `rumormill check`: checks properties against the trace of a recorded run.
 
+use rumormill_core::property::label;
 use rumormill_run::{Rechecked, Workbench};
 use rumormill_trace::{Run, Violation};
 
@@ -30,7 +31,7 @@ fn show(checked: &Rechecked) {
         let holds = checked.violations.iter().all(|violation| violation.property != property.name);
         let verdict = if holds { console::style("holds").green() } else { console::style("violated").red() };
         table.add_row([
-            output::strong_cell(property.name),
+            output::strong_cell(label(property.name)),
             verdict.to_string().into(),
             output::quiet_cell(property.about),
         ]);
@@ -41,7 +42,8 @@ fn show(checked: &Rechecked) {
     for property in &checked.not_checked {
         output::note(&format!(
             "{} is evaluated on {}: run the experiment again to check it",
-            property.name, property.of
+            label(property.name),
+            property.of
         ));
     }
 }
@@ -54,6 +56,6 @@ pub(crate) fn violation(violation: &Violation) {
         (Some(event), peer) => format!("(peer {peer}, event {})", event.0),
         (None, _) => "(at the end of the run)".into(),
     };
-    let property = console::style(property).red().bold();
+    let property = console::style(label(property)).red().bold();
     output::line(&format!("{property} at {}: {text} {}", output::seconds(*at_s), output::quiet(&place)));
 }

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Command;
+use rumormill_core::property::{label, labels};
 use rumormill_run::cluster::Work;
 use rumormill_run::{Cause, Effort, Failure, Found, Search, Step, TRIES_MAX, Workbench};
 
@@ -79,7 +80,7 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
     for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
         let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
         let seeds = seeds.collect::<Vec<_>>().join(", ");
-        output::line(&format!("{}: {} ({seeds}{more})", output::strong(cause), output::plural(*count, "seed")));
+        output::line(&format!("{}: {} ({seeds}{more})", output::strong(label(cause)), output::plural(*count, "seed")));
     }
     if json.json {
         output::json(found);
@@ -159,7 +160,7 @@ fn runs(found: &Found) -> String {
 fn summary(found: &Found) {
     output::line(&format!("{} completed", runs(found)));
     if !found.checked.is_empty() {
-        output::line(&format!("checked: {}", found.checked.join(", ")));
+        output::line(&format!("checked: {}", labels(&found.checked)));
     } else if found.summary.vacuous.is_empty() {
         output::line("no property was checked; add --check all");
     }

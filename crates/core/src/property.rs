@@ -14,6 +14,34 @@ pub use crate::evidence::{Evidence, Gap};
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
 
+/// The built-in properties whose released name is not the standard term, as (name, label).
+const LABELS: [(&str, &str); 4] = [
+    ("committed_for_good", "one_entry_per_index"),
+    ("down_is_silent", "inactive_while_down"),
+    ("everyone_has_all", "eventual_delivery"),
+    ("journals_differ", "state_machine_safety"),
+];
+
+/// Returns what text for people calls the property `name`. It differs from `name` only for a few built-in properties.
+/// [`Property::name`], [`Violation::property`], JSON and stored files always have the name.
+#[must_use]
+pub fn label(name: &str) -> &str {
+    LABELS.iter().find(|entry| entry.0 == name).map_or(name, |entry| entry.1)
+}
+
+/// Returns the [`label`] of each of these properties, separated by commas.
+#[must_use]
+pub fn labels<S: AsRef<str>>(names: &[S]) -> String {
+    names.iter().map(|name| label(name.as_ref())).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the name among `known` that `wanted` selects: `wanted` itself, or else the name that has this [`label`].
+#[must_use]
+pub fn select<'a>(wanted: &str, known: &[&'a str]) -> Option<&'a str> {
+    let names = || known.iter().copied();
+    names().find(|&name| name == wanted).or_else(|| names().find(|&name| label(name) == wanted))
+}
+
 /// A condition that must hold in every run.
 pub struct Property<P: Protocol> {
     /// The name that experiments use: `a_name_like_this`.
@@ -454,6 +482,16 @@ mod tests {
         assert_eq!((up, world.all().count(), world.count()), (vec![1, 2], 3, 3));
         assert!(world.peer(0).is_none() && world.peer(4).is_none());
         assert!(world.peer(3).is_some_and(|peer| !peer.is_up && peer.state.0 == 3 && peer.seat.peers == 3));
+    }
+
+    #[test]
+    fn a_label_selects_its_property_unless_another_has_that_name() {
+        let known = ["journals_differ", "down_is_silent", "inactive_while_down"];
+        assert_eq!(labels(&["journals_differ", "agreement"]), "state_machine_safety, agreement");
+        assert_eq!(select("state_machine_safety", &known), Some("journals_differ"));
+        assert_eq!(select("journals_differ", &known), Some("journals_differ"));
+        assert_eq!(select("inactive_while_down", &known), Some("inactive_while_down"));
+        assert_eq!(select("eventual_delivery", &known), None);
     }
 
     #[test]

@@ -1,28 +1,29 @@
 //! Selects the properties that a run checks, and converts violations to their recorded form.
 
 use crate::PropertyLine;
-use rumormill_core::property;
+use rumormill_core::property::{self, label, labels, select};
 use rumormill_trace::Violation;
 
 use rumormill_experiment::{ALL_PROPERTIES as ALL, Problem, did_you_mean};
 
 /// Returns the names of the `wanted` properties without duplicates, in the protocol's order.
+/// A property can be given by its name or its label.
 ///
 /// # Errors
 /// When a name is not among the `known` properties. The error suggests the closest name.
 pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
-    let names = || known.iter().map(|one| one.name);
+    let names: Vec<&str> = known.iter().map(|one| one.name).collect();
     for name in wanted.iter().filter(|name| *name != ALL) {
-        if !names().any(|known| known == name) {
-            let next = match did_you_mean(name, names()) {
-                Some(meant) => format!("did you mean {meant}?"),
-                None => format!("available: {}", names().collect::<Vec<_>>().join(", ")),
+        if select(name, &names).is_none() {
+            let next = match did_you_mean(name, names.iter().flat_map(|&known| [known, label(known)])) {
+                Some(meant) => format!("did you mean {}?", label(meant)),
+                None => format!("available: {}", labels(&names)),
             };
             return Err(Problem::field("check", format!("unknown property \"{name}\"")).next(next));
         }
     }
-    let is_wanted = |known: &&str| wanted.iter().any(|name| name == ALL || name == known);
-    Ok(names().filter(is_wanted).map(String::from).collect())
+    let is_wanted = |known: &&str| wanted.iter().any(|name| name == ALL || select(name, &names) == Some(*known));
+    Ok(names.iter().copied().filter(is_wanted).map(String::from).collect())
 }
 
 /// Converts a violation to the form stored in `run.json`.
@@ -41,10 +42,11 @@ mod tests {
         let resolve = |wanted: &[&str]| resolve(&wanted.iter().map(ToString::to_string).collect::<Vec<_>>(), &known);
         let all = resolve(&[ALL]).unwrap();
         assert!(all.len() > 4 && all.contains(&"delivered_was_sent".to_string()), "{all:?}");
-        assert_eq!(resolve(&["everyone_has_all", "everyone_has_all"]).unwrap(), ["everyone_has_all"]);
+        assert_eq!(resolve(&["everyone_has_all", "eventual_delivery"]).unwrap(), ["everyone_has_all"]);
+        assert_eq!(resolve(&["inactive_while_down"]).unwrap(), ["down_is_silent"]);
         assert!(resolve(&[]).unwrap().is_empty());
         let text = resolve(&["everyone_has_al"]).unwrap_err().to_string();
-        assert_eq!(text, "check: unknown property \"everyone_has_al\" (did you mean everyone_has_all?)");
+        assert_eq!(text, "check: unknown property \"everyone_has_al\" (did you mean eventual_delivery?)");
         assert!(resolve(&["zzz"]).unwrap_err().to_string().contains("(available: "));
     }
 }

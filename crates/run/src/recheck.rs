@@ -2,6 +2,7 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
+use rumormill_core::property::labels;
 use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
@@ -46,7 +47,7 @@ impl Workbench {
         let (checked, not_checked): (Vec<_>, Vec<_>) =
             known.iter().filter(is_chosen).copied().partition(|line| names_checked.contains(&line.name));
         if checked.is_empty() {
-            let message = format!("no trace property among {}", chosen.join(", "));
+            let message = format!("no trace property among {}", labels(&chosen));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
         require_complete(run)?;

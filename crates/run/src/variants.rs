@@ -5,6 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use rumormill_core::Value;
 use rumormill_core::plan::Fault;
+use rumormill_core::property::label;
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Setup};
 use rumormill_sim::search::Counterexample;
 use rumormill_sim::{Report, Settings};
@@ -128,7 +129,7 @@ fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::
 pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -> Result<PathBuf, Problem> {
     let (name, seed) = (&resolved.experiment.name, found.settings.seed);
     let ends = match found.report.violations.first() {
-        Some(violation) => format!("violates {}: {}", violation.property, violation.text),
+        Some(violation) => format!("violates {}: {}", label(&violation.property), violation.text),
         None => format!("outcome: {}", found.report.outcome),
     };
     let setup = Setup { plan: found.settings.plan.clone(), ..resolved.setup.clone() };

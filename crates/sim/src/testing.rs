@@ -4,6 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
+use rumormill_core::property::labels;
 use serde::Serialize;
 
 use crate::search::{Activity, Case, Inconclusive, Search, Subject};
@@ -106,7 +107,7 @@ impl Summary {
     pub fn exercised(&self) -> String {
         let mut text = String::new();
         if !self.vacuous.is_empty() {
-            text += &format!("not checked, for lack of evidence: {}\n", self.vacuous.join(", "));
+            text += &format!("not checked, for lack of evidence: {}\n", labels(&self.vacuous));
         }
         text + &format!("{}\n{} events; {}", self.activity, self.events, self.coverage())
     }
@@ -146,7 +147,7 @@ impl fmt::Display for Summary {
             f,
             "{seeds} seeds{branches} passed: {dropped} of {sent} messages dropped, {crashes} crashes, \
              {faults_applied} of {faults_planned} planned faults applied; properties checked: {}\n{}",
-            properties.join(", "),
+            labels(properties),
             self.exercised()
         )
     }

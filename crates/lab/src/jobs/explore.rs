@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
+use rumormill_core::property::label;
 use rumormill_sim::testing::Summary;
 use serde_json::{Value, json};
 
@@ -111,7 +112,7 @@ impl ExploreJob {
         let file = workbench.resolve(order).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
-            (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
+            (Some(violation), _) => format!("{}: {}", label(&violation.property), violation.text),
             (None, Outcome::TimeLimit) => {
                 let why = failure.error.as_deref().unwrap_or("not every target was met");
                 format!("the time limit was reached: {why}")

@@ -1,7 +1,7 @@
 //! The properties against which a protocol can be checked.
 
 use rumormill_check::general;
-use rumormill_core::property::Property;
+use rumormill_core::property::{Property, select};
 use rumormill_sim::Simulate;
 use serde::Serialize;
 
@@ -39,6 +39,7 @@ pub(crate) fn lines<P: Simulate>(all: Vec<Property<P>>) -> Vec<PropertyLine> {
 }
 
 pub(crate) fn chosen<P: Simulate>(mut all: Vec<Property<P>>, names: &[String]) -> Vec<Property<P>> {
-    all.retain(|one| names.iter().any(|name| name == one.name));
+    let known: Vec<&str> = all.iter().map(|one| one.name).collect();
+    all.retain(|one| names.iter().any(|name| select(name, &known) == Some(one.name)));
     all
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rumormill_core::property::{Evidence, Gap};
+use rumormill_core::property::{Evidence, Gap, labels};
 use serde::{Deserialize, Serialize};
 
 use super::{Handlers, Operations, Search};
@@ -111,7 +111,7 @@ pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witne
     let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
     let is_unchecked = !names.is_empty() && !names.iter().any(|name| witnessed.is_seen(name));
     let unchecked = is_unchecked.then(|| {
-        let names = names.join(", ");
+        let names = labels(names);
         format!(
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         )

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rumormill_core::coverage::Coverage;
 use rumormill_core::dynamic::{self, Config, Dynamic};
-use rumormill_core::property::{Property, Rule};
+use rumormill_core::property::{Property, Rule, label, select};
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
@@ -88,7 +88,8 @@ impl Subject {
     /// Checks the properties with these names only in the runs that are repeated to detect nondeterminism.
     #[must_use]
     pub fn sampling(mut self, names: &[&str]) -> Self {
-        self.checks.properties.retain(|property| !names.contains(&property.name));
+        let known = self.names();
+        self.checks.properties.retain(|property| !names.iter().any(|name| select(name, &known) == Some(property.name)));
         self
     }
 
@@ -181,7 +182,7 @@ pub(crate) fn reason(run: &CheckedEngine) -> String {
         Outcome::Violated => {
             let lines = report.violations.iter().map(|violation| {
                 let peer = if violation.peer == 0 { String::new() } else { format!(" on peer {}", violation.peer) };
-                format!("property {} was violated at {time:?}{peer}: {}", violation.property, violation.text)
+                format!("property {} was violated at {time:?}{peer}: {}", label(&violation.property), violation.text)
             });
             lines.collect::<Vec<_>>().join("\n")
         }

@@ -11,6 +11,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use rumormill_core::property::label;
 use rumormill_core::trace::Kind;
 
 use crate::batch::EventRef;
@@ -111,12 +112,17 @@ impl Pattern {
 
 impl Part {
     /// Whether the event matches. It may have one of the `renamed` labels instead of the name.
+    /// A violation also matches its property's label.
     pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
+        let is_label = |name: &str| event.kind == Kind::Violated && label(event.name) == name;
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(|peer| is(event.peer.0, peer))
             && self.other.is_none_or(|peer| event.other.is_some_and(|other| is(other.0, peer)))
-            && self.name.as_deref().is_none_or(|name| event.name == name || renamed.contains(&event.name))
+            && self
+                .name
+                .as_deref()
+                .is_none_or(|name| event.name == name || renamed.contains(&event.name) || is_label(name))
             && self.texts.iter().all(|text| has(event, text))
     }
 }

@@ -10,6 +10,7 @@ mod rerun;
 use std::fmt::{self, Display};
 
 use rumormill_core::Outcome;
+use rumormill_core::property::labels;
 
 use crate::batch::{Batch, EventRef};
 use crate::export::xml;
@@ -164,7 +165,7 @@ impl Page<'_> {
             ("Peak memory", file.peak_memory_bytes.map(bytes)),
             ("Commit", file.build.commit.clone()),
             ("Digest", file.digest.clone()),
-            ("Properties checked", (!file.checks.is_empty()).then(|| file.checks.join(", "))),
+            ("Properties checked", (!file.checks.is_empty()).then(|| labels(&file.checks))),
         ];
         facts.extend(optional.into_iter().filter_map(|(name, value)| Some((name, value?))));
         writeln!(f, "<dl>")?;

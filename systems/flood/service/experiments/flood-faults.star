@@ -1,5 +1,5 @@
 # The flood under message loss, a partition and crashes. Anti-entropy lets it complete; with anti_entropy off,
-# everyone_has_all is violated.
+# eventual_delivery is violated.
 
 def faults(p):
     victims = random_peers(p.crashes, draw = 1)

@@ -139,3 +139,16 @@ fn a_former_label_finds_events_with_either_label() {
     assert_eq!((found("sent ask"), found("sent RequestVote"), found("sent vote")), (2, 1, 0));
     assert_eq!(found("sent RequestVote then sent beat"), 1);
 }
+
+#[test]
+fn a_violation_is_found_by_the_name_or_the_label_of_its_property() {
+    let named = |count, kind| {
+        let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), kind);
+        event.name = "journals_differ".into();
+        event
+    };
+    let (_runs, run, _) = recorded(&[named(1, Kind::Note), named(2, Kind::Violated)], 1);
+    let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
+    assert_eq!((found("violated journals_differ"), found("violated state_machine_safety")), (1, 1));
+    assert_eq!(found("note state_machine_safety"), 0);
+}

@@ -6,6 +6,7 @@ mod select;
 use std::fmt::Write;
 
 use rumormill_core::Instant;
+use rumormill_core::property::label;
 use rumormill_core::trace::{Event, EventId, Kind};
 
 use super::formatting::seconds;
@@ -53,7 +54,7 @@ fn section(violation: &Violation, evidence: &Evidence) -> String {
     let peer = if violation.peer == 0 { String::new() } else { format!(" at peer {}", violation.peer) };
     let mut html = format!(
         "<section class=\"failure\"><h2><span class=\"violated\">◆ {}</span> violated at {at}{peer}</h2>\n<p class=\"cause\">{}</p>\n",
-        xml(&violation.property),
+        xml(label(&violation.property)),
         xml(&violation.text)
     );
     if let Some(diagram) = Diagram::new(evidence) {
