@@ -12,7 +12,7 @@ use crate::ring::Node;
 use crate::support::http::request;
 use crate::support::{Said, eventually, run};
 
-/// What a proxy does to its clients, once they have sent so many bytes.
+/// What a proxy does to its clients, once they have sent a given number of bytes.
 #[derive(Clone, Copy, PartialEq)]
 enum Fault {
     /// It collects garbage just before the next verification.

@@ -35,7 +35,7 @@ pub struct KeyStore {
     roots: BTreeMap<Id, Vec<Id>>,
     /// The total size of all values.
     bytes: u64,
-    /// Mixed into every actor, and drawn anew after a rollback: the lost writes have used the old actors' next dots.
+    /// Mixed into every actor, and redrawn after a rollback: the lost writes have used the old actors' next dots.
     epoch: u64,
 }
 

@@ -6,7 +6,7 @@ use super::apply::RESCUE_ATTEMPTS;
 use super::index::conflict_names;
 use super::{Content, Entry, Found, Index, Item, MassDeletion, Path, Place, Round, Stamp, Version};
 
-/// So many files can be deleted at once without confirmation, unless no file remains.
+/// Deleting up to this number of files at once needs no confirmation, unless no file remains.
 const DELETIONS_MAX: usize = 10;
 
 /// What a scan compares the folder with, besides the device's index.

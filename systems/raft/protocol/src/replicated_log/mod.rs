@@ -71,12 +71,12 @@ pub enum Timer {
 /// A request from a user or an experiment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Bootstrap (`found`): the experiment's first peers are the initial members. Send it once to every peer.
+    /// `bootstrap`, formerly `found`: the experiment's first peers are the initial members. Send it once to every peer.
     #[doc(alias = "Bootstrap")]
     Found,
     /// `campaign`: starts an election without waiting for the election timeout.
     Campaign,
-    /// Leadership transfer (`hand over to 3`) to the peer with this number. Only the leader acts on it.
+    /// Leadership transfer (`transfer to 3`) to the peer with this number. Only the leader acts on it.
     #[doc(alias = "TransferLeadership")]
     HandOver(u32),
     /// `remove 3`: removes peer 3 from the group. Only the leader acts on it.

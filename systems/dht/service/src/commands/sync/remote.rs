@@ -110,7 +110,7 @@ impl Remote {
                 }
             }
         }
-        // This device publishes its own index anew.
+        // This device republishes its own index.
         has_changed |= unreadable.extract_if(.., |(device, _)| *device == own).count() > 0;
         self.unreadable = unreadable;
         self.published.retain(is_current);

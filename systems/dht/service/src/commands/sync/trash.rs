@@ -145,8 +145,8 @@ impl Trash {
         Ok((space.f_bavail.saturating_mul(space.f_frsize), space.f_blocks.saturating_mul(space.f_frsize)))
     }
 
-    /// Deletes the oldest files until the disk has so many free bytes, unless all of them would not be enough. Returns
-    /// whether it has.
+    /// Deletes the oldest files until `bytes` are free on the disk, unless deleting all of them would not be enough.
+    /// Returns whether that much is free.
     pub fn make_room(&self, bytes: u64) -> io::Result<bool> {
         let Some(mut lacking) = bytes.checked_sub(self.space()?.0).filter(|lacking| *lacking > 0) else {
             return Ok(true);
