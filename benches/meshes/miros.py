@@ -1,4 +1,4 @@
-"""How many events a second a chart of Python's miros takes that tells nobody what it does."""
+"""Measures the events per second of an uninstrumented chart in Python's miros."""
 import time
 
 from miros import Event, HsmWithQueues, return_status, signals

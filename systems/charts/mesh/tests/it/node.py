@@ -48,4 +48,4 @@ while not node.nets.mesh.producers:
     node.nets.update_producers()
 node.start_at(idle)
 print("STARTED", flush=True)
-sys.stdin.read()  # it ends with whoever started it
+sys.stdin.read()  # exits when the parent closes standard input
