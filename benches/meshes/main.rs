@@ -30,7 +30,7 @@ const ROUNDS: usize = 5;
 const PACED: usize = 1_000;
 
 /// The timeout of one measurement.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The publishing side of a system.
 trait Speak: Clone + Send + Sync + 'static {
@@ -80,7 +80,7 @@ async fn main() -> Result<()> {
     for round in 1..=ROUNDS {
         eprintln!("{round} of {ROUNDS}");
         for row in &mut rows {
-            let figures = timeout(PATIENCE, row.pair.measure()).await;
+            let figures = timeout(TIMEOUT, row.pair.measure()).await;
             row.figures.push(figures.with_context(|| format!("{}: messages do not come", row.name))??);
         }
     }
@@ -114,7 +114,7 @@ fn text(number: usize) -> String {
 
 /// Decodes the number in a message.
 fn number(text: &str) -> Result<usize> {
-    Ok(text.get(..16).context("nobody said this")?.parse()?)
+    Ok(text.get(..16).context("the message is too short to hold a number")?.parse()?)
 }
 
 impl<S: Speak, L: Listen> Pair<S, L> {

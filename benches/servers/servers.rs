@@ -13,7 +13,7 @@ use super::processes::{busy, program};
 use super::{etcd, redis};
 
 /// The timeout for a server to start or exit.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A server configuration. Those that are compared are adjacent, so that they are measured close in time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -143,7 +143,7 @@ impl Drop for Server {
         for process in &mut self.processes {
             while matches!(process.try_wait(), Ok(None)) {
                 // Redis may wait for its replica, which has already exited.
-                if begun.elapsed() > PATIENCE {
+                if begun.elapsed() > TIMEOUT {
                     let _ = process.kill();
                 }
                 std::thread::sleep(Duration::from_millis(10));
@@ -201,7 +201,7 @@ fn await_link(replica: u16) {
     let begun = Instant::now();
     await_port(replica);
     while !info(replica).is_ok_and(|info| info.contains("master_link_status:up")) {
-        assert!(begun.elapsed() < PATIENCE, "the replica on port {replica} does not follow its primary");
+        assert!(begun.elapsed() < TIMEOUT, "the replica on port {replica} does not follow its primary");
         std::thread::sleep(Duration::from_millis(50));
     }
 }
@@ -241,7 +241,7 @@ fn free_port() -> u16 {
 fn await_port(port: u16) {
     let begun = Instant::now();
     while TcpStream::connect(("127.0.0.1", port)).is_err() {
-        assert!(begun.elapsed() < PATIENCE, "nobody listens on port {port}");
+        assert!(begun.elapsed() < TIMEOUT, "no server listens on port {port}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

@@ -129,7 +129,7 @@ mod tests {
         }
 
         fn end(&mut self) -> Result<(), String> {
-            if self.is_done { Ok(()) } else { Err("nobody is done".into()) }
+            if self.is_done { Ok(()) } else { Err("no peer is done".into()) }
         }
     }
 
@@ -164,7 +164,7 @@ mod tests {
         let mut late = trace_checker();
         let emitted: Vec<_> =
             late.end().iter().map(|emitted| (emitted.name.clone(), emitted.text.clone(), emitted.cause)).collect();
-        let wrong = |name: &'static str| (name.into(), "nobody is done".to_string(), None);
+        let wrong = |name: &'static str| (name.into(), "no peer is done".to_string(), None);
         assert_eq!(emitted, [wrong("one"), wrong("two")]);
         let mut done = trace_checker();
         done.read(&event(Kind::Done));

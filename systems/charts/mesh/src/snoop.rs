@@ -156,8 +156,8 @@ mod tests {
     #[tokio::test]
     async fn each_failure_is_reported_once() {
         let keys: Keys = Keys::generate().parse().unwrap();
-        let nobody: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
-        let mut snoop = Snoop::start(nobody, &[Network::Trace, Network::Spy], &keys);
+        let unreachable: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
+        let mut snoop = Snoop::start(unreachable, &[Network::Trace, Network::Spy], &keys);
         let gone = || ListenerEvent::Away(crate::BrokerError::Address("gone".into()));
         let mut event = |network, incoming| snoop.read(Update::Heard(network, incoming, "a.b".into()));
         assert!(matches!(event(Network::Trace, gone()), Some(SnoopEvent::Away(_))));

@@ -51,9 +51,9 @@ impl Member {
 
 /// Restarts the election timeout, which varies by member and term to make split votes rare.
 fn wait(cx: &mut Here<'_>) {
-    cx.cancel_all("PATIENCE");
-    let patience = 150 + 53 * (u64::from(cx.data.me) + cx.data.term) % 250;
-    cx.after(Duration::from_millis(patience), "PATIENCE").unwrap();
+    cx.cancel_all("ELECTION_TIMEOUT");
+    let timeout_ms = 150 + 53 * (u64::from(cx.data.me) + cx.data.term) % 250;
+    cx.after(Duration::from_millis(timeout_ms), "ELECTION_TIMEOUT").unwrap();
 }
 
 fn say(cx: &mut Here<'_>, signal: &'static str, to: u32) {
@@ -89,10 +89,10 @@ impl Actor for Member {
         let member = State::new("member").initial("follower").enter(wait);
         let member =
             member.on("ASK").when(newer).run(follow).go("follower").on("LEAD").when(newer).run(follow).go("follower");
-        let follower = State::new("follower").within("member").on("PATIENCE").go("candidate");
+        let follower = State::new("follower").within("member").on("ELECTION_TIMEOUT").go("candidate");
         let follower = follower.on("ASK").when(move |data, event| in_term(data, event) && !data.voted).hook(vote);
         let follower = follower.on("LEAD").when(in_term).hook(|cx, _| wait(cx));
-        let candidate = State::new("candidate").within("member").enter(begin).on("PATIENCE").go("candidate");
+        let candidate = State::new("candidate").within("member").enter(begin).on("ELECTION_TIMEOUT").go("candidate");
         let candidate = candidate.on("LEAD").when(in_term).go("follower");
         let counts = move |data: &Self, event: &Event<Ballot>| in_term(data, event) && event.payload.to == data.me;
         let wins = move |data: &Self, event: &Event<Ballot>| {
@@ -103,7 +103,7 @@ impl Actor for Member {
         let candidate = candidate.on("VOTE").when(counts).hook(|cx, event| _ = cx.data.votes.insert(event.payload.by));
         let lead = |cx: &mut Here<'_>| {
             cx.data.led.push(cx.data.term);
-            cx.cancel_all("PATIENCE");
+            cx.cancel_all("ELECTION_TIMEOUT");
             cx.every(Duration::ZERO, Duration::from_millis(50), "BEAT").unwrap();
         };
         let leader = State::new("leader").within("member").enter(lead).exit(|cx| _ = cx.cancel_all("BEAT"));

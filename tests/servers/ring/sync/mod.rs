@@ -20,7 +20,7 @@ use tempfile::TempDir;
 use super::Node;
 use crate::support::{Said, eventually, folder, rumormill, run};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A node, and the folders `a` and `b`.
 struct Setup {
@@ -221,11 +221,11 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     let mut running = setup.watch("a");
     setup.write("b/proof", "that it runs");
     setup.sync("b");
-    eventually(PATIENCE, || setup.at("a/proof").exists().then_some(())).unwrap();
+    eventually(TIMEOUT, || setup.at("a/proof").exists().then_some(())).unwrap();
     setup.once("a", &[]).expect(2).complains(&["another `rumormill ring sync`"]);
     fs::rename(setup.at("a"), setup.at("unmounted")).unwrap();
     fs::create_dir(setup.at("a")).unwrap();
-    assert_eq!(eventually(PATIENCE, || running.0.try_wait().unwrap()).unwrap().code(), Some(1));
+    assert_eq!(eventually(TIMEOUT, || running.0.try_wait().unwrap()).unwrap().code(), Some(1));
     setup.sync("a b");
     setup.assert_equal("a", "unmounted");
     setup.assert_equal("b", "unmounted");
@@ -261,8 +261,8 @@ fn an_inserted_byte_moves_a_few_chunks_and_an_interrupted_download_resumes() {
 
     let running = setup.watch("b");
     let part = || fs::read_dir(setup.at("b/.rumormill-sync/parts")).ok()?.next()?.ok()?.metadata().ok();
-    let is_under_way = || (setup.at("b/large").exists() || part().is_some_and(|part| part.len() > 0)).then_some(());
-    eventually(PATIENCE, is_under_way).unwrap();
+    let has_started = || (setup.at("b/large").exists() || part().is_some_and(|part| part.len() > 0)).then_some(());
+    eventually(TIMEOUT, has_started).unwrap();
     drop(running);
     assert!(fs::read(setup.at("b/large")).ok().is_none_or(|whole| whole == content));
     let has = part().map_or(0, |part| part.len());
@@ -282,7 +282,7 @@ fn watchers_follow_edits_also_when_the_node_has_restarted() {
     let _running = [setup.watch("a"), setup.watch("b")];
     let arrives = |setup: &Setup, text: &str, from: &str, to: &str| {
         setup.write(format!("{from}/new/directory/file"), text);
-        assert!(eventually(PATIENCE, || (setup.texts(to) == [text]).then_some(())).is_some(), "{text}");
+        assert!(eventually(TIMEOUT, || (setup.texts(to) == [text]).then_some(())).is_some(), "{text}");
     };
     arrives(&setup, "one", "a", "b");
     arrives(&setup, "two", "b", "a");

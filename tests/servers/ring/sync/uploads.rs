@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Once};
 use std::thread;
 
-use super::{PATIENCE, Setup, random};
+use super::{Setup, TIMEOUT, random};
 use crate::ring::Node;
 use crate::support::http::request;
 use crate::support::{Said, eventually, run};
@@ -148,7 +148,7 @@ fn a_file_beyond_the_quota_of_any_node_blocks_no_other_and_takes_no_room() {
     let contact = setup.node.line["contact"].as_str().unwrap();
     let other = Node::start(setup.root.path(), &["--dir", "other", "--join", contact, "--quota=1MB"]);
     let is_listed = || setup.ring(&["peers"]).out.contains(other.line["contact"].as_str().unwrap()).then_some(());
-    eventually(PATIENCE, is_listed).unwrap();
+    eventually(TIMEOUT, is_listed).unwrap();
     setup.write("a/video", random(2_000_000));
     for (text, node) in [("one", &setup.node), ("two", &other)] {
         setup.write("a/notes", text);

@@ -53,6 +53,6 @@ pub enum DrizzleError {
     #[error("the value has {0} bytes, and {VALUE_BYTES_MAX} fit into a message; write it in pieces")]
     TooLong(usize),
     /// This many values could not be handed off, and are lost with this node.
-    #[error("left, but nobody could be given {0} of the values that lay here")]
+    #[error("left the ring, but could not hand off {0} of its values")]
     Kept(usize),
 }

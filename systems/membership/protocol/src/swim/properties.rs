@@ -23,7 +23,7 @@ pub(super) fn properties() -> Vec<Property<Swim>> {
         Property::on_trace(
             "nobody_fails_falsely",
             "no peer that was always up is declared failed",
-            NobodyFailsFalsely::default,
+            NoFalseFailures::default,
         ),
     ]
 }
@@ -89,11 +89,11 @@ fn agree(peer: &Of<'_>) -> Result<(), String> {
 
 /// Checks that every peer that is declared failed has been down at some time.
 #[derive(Debug, Default)]
-struct NobodyFailsFalsely {
+struct NoFalseFailures {
     down: BTreeSet<u64>,
 }
 
-impl Monitor for NobodyFailsFalsely {
+impl Monitor for NoFalseFailures {
     fn event(&mut self, event: &Event) -> Result<(), String> {
         match event.kind {
             Kind::Crashed | Kind::Stopped => _ = self.down.insert(event.peer.0),

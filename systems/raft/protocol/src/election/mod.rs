@@ -203,7 +203,9 @@ impl Protocol for Election {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
-            Timer::Patience(patience) if patience == self.patience && self.role != Role::Leader => self.campaign(cx),
+            Timer::Patience(generation) if generation == self.patience && self.role != Role::Leader => {
+                self.campaign(cx);
+            }
             Timer::Beat(term) if term == self.vote.term && self.role == Role::Leader => self.heartbeat(cx),
             Timer::Calm(calm) if calm == self.calm => cx.done(),
             _ => {}
@@ -244,8 +246,8 @@ impl Election {
     /// Restarts the election timeout. It is randomized each time to avoid repeated split votes.
     fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.patience = self.patience.wrapping_add(1);
-        let patience = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
-        cx.set_timer(patience, Timer::Patience(self.patience));
+        let timeout = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
+        cx.set_timer(timeout, Timer::Patience(self.patience));
     }
 
     /// Starts an election in a new term.
