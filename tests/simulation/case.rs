@@ -1,14 +1,12 @@
 //! An experiment with parameter values and a seed, ready to simulate.
 
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use rumormill_core::plan::Plan;
-use rumormill_core::{Instant, Launch, Outcome, Parameters, PeerId, Topology, Value};
+use rumormill_core::{Instant, Launch, Parameters, Topology, Value};
 use rumormill_experiment::{Gallery, Setup, Values};
-use rumormill_flood_protocol::Flood;
-use rumormill_flood_protocol::{Held, ItemId};
-use rumormill_sim::{Explored, Report, Settings, Simulation, Verdict, explore};
+use rumormill_flood_protocol::{Flood, Held};
+use rumormill_sim::{Report, Settings, Simulation};
 
 /// The inputs of a flood simulation.
 #[derive(Clone, Debug)]
@@ -47,28 +45,22 @@ impl Case {
         self
     }
 
+    pub fn settings(&self) -> Settings {
+        Settings {
+            topology: self.topology,
+            plan: self.plan.clone(),
+            parameters: self.parameters.clone(),
+            check_codec: true,
+            ..Settings::new(self.seed, self.peers)
+        }
+    }
+
     pub fn simulation(&self) -> Simulation<Flood> {
-        let mut settings = Settings::new(self.seed, self.peers);
-        settings.topology = self.topology;
-        settings.plan = self.plan.clone();
-        settings.check_codec = true;
-        Simulation::new(Flood::config(&self.parameters).unwrap(), settings).unwrap()
+        Simulation::new(Flood::config(&self.parameters).unwrap(), self.settings()).unwrap()
     }
 
     pub fn run(&self) -> Report {
         self.simulation().run()
-    }
-
-    /// The number of messages that this peer creates.
-    pub fn share(&self, peerid: u32) -> u32 {
-        self.parameters.per_peer("messages").unwrap()[peerid as usize - 1].try_into().unwrap()
-    }
-
-    /// The ids of all messages that the run creates.
-    pub fn items(&self) -> Vec<ItemId> {
-        let of =
-            |peerid: u32| (1..=self.share(peerid)).map(move |number| ItemId { author: PeerId(peerid.into()), number });
-        (1..=self.peers).flat_map(of).collect()
     }
 }
 
@@ -85,23 +77,4 @@ pub fn held(run: &Simulation<Flood>, peerid: u32) -> &Held {
 /// How many seeds to try; `RUMORMILL_SEEDS` overrides it.
 pub fn seeds() -> u64 {
     std::env::var("RUMORMILL_SEEDS").map_or(rumormill_test_kit::scaled(12, 200), |seeds| seeds.parse().unwrap())
-}
-
-/// Holds if the run completed.
-pub fn completed(report: &Report) -> Verdict {
-    match report.outcome {
-        Outcome::Completed => Verdict::Holds,
-        outcome => Verdict::Fails(format!("{outcome} after {:?}: {:?}", report.virtual_time, report.targets)),
-    }
-}
-
-/// Runs `check` for many seeds. Panics with the lowest failing seed and the command that replays it.
-#[track_caller]
-pub fn holds_for_all_seeds(replay: &str, check: impl Fn(u64) -> Verdict + Sync) {
-    let seeds = seeds();
-    let found = explore(1..=seeds, 2, check, |_: Explored| {}, &AtomicBool::new(false));
-    if let Some((seed, why)) = found.failing {
-        panic!("seed {seed}: {why}\nreplay: {}", replay.replace("SEED", &seed.to_string()));
-    }
-    assert_eq!(found.held, seeds, "not all seeds were tried");
 }

@@ -1,35 +1,40 @@
-//! Seeded random fault plans; all faults are healed after [`CALM`].
+//! A flood on a random network, with a nemesis.
 
 use std::time::Duration;
 
 use rumormill_core::Rng;
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Peers, Plan, Timed};
+use rumormill_core::plan::{Conditions, Fault, Latency, Nemesis, Peers, Plan};
+
+use crate::case::Case;
+
+pub const PEERS: u32 = 10;
+
+/// The number of messages that each peer creates.
+pub const MESSAGES: u32 = 3;
 
 /// The time at which all faults are healed. Only 10 % message loss remains.
-pub const CALM: Duration = Duration::from_secs(8);
+const CALM: Duration = Duration::from_secs(8);
 
-/// Generates fewer than 12 random faults on an unreliable network. Disks keep their durable data.
-pub fn plan(seed: u64) -> Plan {
+/// The peers up to this number may crash. Their disks keep their durable data.
+pub fn last_victim(seed: u64) -> u32 {
+    1 + (seed % 5) as u32
+}
+
+/// Draws the network and the disks. A nemesis cannot slow peers down, so two of them are slow throughout.
+pub fn case(seed: u64) -> Case {
     let mut rng = Rng::new(seed);
-    let mut plan = Plan::default();
+    let victims = Peers::Numbers((1..=last_victim(seed)).collect());
+    let slow = |by| Fault::Slow { peers: Peers::Random { count: 2, draw: 0 }, by };
+    let mut plan = Plan::default()
+        .with_nemesis(Nemesis { settle: Duration::ZERO, peers: victims, ..Nemesis::new(CALM) })
+        .with_fault(Duration::from_millis(1), slow(Duration::from_millis(rng.below(20))))
+        .with_fault(CALM, slow(Duration::ZERO))
+        .with_fault(CALM, Fault::Conditions(Conditions { loss: 0.1, ..Conditions::default() }));
     plan.network.latency = latency(&mut rng);
     plan.network.conditions = conditions(&mut rng);
     plan.disk.latency = Duration::from_micros(rng.below(20_000));
     plan.disk.keeps_unsynced = rng.unit();
-    for _ in 0..rng.below(12) {
-        let at = rng.between(Duration::ZERO, CALM);
-        let fault = fault(&mut rng);
-        plan.faults.push(Timed { at, fault });
-    }
-    let healed = [
-        Fault::Heal,
-        Fault::Conditions(Conditions { loss: 0.1, ..Conditions::default() }),
-        Fault::Resume { peers: Peers::All },
-        Fault::Slow { peers: Peers::All, by: Duration::ZERO },
-        Fault::Restart { peers: Peers::All, disk: DiskFate::Kept },
-    ];
-    plan.faults.extend(healed.map(|fault| Timed { at: CALM, fault }));
-    plan
+    Case { plan, ..Case::new(seed, PEERS, MESSAGES.into()) }
 }
 
 fn latency(rng: &mut Rng) -> Latency {
@@ -53,34 +58,5 @@ fn conditions(rng: &mut Rng) -> Conditions {
         delay: Duration::from_millis(rng.below(50)),
         bandwidth: Some(10_000_000).filter(|_| rng.chance(0.3)),
         upload: None,
-    }
-}
-
-fn peers(rng: &mut Rng) -> Peers {
-    match rng.below(3) {
-        0 => Peers::Random { count: 1 + rng.below(4) as u32, draw: rng.below(9) as u32 },
-        1 => {
-            let from = rng.unit();
-            Peers::Share { from, to: (from + rng.unit() * 0.5).min(1.0) }
-        }
-        _ => Peers::Numbers(vec![1 + rng.below(10) as u32]),
-    }
-}
-
-fn fault(rng: &mut Rng) -> Fault {
-    match rng.below(11) {
-        0 | 1 => Fault::Partition { groups: vec![peers(rng), peers(rng)] },
-        2 => Fault::Cut { from: peers(rng), to: peers(rng), both: rng.chance(0.5) },
-        3 => Fault::Heal,
-        4 => Fault::Link { from: peers(rng), to: peers(rng), conditions: Some(conditions(rng)) },
-        5 | 6 => Fault::Crash { peers: peers(rng) },
-        7 => Fault::Restart { peers: peers(rng), disk: DiskFate::Kept },
-        8 => Fault::Pause { peers: peers(rng) },
-        9 => Fault::Slow { peers: peers(rng), by: Duration::from_millis(rng.below(20)) },
-        _ => Fault::Clock {
-            peers: peers(rng),
-            offset_ns: rng.below(2_000_000_000) as i64 - 1_000_000_000,
-            drift_ppm: rng.below(2_000) as i32 - 1_000,
-        },
     }
 }

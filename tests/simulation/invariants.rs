@@ -1,80 +1,63 @@
-//! Safety: the invariants hold throughout every run.
+//! Under a nemesis, the invariants hold throughout every run, and the flood completes.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use rumormill_core::plan::{Fault, Plan};
-use rumormill_flood_protocol::Flood;
-use rumormill_sim::{Simulation, Verdict};
+use rumormill_core::property::{Peer, Property, World};
+use rumormill_core::{Launch, PeerId};
+use rumormill_flood_protocol::{Flood, ItemId};
+use rumormill_sim::search::{Search, Subject};
 
-use crate::case::{Case, at, held, holds_for_all_seeds};
-use crate::chaos;
+use crate::case::seeds;
+use crate::chaos::{self, MESSAGES, PEERS};
 
-/// Returns the first violated invariant. `before` has each peer's message count at the previous check.
-fn wrong(case: &Case, run: &Simulation<Flood>, restarted: &BTreeSet<u32>, before: &mut [u64]) -> Option<String> {
-    let items = case.items();
-    for peerid in 1..=case.peers {
-        let holds = held(run, peerid);
-        let known = items.iter().filter(|&&item| holds.contains(item)).count() as u64;
-        if holds.len() != known {
-            return Some(format!("peer {peerid} holds {} messages, of which {known} were created", holds.len()));
-        }
-        let last = std::mem::replace(&mut before[peerid as usize - 1], holds.len());
-        if holds.len() < last && !restarted.contains(&peerid) {
-            return Some(format!("peer {peerid} held {last} messages and now {}", holds.len()));
-        }
-        // An author pushes a message only once it is durable, so a crash cannot lose one that another peer holds.
-        let forgotten = items.iter().find(|item| {
-            let author = item.author.0 as u32;
-            holds.contains(**item) && !restarted.contains(&author) && !held(run, author).contains(**item)
-        });
-        if let Some(item) = forgotten {
-            return Some(format!("peer {peerid} holds {item:?}, which its author does not"));
+/// Checks that a peer holds only messages that were created, and that the authors from `first_author` on hold them too.
+/// An author pushes a message only once it is durable, so a crash cannot lose one that another peer holds.
+fn check_messages(peer: &Peer<'_, Flood>, world: &World<'_, Flood>, first_author: u32) -> Result<(), String> {
+    let (held, mut created) = (peer.state.held(), 0_u64);
+    for author in 1..=PEERS {
+        let items = (1..=MESSAGES).map(|number| ItemId { author: PeerId(author.into()), number });
+        for item in items.filter(|&item| held.contains(item)) {
+            created += 1;
+            if author >= first_author && !world.peer(author).unwrap().state.held().contains(item) {
+                return Err(format!("peer {} holds {item:?}, which its author does not", peer.seat.peerid));
+            }
         }
     }
-    None
+    if held.len() == created {
+        Ok(())
+    } else {
+        Err(format!("peer {} holds {} messages, of which {created} were created", peer.seat.peerid, held.len()))
+    }
 }
 
-/// Returns the peers that the plan crashes. They briefly hold no messages after a restart.
-fn crashed(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
-    let of = |fault: &Fault| match fault {
-        Fault::Crash { peers: who } => who.resolve(seed, peers),
-        _ => Vec::new(),
-    };
-    plan.faults.iter().flat_map(|timed| of(&timed.fault)).collect()
+/// Checks a peer whenever its number of messages changes. A peer that may crash briefly holds none after a restart.
+fn none_lost(counts: &mut BTreeMap<u32, u64>, peer: &Peer<'_, Flood>, world: &World<'_, Flood>) -> Result<(), String> {
+    let (last_victim, now) = (chaos::last_victim(world.seed), peer.state.held().len());
+    let before = counts.insert(peer.seat.peerid, now).unwrap_or(0);
+    if now < before && peer.seat.peerid > last_victim {
+        return Err(format!("it held {before} messages and now {now}"));
+    }
+    if now == before { Ok(()) } else { check_messages(peer, world, last_victim + 1) }
 }
 
 #[test]
-fn peers_hold_only_created_messages_and_lose_none() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation only_created", |seed| {
-        let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
-        let restarted = crashed(&case.plan, seed, case.peers);
-        let mut run = case.simulation();
-        let mut before = vec![0; case.peers as usize];
-        for look in 1.. {
-            let ended = run.run_until(at(250 * look));
-            if let Some(wrong) = wrong(&case, &run, &restarted, &mut before) {
-                return Verdict::Fails(format!("at {} ms: {wrong}", 250 * look));
-            }
-            if ended.is_some() {
-                break;
-            }
-        }
-        // At the end, even restarted peers hold all the messages that they created.
-        match wrong(&case, &run, &BTreeSet::new(), &mut vec![0; case.peers as usize]) {
-            Some(wrong) => Verdict::Fails(format!("at the end: {wrong}")),
-            None => Verdict::Holds,
-        }
-    });
+fn peers_hold_only_created_messages_lose_none_and_complete() {
+    let mut properties = Flood::properties();
+    properties.push(Property::incremental("none_lost", "peers hold only created messages and lose none", none_lost));
+    properties.push(Property::eventually(
+        "authors_recover",
+        "even restarted peers hold all the messages that they created",
+        |world: &World<'_, Flood>| world.all().try_for_each(|peer| check_messages(&peer, world, 1)),
+    ));
+    let settings = |seed| chaos::case(seed).settings();
+    Search::of(Subject::new(properties), 1..=seeds(), settings).guided(false).check().unwrap();
 }
 
 #[test]
 fn deliveries_and_drops_never_exceed_sends() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation exceed_sends", |seed| {
-        let report = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) }.run();
-        let messages = report.messages;
-        if messages.delivered + messages.dropped > messages.sent + messages.duplicated {
-            return Verdict::Fails(format!("more deliveries and drops than sends: {messages:?}"));
-        }
-        Verdict::Holds
-    });
+    for seed in 1..=seeds() {
+        let messages = chaos::case(seed).run().messages;
+        let (ended, begun) = (messages.delivered + messages.dropped, messages.sent + messages.duplicated);
+        assert!(ended <= begun, "seed {seed}: {messages:?}");
+    }
 }

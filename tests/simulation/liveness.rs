@@ -2,26 +2,26 @@
 
 use std::sync::atomic::AtomicBool;
 
-use rumormill_sim::{Verdict, explore, lighter_plans, shrink};
+use rumormill_core::Outcome;
+use rumormill_flood_protocol::Flood;
+use rumormill_sim::testing::check_seeds;
+use rumormill_sim::{Report, Verdict, explore, lighter_plans, shrink};
 use serde_json::json;
 
-use crate::case::{Case, completed, holds_for_all_seeds};
-use crate::chaos;
+use crate::case::{Case, seeds};
+
+/// Holds if the run completed.
+fn completed(report: &Report) -> Verdict {
+    match report.outcome {
+        Outcome::Completed => Verdict::Holds,
+        outcome => Verdict::Fails(format!("{outcome} after {:?}: {:?}", report.virtual_time, report.targets)),
+    }
+}
 
 /// 30 % loss, a partition healed after 6 s, three crashes and restarts from disk.
 #[test]
 fn flood_completes_under_loss_partition_and_crashes() {
-    holds_for_all_seeds("rumormill run flood-faults --seed SEED", |seed| {
-        completed(&Case::of("flood-faults", seed, json!({})).run())
-    });
-}
-
-#[test]
-fn flood_completes_after_random_faults_heal() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation random_faults", |seed| {
-        let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
-        completed(&case.run())
-    });
+    check_seeds::<Flood>(1..=seeds(), |seed| Case::of("flood-faults", seed, json!({})).settings()).unwrap();
 }
 
 /// Without anti-entropy, lost messages are never repaired.

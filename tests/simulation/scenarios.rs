@@ -146,7 +146,7 @@ fn a_permanently_crashed_peer_does_not_block_the_others() {
 
 #[test]
 fn the_same_case_gives_the_same_report() {
-    let case = Case { plan: crate::chaos::plan(11), ..Case::new(11, 10, 3) };
+    let case = crate::chaos::case(11);
     assert_eq!(case.run(), case.run());
     let other = Case { seed: 12, ..case.clone() };
     assert_ne!(case.run().digest, other.run().digest);
