@@ -4,54 +4,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rumormill_core::plan::{DiskFate, Fault, Peers, Plan, Timed};
+use rumormill_core::plan::{FaultKind, Nemesis, Peers, Plan};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_raft_protocol::election::Election;
 use rumormill_sim::{Settings, Simulation};
 
 const SEEDS: u64 = 150;
+const NO_PEERS: Peers = Peers::Numbers(Vec::new());
 
-/// Generates crashes with restarts, pauses, clock drift and partitions within the first 20 s.
-fn plan(rng: &mut Rng, peers: u32) -> Plan {
-    let mut plan = Plan::default();
-    plan.network.conditions.loss = rng.unit() * 0.05;
-    let mut at = |seconds: f64, fault| plan.faults.push(Timed { at: Duration::from_secs_f64(seconds), fault });
-    for _ in 0..8 {
-        let (start, length) = (rng.unit() * 15.0, 0.1 + rng.unit() * 4.0);
-        let who = Peers::Numbers(vec![1 + rng.below(peers.into()) as u32]);
-        match rng.below(4) {
-            0 => {
-                at(start, Fault::Crash { peers: who.clone() });
-                at(start + length, Fault::Restart { peers: who, disk: DiskFate::Kept });
-            }
-            1 => {
-                at(start, Fault::Pause { peers: who.clone() });
-                at(start + length, Fault::Resume { peers: who });
-            }
-            2 => at(start, Fault::Clock { peers: who, offset_ns: 0, drift_ppm: 200_000 }),
-            _ => {
-                let at_share = 0.2 + rng.unit() * 0.6;
-                let groups = vec![Peers::Share { from: 0.0, to: at_share }, Peers::Share { from: at_share, to: 1.0 }];
-                at(start, Fault::Partition { groups });
-                at(start + length, Fault::Heal);
-            }
-        }
-    }
-    at(20.0, Fault::Heal);
-    plan.faults.sort_by_key(|timed| timed.at);
-    plan
-}
-
-fn elect(seed: u64, restarts: DiskFate) -> (Outcome, Vec<Event>) {
+/// Runs with 15 s of crashes, pauses, clock faults and partitions. The peers in `lose_disks` may restart without a disk.
+fn elect(seed: u64, lose_disks: Peers) -> (Outcome, Vec<Event>) {
     let mut rng = Rng::new(seed);
     let peers = 3 + rng.below(5) as u32;
-    let mut plan = plan(&mut rng, peers);
-    for timed in &mut plan.faults {
-        if let Fault::Restart { disk, .. } = &mut timed.fault {
-            *disk = restarts;
-        }
-    }
+    let kinds = vec![FaultKind::Crash, FaultKind::Pause, FaultKind::Clock, FaultKind::Partition];
+    let nemesis = Nemesis { kinds, lose_disks, settle: Duration::ZERO, ..Nemesis::new(Duration::from_secs(15)) };
+    let plan = Plan::default().with_loss(rng.unit() * 0.05).with_nemesis(nemesis);
     let parameters = Parameters(BTreeMap::from([
         ("peers".to_string(), Value::Count(peers.into())),
         ("settle".to_string(), Value::Span(Duration::from_secs(21))),
@@ -86,7 +54,7 @@ fn elected(events: &[Event]) -> Result<BTreeMap<String, u64>, String> {
 fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
     let mut elections = 0;
     for seed in 0..SEEDS {
-        let (outcome, events) = elect(seed, DiskFate::Kept);
+        let (outcome, events) = elect(seed, NO_PEERS);
         let leaders = elected(&events).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         elections += leaders.len();
         assert_eq!(outcome, Outcome::Completed, "seed {seed}");
@@ -98,14 +66,14 @@ fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
 /// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
 #[test]
 fn a_lost_vote_can_elect_a_second_leader() {
-    let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, DiskFate::Lost).1).is_err());
+    let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, Peers::All).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }
 
 /// Every state is exited before the next one is entered.
 #[test]
 fn the_trace_records_every_state_change() {
-    let (_, events) = elect(7, DiskFate::Kept);
+    let (_, events) = elect(7, NO_PEERS);
     let mut states: BTreeMap<u64, String> = BTreeMap::new();
     for event in &events {
         match event.kind {
