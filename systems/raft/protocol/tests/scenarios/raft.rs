@@ -1,20 +1,22 @@
 //! Raft under every kind of fault, over many seeds: its properties hold, and injected bugs are found.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Messages, Network, Peers, Plan, Timed};
-use rumormill_core::property::Violation;
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Messages, Nemesis, Network, Peers, Plan};
+use rumormill_core::property::{Monitor, Property, Violation};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_raft_protocol::{InjectedBug, ReplicatedLog, Role};
+use rumormill_sim::search::{Search, Subject};
 use rumormill_sim::{Checks, Settings, Simulation};
-use rumormill_test_kit::seeds;
+use rumormill_test_kit::{scaled, seeds};
 
 const SEEDS: u64 = 120;
 
-/// When all faults end, in seconds.
-const FAULTS_END: f64 = 20.0;
+/// When all faults have ended.
+const FAULTS_END: Duration = Duration::from_secs(20);
 
 /// The minimum election timeout in scenarios with frequent elections.
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(40);
@@ -32,88 +34,39 @@ struct Scenario {
     parameters: Parameters,
 }
 
-/// A builder of fault plans.
-struct Faults<'a> {
-    rng: &'a mut Rng,
-    peers: u32,
-    plan: Plan,
+fn request_all(text: String) -> Fault {
+    Fault::Request { peers: Peers::All, text }
 }
 
-impl Faults<'_> {
-    fn at(&mut self, seconds: f64, fault: Fault) {
-        self.plan.faults.push(Timed { at: Duration::from_secs_f64(seconds), fault });
-    }
-
-    fn request_all(&mut self, seconds: f64, text: String) {
-        self.at(seconds, Fault::Request { peers: Peers::All, text });
-    }
-
-    fn random_peer(&mut self) -> u32 {
-        1 + self.rng.below(self.peers.into()) as u32
-    }
-
-    /// Crashes and restarts a random peer. Only a fixed minority ever loses its disk: a quorum must stay intact.
-    fn crash(&mut self, start: f64, length: f64, loses_disk: f64) {
-        let peerid = self.random_peer();
-        let is_lost = peerid <= (self.peers - 1) / 2 && self.rng.chance(loses_disk);
-        let peers = Peers::Numbers(vec![peerid]);
-        self.at(start, Fault::Crash { peers: peers.clone() });
-        self.at(start + length, Fault::Restart { peers, disk: if is_lost { DiskFate::Lost } else { DiskFate::Kept } });
-    }
-
-    /// Partitions a random subset of the peers from the rest.
-    fn partition(&mut self, start: f64, length: f64) {
-        let some: Vec<u32> = (1..=self.peers).filter(|_| self.rng.chance(0.5)).collect();
-        self.at(start, Fault::Partition { groups: vec![Peers::Numbers(some)] });
-        self.at(start + length, Fault::Heal);
-    }
-
-    fn random_fault(&mut self, start: f64, length: f64) {
-        let (who, other) = (self.random_peer(), self.random_peer());
-        let [peers, others] = [who, other].map(|peerid| Peers::Numbers(vec![peerid]));
-        match self.rng.below(8) {
-            0..=2 => self.crash(start, length, 0.6),
-            3 => {
-                self.at(start, Fault::Pause { peers: peers.clone() });
-                self.at(start + length, Fault::Resume { peers });
-            }
-            4 => {
-                let offset_ns = self.rng.below(6_000_000_000) as i64 - 3_000_000_000;
-                let drift_ppm = self.rng.below(400_000) as i32 - 200_000;
-                self.at(start, Fault::Clock { peers, offset_ns, drift_ppm });
-            }
-            5 => {
-                let both = self.rng.chance(0.5);
-                self.at(start, Fault::Cut { from: peers, to: others, both });
-            }
-            6 => self.request_all(start, format!("hand over to {who}")),
-            _ => self.partition(start, length),
-        }
-    }
-
-    /// Heals all faults at `FAULTS_END` and returns the plan.
-    fn end(mut self) -> Plan {
-        self.at(FAULTS_END, Fault::Heal);
-        self.at(FAULTS_END, Fault::Conditions(Conditions::default()));
-        self.plan.faults.sort_by_key(|timed| timed.at);
-        self.plan
-    }
+/// A plan that bootstraps the group, and heals the network at `FAULTS_END`.
+fn bootstrap() -> Plan {
+    Plan::default()
+        .with_fault(Duration::from_millis(10), request_all("bootstrap".into()))
+        .with_fault(FAULTS_END, Fault::Heal)
+        .with_fault(FAULTS_END, Fault::Conditions(Conditions::default()))
 }
 
-/// Generates ten faults of random kinds on a lossy network.
+/// A plan with 40 reads, and 18 s of faults from `nemeses` nemeses in turn. A nemesis's rate of faults is inversely
+/// proportional to its duration. Only a fixed minority of the `founders` ever loses its disk: a quorum must stay intact.
+fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
+    let (mut plan, start, duration) = (bootstrap(), Duration::from_millis(300), Duration::from_secs(18) / nemeses);
+    for read in 0..40 {
+        plan = plan.with_fault(rng.between(start, FAULTS_END), request_all(format!("read {read}")));
+    }
+    let nemesis = Nemesis {
+        settle: Duration::ZERO,
+        lose_disks: Peers::Numbers((1..=(founders - 1) / 2).collect()),
+        requests: vec!["campaign".into(), "transfer to {peer}".into()],
+        ..Nemesis::new(duration)
+    };
+    (0..nemeses).fold(plan, |plan, turn| plan.with_fault(start + duration * turn, Fault::Nemesis(nemesis.clone())))
+}
+
+/// Generates long faults on a lossy network.
 fn mixed(rng: &mut Rng) -> Scenario {
     let peers = 3 + rng.below(5) as u32;
-    let mut faults = Faults { rng, peers, plan: Plan::default() };
-    faults.request_all(0.01, "found".into());
-    for read in 0..40 {
-        let at = 0.3 + faults.rng.unit() * FAULTS_END;
-        faults.request_all(at, format!("read {read}"));
-    }
-    for _ in 0..10 {
-        let (start, length) = (0.5 + faults.rng.unit() * 15.0, 0.1 + faults.rng.unit() * 4.0);
-        faults.random_fault(start, length);
-    }
-    let mut plan = faults.end();
+    let founders = (peers - rng.below(2) as u32).max(3);
+    let mut plan = reads_and_faults(rng, founders, 2);
     plan.network.conditions = Conditions {
         loss: rng.unit() * 0.1,
         duplication: rng.unit() * 0.1,
@@ -122,7 +75,6 @@ fn mixed(rng: &mut Rng) -> Scenario {
         ..Conditions::default()
     };
     plan.disk.latency = Duration::from_millis(rng.below(20));
-    let founders = (peers - rng.below(2) as u32).max(3);
     let parameters = [
         ("founders", Value::Count(founders.into())),
         ("create_every", Value::Span(Duration::from_millis(50 + rng.below(300)))),
@@ -131,21 +83,11 @@ fn mixed(rng: &mut Rng) -> Scenario {
     scenario(rng, peers, plan, parameters.into())
 }
 
-/// Generates a crash and a partition four times a second, with message delays above the election timeout. This causes
-/// frequent elections and partially replicated entries.
+/// Generates many short faults, with message delays above the election timeout. This causes frequent elections and
+/// partially replicated entries.
 fn frequent_elections(rng: &mut Rng) -> Scenario {
     let peers = 3 + 2 * rng.below(2) as u32;
-    let mut faults = Faults { rng, peers, plan: Plan::default() };
-    faults.request_all(0.01, "found".into());
-    let (mut start, every) = (0.2, 0.25);
-    while start < FAULTS_END - 3.0 {
-        let [one, two, three] = [(); 3].map(|()| faults.rng.unit());
-        faults.partition(start, every * (0.5 + two));
-        faults.request_all(start + every * three, "campaign".into());
-        faults.crash(start + every * one, 0.001 + 0.1 * two * two, 0.03);
-        start += every;
-    }
-    let mut plan = faults.end();
+    let mut plan = reads_and_faults(rng, peers, 9);
     plan.network = delaying_network();
     plan.disk.latency = Duration::from_millis(rng.below(3));
     scenario(rng, peers, plan, short_timeouts().into())
@@ -177,18 +119,21 @@ fn scenario(rng: &mut Rng, peers: u32, plan: Plan, mut parameters: BTreeMap<&str
     Scenario { peers, plan, parameters }
 }
 
-fn simulation(seed: u64, bug: &str, scenario: Scenario) -> Simulation<ReplicatedLog, Vec<Event>> {
+fn settings(seed: u64, bug: &str, scenario: Scenario) -> Settings {
     let Scenario { peers, plan, mut parameters } = scenario;
     parameters.0.insert("flaw".into(), Value::Text(bug.into()));
-    let settings = Settings {
+    Settings {
         topology: Topology::Full,
         plan,
         time_limit: Duration::from_secs(120),
-        parameters: parameters.clone(),
+        parameters,
         check_codec: true,
         ..Settings::new(seed, peers)
-    };
-    let config = ReplicatedLog::config(&parameters).unwrap();
+    }
+}
+
+fn simulation(settings: Settings) -> Simulation<ReplicatedLog, Vec<Event>> {
+    let config = ReplicatedLog::config(&settings.parameters).unwrap();
     Simulation::checked(config, settings, &Checks::new(ReplicatedLog::properties()), Vec::new()).unwrap()
 }
 
@@ -197,15 +142,16 @@ fn finish(mut simulation: Simulation<ReplicatedLog, Vec<Event>>) -> RunResult {
     RunResult { outcome: report.outcome, violations: report.violations, events: simulation.into_sink() }
 }
 
-fn run(seed: u64, bug: &str) -> RunResult {
+fn random_settings(seed: u64, bug: &str) -> Settings {
     let mut rng = Rng::new(seed);
     let scenario = if seed.is_multiple_of(2) { mixed(&mut rng) } else { frequent_elections(&mut rng) };
-    finish(simulation(seed, bug, scenario))
+    settings(seed, bug, scenario)
 }
 
 /// An adversary that watches the peers. It isolates each leader at or soon after its election and reconnects the
 /// previous one, restarts voters right after they vote, and forces elections and concurrent leadership transfers.
-struct Nemesis {
+/// It reads Raft's state, and so needs at most 100 runs for bugs on which a nemesis spends millions of events.
+struct Adversary {
     simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,
     now: Duration,
@@ -217,19 +163,17 @@ struct Nemesis {
     plans: Vec<(Duration, Fault)>,
 }
 
-impl Nemesis {
+impl Adversary {
     fn new(seed: u64, bug: &str) -> Self {
         let mut rng = Rng::new(seed);
         let peers = 3;
-        let mut faults = Faults { rng: &mut rng, peers, plan: Plan::default() };
-        faults.request_all(0.01, "found".into());
-        let mut plan = faults.end();
+        let mut plan = bootstrap();
         (plan.network, plan.disk.latency) = (delaying_network(), Duration::ZERO);
         let mut scenario = scenario(&mut rng, peers, plan, short_timeouts().into());
-        // Enough entries for the run to outlast the nemesis.
+        // Enough entries for the run to outlast the adversary.
         scenario.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
         Self {
-            simulation: simulation(seed, bug, scenario),
+            simulation: simulation(settings(seed, bug, scenario)),
             rng,
             now: Duration::ZERO,
             acted: Duration::ZERO,
@@ -239,7 +183,7 @@ impl Nemesis {
     }
 
     fn run(mut self) -> RunResult {
-        while self.now < Duration::from_secs_f64(FAULTS_END / 2.0) {
+        while self.now < FAULTS_END / 2 {
             self.now += Duration::from_millis(1);
             if self.simulation.run_until(Instant::ZERO + self.now).is_some() {
                 break;
@@ -327,58 +271,78 @@ fn number(event: &Event, key: &str) -> Option<u64> {
     digits.split(|char: char| !char.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// Asserts that each read reflects everything committed before it was requested, and returns the number of reads.
-fn reads_are_fresh(events: &[Event]) -> usize {
-    let (mut committed, mut reads) = (0, 0);
-    let mut before = BTreeMap::new();
-    for event in events {
+/// What all runs together exercised.
+#[derive(Clone, Copy, Debug, Default)]
+struct Work {
+    runs: u64,
+    elections: u64,
+    reads: u64,
+    snapshots: u64,
+    catch_ups: u64,
+}
+
+/// Checks that no peer misbehaves and that each read reflects everything committed before it was requested.
+#[derive(Default)]
+struct FreshReads {
+    committed: u64,
+    /// The commit index at the time of each read request.
+    requested: BTreeMap<u64, u64>,
+    work: Arc<Mutex<Work>>,
+}
+
+impl Monitor for FreshReads {
+    fn reads(&self, kind: Kind) -> bool {
+        matches!(kind, Kind::Fault | Kind::Indicated | Kind::Note)
+    }
+
+    fn event(&mut self, event: &Event) -> Result<(), String> {
         match (event.kind, event.name.as_ref()) {
-            (Kind::Fault, _) => {
-                number(event, "read ").map(|id| before.insert(id, committed));
-            }
-            (Kind::Indicated, "Committed") => committed = committed.max(number(event, "index: ").unwrap()),
+            (Kind::Fault, _) => self.requested.extend(number(event, "read ").map(|id| (id, self.committed))),
+            (_, "Misbehaved") => return Err(event.text.clone()),
+            (Kind::Indicated, "Committed") => self.committed = self.committed.max(number(event, "index: ").unwrap()),
+            (Kind::Indicated, "Elected") => self.work.lock().unwrap().elections += 1,
             (Kind::Indicated, "Read") => {
-                let (id, index) = (number(event, "id: ").unwrap(), number(event, "index: ").unwrap());
-                assert!(index >= before[&id], "{event:?} sees {index} of {}", before[&id]);
-                reads += 1;
+                let committed = self.requested[&number(event, "id: ").unwrap()];
+                if number(event, "index: ").unwrap() < committed {
+                    return Err(format!("{} was requested at commit index {committed}", event.text));
+                }
+                self.work.lock().unwrap().reads += 1;
             }
+            _ if event.text.starts_with("installs a snapshot") => self.work.lock().unwrap().snapshots += 1,
+            _ if event.text.starts_with("catches up ") => self.work.lock().unwrap().catch_ups += 1,
             _ => {}
         }
+        Ok(())
     }
-    reads
 }
 
 #[test]
 fn under_faults_logs_agree_and_every_entry_is_applied() {
-    let [mut elections, mut reads, mut snapshots, mut incarnations] = [0; 4];
-    for seed in seeds(0..SEEDS) {
-        let result = run(seed, "none");
-        assert_eq!(result.violations, [], "seed {seed}");
-        assert_eq!(result.outcome, Outcome::Completed, "seed {seed}");
-        let count = |name: &str| result.events.iter().filter(|event| event.name == name).count();
-        assert_eq!(count("Misbehaved"), 0, "seed {seed}");
-        reads += reads_are_fresh(&result.events);
-        elections += count("Elected");
-        snapshots += result.events.iter().filter(|event| event.text.starts_with("installs a snapshot")).count();
-        incarnations += result.events.iter().filter(|event| event.text.starts_with("catches up ")).count();
-    }
+    let work = Arc::new(Mutex::new(Work::default()));
+    let (shared, mut properties) = (Arc::clone(&work), ReplicatedLog::properties());
+    properties.push(Property::on_trace("reads_are_fresh", "no read is stale, and no peer misbehaves", move || {
+        shared.lock().unwrap().runs += 1;
+        FreshReads { work: Arc::clone(&shared), ..FreshReads::default() }
+    }));
+    let seeds = 1..=scaled(SEEDS / 8, SEEDS);
+    Search::of(Subject::new(properties), seeds, |seed| random_settings(seed, "none")).guided(false).check().unwrap();
     // The faults must exercise every part of the protocol.
-    let work = [elections, reads, snapshots, incarnations];
-    let runs = seeds(0..SEEDS).count();
-    assert!(work.iter().zip([5 * runs, 5 * runs, runs / 2, runs / 2]).all(|(done, least)| *done > least), "{work:?}");
+    let work = *work.lock().unwrap();
+    assert!(work.elections.min(work.reads) > 5 * work.runs, "{work:?}");
+    assert!(work.snapshots.min(work.catch_ups) > work.runs / 2, "{work:?}");
 }
 
 /// Returns the first of 100 seeds that exposes the bug, and its safety violation.
 fn find_violation(bug: &str) -> (u64, Violation) {
     let is_safety_violation = |violation: &Violation| violation.property != "everyone_has_all";
-    let result = |seed| Nemesis::new(seed, bug).run().violations.into_iter().find(is_safety_violation);
+    let result = |seed| Adversary::new(seed, bug).run().violations.into_iter().find(is_safety_violation);
     (0..100).find_map(|seed| Some((seed, result(seed)?))).unwrap_or_else(|| panic!("no seed shows {bug}"))
 }
 
 #[test]
-fn the_nemesis_finds_no_violation_without_an_injected_bug() {
+fn the_adversary_finds_no_violation_without_an_injected_bug() {
     for seed in seeds(0..SEEDS / 2) {
-        let result = Nemesis::new(seed, "none").run();
+        let result = Adversary::new(seed, "none").run();
         assert_eq!(result.violations, [], "seed {seed}");
         assert_eq!(result.outcome, Outcome::Completed, "seed {seed}");
     }
@@ -388,7 +352,8 @@ fn the_nemesis_finds_no_violation_without_an_injected_bug() {
 fn no_injected_bug_trips_an_assertion() {
     for (_, bug) in InjectedBug::ALL {
         for seed in seeds(0..4) {
-            for RunResult { violations, .. } in [run(seed, bug), Nemesis::new(seed, bug).run()] {
+            let random = finish(simulation(random_settings(seed, bug)));
+            for RunResult { violations, .. } in [random, Adversary::new(seed, bug).run()] {
                 assert!(violations.iter().all(|found| found.property != "no_panic"), "{bug} {seed}: {violations:?}");
             }
         }
@@ -416,12 +381,10 @@ fn reused_incarnations_are_found() {
 fn faults_select_pre_votes_by_either_kind() {
     let count_sent = |dropped: &str, kind: &str| {
         let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
-        let mut rng = Rng::new(1);
-        let mut faults = Faults { rng: &mut rng, peers: 3, plan: Plan::default() };
-        faults.at(0.0, Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) });
-        faults.request_all(0.01, "bootstrap".into());
-        let plan = faults.end();
-        let events = finish(simulation(1, "none", scenario(&mut rng, 3, plan, short_timeouts().into()))).events;
+        let drop = Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) };
+        let plan = bootstrap().with_fault(Duration::ZERO, drop);
+        let scenario = scenario(&mut Rng::new(1), 3, plan, short_timeouts().into());
+        let events = finish(simulation(settings(1, "none", scenario))).events;
         let early = events.iter().filter(|event| event.time.as_secs_f64() < 2.0);
         early.filter(|event| event.kind == Kind::Sent && event.name == kind).count()
     };
