@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Peers};
-use rumormill_core::{Outcome, PeerId, Rng, Value};
+use rumormill_core::plan::{Conditions, Fault, FaultKind, Nemesis, Peers};
+use rumormill_core::{Outcome, PeerId, Value};
 use rumormill_dht_protocol::ring::{Id, Node, Phase, Request, Ring};
 use rumormill_sim::StopRule;
 use rumormill_test_kit::seeds;
-
-use rumormill_test_kit::world::{World, one};
+use rumormill_test_kit::world::World;
 
 fn kademlia(world: World) -> World {
     world.text("overlay", "kademlia")
@@ -60,7 +59,6 @@ fn the_ring_becomes_ideal_after_sequential_or_concurrent_joins() {
 #[test]
 fn the_ring_recovers_from_crashes_pauses_and_message_loss() {
     for seed in seeds(1..=60) {
-        let mut rng = Rng::new(seed ^ 0x71a6);
         let mut world = World::new(seed, 24).with("founders", 12).with("lookups", 20).with("tries", 3);
         world = match seed % 5 {
             0 => world.with("places", 3).with("successors", 16),
@@ -69,16 +67,9 @@ fn the_ring_recovers_from_crashes_pauses_and_message_loss() {
             _ => world,
         };
         world.plan.network.conditions.loss = 0.05;
-        for _ in 0..8 {
-            let (at, length) = (2_000 + rng.below(20_000), 500 + rng.below(8_000));
-            let peers = one(1 + rng.below(24) as u32);
-            world = match rng.below(3) {
-                0 => world.at(at, Fault::Pause { peers: peers.clone() }).at(at + length, Fault::Resume { peers }),
-                _ => world
-                    .at(at, Fault::Crash { peers: peers.clone() })
-                    .at(at + length, Fault::Restart { peers, disk: DiskFate::Kept }),
-            };
-        }
+        let kinds = vec![FaultKind::Crash, FaultKind::Pause];
+        let nemesis = Nemesis { kinds, down_max: Some(4), ..Nemesis::new(Duration::from_secs(28)) };
+        world = world.at(2_000, Fault::Nemesis(nemesis));
         world = world.at(35_000, Fault::Conditions(Conditions::default()));
         assert_eq!(world.judge::<Ring>(120), Vec::<String>::new());
     }
