@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Peers};
+use rumormill_core::plan::{Conditions, Fault, FaultKind, Latency, Nemesis, Peers};
 use rumormill_core::{Outcome, Rng};
 use rumormill_dht_protocol::content::Swarm;
 use rumormill_sim::{Report, Simulation, StopRule};
@@ -62,15 +62,15 @@ fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
         world.plan.network.conditions.loss = rng.unit() * 0.1;
         world.plan.network.conditions.duplication = rng.unit() * 0.1;
         world = world.at(1_500, Fault::Join { peers: Peers::Numbers(vec![peers]) });
-        for _ in 0..4 {
-            let (at, length) = (500 + rng.below(4_000), 200 + rng.below(4_000));
-            let crashed = Peers::Numbers(vec![1 + rng.below(u64::from(peers) - 1) as u32]);
-            let disk = if rng.chance(0.3) { DiskFate::Lost } else { DiskFate::Kept };
+        let nemesis = Nemesis {
+            kinds: vec![FaultKind::Crash],
+            settle: Duration::ZERO,
+            peers: Peers::Numbers((1..peers).collect()),
             // One seed always keeps its disk.
-            let disk = if crashed == Peers::Numbers(vec![1]) { DiskFate::Kept } else { disk };
-            world = world.at(at, Fault::Crash { peers: crashed.clone() });
-            world = world.at(at + length, Fault::Restart { peers: crashed, disk });
-        }
+            lose_disks: Peers::Numbers((2..peers).collect()),
+            ..Nemesis::new(Duration::from_secs(6))
+        };
+        world = world.at(500, Fault::Nemesis(nemesis));
         let (_, report) = run(world, 600);
         let wrong = &report.violations;
         assert_eq!((report.outcome, wrong.len()), (Outcome::Completed, 0), "seed {seed}: {wrong:?}");
