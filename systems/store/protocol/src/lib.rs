@@ -9,6 +9,8 @@
 //! An [`HlcTimestamp`] orders concurrent writes. Forced updates, immediate calls and membership changes go through a
 //! Raft consensus group ([`LogCommand`]); immediate calls also need a barrier across all members.
 //!
+//! Debug assertions state the invariants of a single peer. They hold for any message, any disk and any injected bug.
+//!
 //! The replicated state is any [`Application`]. Peers 1 to `replicas` are replicas, and the next ones are front ends.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -73,6 +73,7 @@ impl RetiredIncarnations {
         }
         self.lines.insert(ended.slot, ended);
         self.order.insert(ended.nth, ended.slot);
+        debug_assert_eq!(self.lines.len(), self.order.len(), "each retired incarnation has one position");
         if self.order.len() > MAX_RETIRED
             && let Some((_, slot)) = self.order.pop_first()
         {

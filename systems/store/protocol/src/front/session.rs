@@ -220,6 +220,7 @@ impl<A: Application> Sessions<A> {
             self.slots.push(None);
             self.slots.len() as u32 - 1
         });
+        debug_assert!(self.slots[place as usize].is_none(), "a free index belongs to no open session");
         let random = u128::from(rng.next_u64()) << 64 | u128::from(rng.next_u64());
         let id = SessionId(random & !u128::from(u32::MAX) | u128::from(place));
         self.slots[place as usize] = Some(Box::new(Session {
@@ -266,6 +267,7 @@ impl<A: Application> Sessions<A> {
     /// Closes a session that has no pending calls.
     pub fn close(&mut self, place: u32) {
         let Some(session) = self.slots.get_mut(place as usize).and_then(Option::take) else { return };
+        debug_assert!(session.calls.is_empty(), "a session is closed only after its last call");
         if session.owes && self.farewells.len() < MAX_CLOSED_ACKS {
             self.farewells.push(CallId { session: session.id, number: session.finished });
         }
@@ -284,6 +286,7 @@ impl<A: Application> Sessions<A> {
     /// Records that updates up to this number will not be resent.
     pub fn finish(&mut self, place: u32, number: u64) {
         let Some(session) = self.slots.get_mut(place as usize).and_then(Option::as_mut) else { return };
+        debug_assert!(number <= session.numbers[0], "only an update that was issued is acknowledged");
         session.finished = session.finished.max(number);
         if !std::mem::replace(&mut session.owes, true) {
             self.owing.push(place);

@@ -94,6 +94,8 @@ impl<A: Application> Default for Session<A> {
 impl<A: Application> Session<A> {
     /// Caches the answer of an executed update until the front end acknowledges it.
     pub(super) fn keep(&mut self, number: u64, at: (Slot, u64), answer: A::Answer) {
+        debug_assert!(self.executed.contains(number), "only an executed call has an answer");
+        debug_assert!(self.answers.len() <= MAX_ANSWERS, "the answer cache is bounded");
         if number > self.finished {
             if self.answers.len() == MAX_ANSWERS {
                 self.answers.pop_front();
@@ -197,6 +199,7 @@ impl<A: Application> CallTable<A> {
     /// Applies the low watermark `floor`: drops sessions that have no later update, and treats gaps among the other
     /// sessions' earlier call numbers as calls that will never arrive.
     pub(super) fn compact(&mut self, floor: u64) {
+        debug_assert!(self.expiry.len() >= self.sessions.len(), "every row has an expiry time");
         while let Some(&(time, id)) = self.expiry.first().filter(|(time, _)| *time < floor) {
             self.expiry.remove(&(time, id));
             let Some(session) = self.sessions.get_mut(id) else { continue };

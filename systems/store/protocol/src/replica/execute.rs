@@ -70,6 +70,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn offer(&mut self, cx: &mut Context<'_, Store<A>>, record: &Arc<Packed<A>>) -> Option<A::Answer> {
         // Injected bug: the record does not wait for its dependencies.
         if let Some(lacking) = self.lacks(&record.prev).filter(|_| cx.config.flaw != Some(InjectedBug::NoPrev)) {
+            debug_assert!(self.value_timestamp.get(lacking.0) < lacking.1, "a record waits only for a missing update");
             let (slot, number) = (record.slot, record.number);
             self.calls.log(record.stamp.call, (slot, number));
             self.waiting.wait(lacking, Waiter::Record { slot, number });

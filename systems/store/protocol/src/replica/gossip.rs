@@ -70,6 +70,7 @@ impl<A: Application> Replica<A> {
         for peer in self.members.others() {
             let Members { rows, ended, .. } = &mut self.members;
             let Some(row) = rows.get_mut(&peer) else { continue };
+            // Unacknowledged records are presumed lost, and sending resumes from what the member last reported.
             if !row.holds.covers(&row.sent) && now.since(row.sent_at) > RESEND_AFTER.max(every * 2) {
                 row.sent.clone_from(&row.holds);
                 (row.in_flight, row.unasked) = (0, 0);
@@ -176,6 +177,7 @@ impl<A: Application> Replica<A> {
         loop {
             let batch = if is_paused { self.empty_batch(&since) } else { self.batch(&since, why) };
             let Batch { records, bytes, upto, complete } = batch;
+            debug_assert!(self.log.held().covers(&upto), "gossip promises only updates that this replica holds");
             if why == GossipReason::Updates && records.is_empty() {
                 return;
             }

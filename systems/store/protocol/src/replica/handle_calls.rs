@@ -175,6 +175,7 @@ impl<A: Application> Replica<A> {
                 return Some(Refusal::Lost(slot, last));
             }
         }
+        // Only this replica appends to its own stream, so an update beyond its end has not been accepted anywhere.
         (prev.get(self.line) > self.log.held().get(self.line)).then_some(Refusal::Unknown)
     }
 
@@ -195,6 +196,7 @@ impl<A: Application> Replica<A> {
         let answer = self.value.query_at(call.time, query);
         self.counts.queries += 1;
         self.reply(cx, front, (call.id, false), Seen::Value, Ok(Some(answer)));
+        // The answer may reflect any executed update, so the session's later calls depend on all of them.
         ChainProgress::Seen(self.value_timestamp.clone())
     }
 
@@ -207,9 +209,15 @@ impl<A: Application> Replica<A> {
         if let Some(refusal) = refusal.or_else(|| self.fence_refusal(call.time)) {
             return self.refuse(cx, front, &call, refusal);
         }
+        // An update that is accepted after a barrier must follow that barrier's immediate updates at every replica.
         prev.raise(Slot::FORCED, self.council.cursor.fenced);
         let Call { id, time, order, wait, op: Op::Update(update), .. } = call else { return ChainProgress::Seen(prev) };
         let (slot, number) = (self.line, self.log.held().get(self.line) + 1);
+        debug_assert!(prev.get(slot) < number, "an update does not depend on itself or its successors");
+        debug_assert!(
+            time >= self.floors.store() || cx.config.flaw == Some(InjectedBug::DeltaTooShort),
+            "no update is accepted below the store's low watermark"
+        );
         let stamp = HlcTimestamp { time, call: id };
         let record = Record { prev: prev.clone(), slot, number, stamp, order, update };
         let executed = self.take(cx, Arc::new(Packed::new(record))).unwrap_or_default();

@@ -174,6 +174,11 @@ impl<A: Application> Log<A> {
     /// Truncates the executed records that all members hold, as `known` reports per stream. Calls `gone` for each.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
         for (&slot, stream) in &mut self.lines {
+            debug_assert!(
+                slot == Slot::RETIRED
+                    || self.collected.get(slot) + stream.len() as u64 == self.replica_timestamp.get(slot),
+                "a stream has every record between its truncated prefix and the replica timestamp"
+            );
             let first = self.collected.get(slot).saturating_add(1);
             let last = known(slot).min(self.executed.get(slot));
             if last < first {
@@ -183,6 +188,7 @@ impl<A: Application> Log<A> {
             stream.drain(..count).for_each(|entry| gone(&entry));
             self.len -= count;
             self.collected.raise(slot, first + count as u64 - 1);
+            debug_assert!(self.collected.get(slot) <= self.executed.get(slot), "only executed records are truncated");
             // Release the memory of a stream that has shrunk a lot.
             if stream.capacity() > 1024 && stream.len() * 8 < stream.capacity() {
                 stream.shrink_to(stream.len() * 2);

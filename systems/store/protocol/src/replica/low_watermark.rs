@@ -112,6 +112,7 @@ impl<A: Application> Replica<A> {
             advance(&mut row.floor, &mut row.next_floor, None, covers);
         }
         *store = (*store).max(self.members.low_watermark(*settled));
+        debug_assert!(*store <= *own, "the store's low watermark never exceeds this replica's");
         self.calls.compact(*store);
         self.value.settle(*store, &mut self.changed);
     }

@@ -73,6 +73,7 @@ impl<A: Application> Parked<A> {
         }
         self.calls += chain.calls.len();
         self.chains.insert(self.next, chain);
+        debug_assert_eq!(self.chains.len(), self.sessions.len(), "a session has at most one parked chain");
         self.next
     }
 

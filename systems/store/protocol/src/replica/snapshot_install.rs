@@ -254,6 +254,7 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
+        // A write quorum that included this replica has `holders - 1` of the others, so this many must intersect it.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
             holders => (others + 2).saturating_sub(holders),

@@ -82,6 +82,7 @@ impl<A: Application> Replica<A> {
         let Ordered { call, mut prev, time, update } = ordered;
         let cursor = &mut self.council.cursor;
         cursor.forced += 1;
+        // Timestamps resolve conflicting writes, so they must increase along the total order.
         cursor.time = time.max(cursor.time.saturating_add(1));
         if let Some((held, before)) = after {
             prev.merge(held);
