@@ -35,7 +35,7 @@ package
 
 Options of test:
       --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
-                    digests and benches steps
+                    digests step
       --only STEP   run only this step and its prerequisites; may be repeated
       --list        list the steps
   -h, --help        print this help

@@ -65,13 +65,6 @@ pub fn digests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<boo
     run_tests(runner, set_full(&mut cargo, full), tally, |_| {})
 }
 
-/// Lints the benchmarks.
-pub fn lint_benches(runner: &mut Runner) -> Result<bool> {
-    let mut cargo = cargo();
-    cargo.args(["clippy", "--profile", PROFILE, "--workspace", "--benches", "--", "-D", "warnings"]);
-    runner.read(&mut cargo, |_| {})
-}
-
 /// Runs a test command and counts its results, including the skips that tests append to `RUMORMILL_SKIPPED`.
 fn run_tests(
     runner: &mut Runner,

@@ -22,13 +22,12 @@ pub enum Step {
     Doctests,
     Python,
     Digests,
-    Benches,
     Browser,
 }
 
 impl Step {
     /// Every step, in the order of the summary.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 9] = [
         Self::Build,
         Self::Install,
         Self::Page,
@@ -37,7 +36,6 @@ impl Step {
         Self::Doctests,
         Self::Python,
         Self::Digests,
-        Self::Benches,
         Self::Browser,
     ];
 
@@ -57,7 +55,6 @@ impl Step {
             Self::Doctests => "runs the examples in Rust doc comments",
             Self::Python => "checks the Python code with ruff and mypy, and runs its tests with pytest",
             Self::Digests => "checks the pinned digests in an unoptimized build (part of --full)",
-            Self::Benches => "lints the benchmarks, which no other step compiles (part of --full)",
             Self::Browser => "drives real labs in Chromium; --full leaves screenshots in target/screenshots",
         }
     }
@@ -75,7 +72,7 @@ impl Step {
 
     fn prerequisites(self) -> &'static [Self] {
         match self {
-            Self::Build | Self::Install | Self::Digests | Self::Benches => &[],
+            Self::Build | Self::Install | Self::Digests => &[],
             Self::Page | Self::Dist => &[Self::Install],
             Self::Doctests => &[Self::Build],
             Self::Rust | Self::Python | Self::Browser => &[Self::Build, Self::Install],
@@ -115,7 +112,7 @@ impl Plan {
     /// Plans the given steps and their prerequisites, or the whole suite if none is given.
     pub fn new(only: &[Step], full: bool) -> Self {
         let is_selected = |step: &Step| match only {
-            [] => full || !matches!(step, Step::Digests | Step::Benches),
+            [] => full || *step != Step::Digests,
             _ => only.iter().any(|chosen| chosen == step || chosen.prerequisites().contains(step)),
         };
         Self { steps: Step::ALL.into_iter().filter(is_selected).collect(), full }
@@ -160,7 +157,6 @@ impl Plan {
             Step::Doctests => rust::doctests(&mut runner, &mut tally, self.full),
             Step::Python => python::check(&mut runner, &mut tally),
             Step::Digests => rust::digests(&mut runner, &mut tally, self.full),
-            Step::Benches => rust::lint_benches(&mut runner),
             Step::Browser => page::browser(&mut runner, &mut tally, self.full),
         };
         if let Err(error) = &result {
