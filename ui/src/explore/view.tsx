@@ -13,6 +13,7 @@ import { loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
 import { exact, outOf, percent, plural } from "../text/format";
+import { propertyLabel } from "../text/property-label";
 import { Mark, OutcomeGrid, outcomeLabel, tally } from "./outcome-grid";
 import "../metrics/metrics.css";
 import "./explore.css";
@@ -136,7 +137,7 @@ function CoverageSummary({ of }: { of: Coverage }) {
       <h2>Coverage</h2>
       <dl class="facts">
         <dt>checked</dt>
-        <dd>{of.properties.join(", ") || "no property"}</dd>
+        <dd>{of.properties.map(propertyLabel).join(", ") || "no property"}</dd>
         <dt>faults applied</dt>
         <dd>
           {exact(of.faults_applied)} of {exact(of.faults_planned)} planned

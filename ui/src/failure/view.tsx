@@ -5,6 +5,7 @@ import { recording } from "../api/recording";
 import type { RunModel } from "../model/run";
 import { usePolled } from "../state/polled";
 import { route, updateRoute } from "../state/route";
+import { propertyLabel } from "../text/property-label";
 import "../../../crates/trace/src/report/failure.css";
 
 const POLL_INTERVAL_MS = 300;
@@ -23,7 +24,7 @@ export function FailureView({ model }: { model: RunModel }) {
     if (first?.event && at.at === "run" && at.event === null) updateRoute({ event: first.event });
   }, [first?.event]);
   if (!value || !first) {
-    const text = violations.map((of) => `${of.property}: ${of.text}`).join(" ");
+    const text = violations.map((of) => `${propertyLabel(of.property)}: ${of.text}`).join(" ");
     return (
       <p class="empty">{error ? `${text} (${error})` : text || "No property was violated."}</p>
     );

@@ -9,6 +9,7 @@ import { watchRun } from "../state/open-run";
 import { format, runRoute, updateRoute } from "../state/route";
 import { describeFault, secondsOf } from "../text/faults";
 import { exact, span } from "../text/format";
+import { propertyLabel } from "../text/property-label";
 import { Heal } from "./fault-controls";
 
 /** Maximum number of faults listed. The timeline also marks the rest. */
@@ -49,7 +50,7 @@ export function Violations({ run }: { run: Run }) {
                 } else seek(of.at_s);
               }}
             >
-              {of.property} <span class="number">at {span(of.at_s)}</span>
+              {propertyLabel(of.property)} <span class="number">at {span(of.at_s)}</span>
             </button>
             <p>{of.text}</p>
           </li>

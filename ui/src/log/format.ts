@@ -2,11 +2,17 @@
 
 import type { LogLine } from "../api/types";
 import { bytes, exact, startsWithName } from "../text/format";
+import { propertyLabel } from "../text/property-label";
 import { formatDebugText } from "../text/values";
 
 /** Returns the displayed kind. The trace records requests as faults, because the plan holds both. */
 export function kindLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
   return kind === "fault" && name === "request" ? "request" : kind;
+}
+
+/** Returns the displayed name. A violation is named after its property. */
+export function nameLabel({ kind, name }: Pick<LogLine, "kind" | "name">): string {
+  return kind === "violated" ? propertyLabel(name) : name;
 }
 
 /** Returns an event's text, formatted for display. */
@@ -48,6 +54,6 @@ export function describe(line: LogLine, label: (peer: number) => string = String
     default:
       return startsWithName(text, line.name) || kindLabel(line) === line.name
         ? parts(text, other)
-        : parts(line.name, other, text);
+        : parts(nameLabel(line), other, text);
   }
 }

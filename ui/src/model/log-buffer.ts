@@ -1,6 +1,7 @@
 // Buffer of the most recent log events that the page has received, with markers for gaps.
 
 import type { LogLine } from "../api/types";
+import { propertyLabel } from "../text/property-label";
 
 /** Number of events retained. Older ones can be fetched from the lab. */
 export const LOG_BUFFER_MAX = 3000;
@@ -54,7 +55,7 @@ export function matches(
     return false;
   if (!filter.text) return true;
   const wanted = filter.text.toLowerCase();
-  return [line.text, line.name, line.kind, line.community].some((part) =>
+  return [line.text, line.name, propertyLabel(line.name), line.kind, line.community].some((part) =>
     part.toLowerCase().includes(wanted),
   );
 }

@@ -4,6 +4,7 @@ import type { Experiment } from "../api/types";
 import { experiments, labError } from "../state/gallery";
 import { experiment } from "../state/run-form";
 import { span } from "../text/format";
+import { propertyLabel } from "../text/property-label";
 import { errorSentence } from "../text/sentences";
 
 export function About() {
@@ -59,7 +60,7 @@ function Facts({ of }: { of: Experiment }) {
       {of.checks && of.checks.length > 0 && (
         <>
           <dt>checks</dt>
-          <dd>{of.checks.join(", ")}</dd>
+          <dd>{of.checks.map(propertyLabel).join(", ")}</dd>
         </>
       )}
     </dl>

@@ -3,6 +3,7 @@
 import type { FieldError, Run, TargetCount } from "../api/types";
 import { isNetwork } from "../systems/chart-network/status";
 import { outOf, plural, quoted, span } from "./format";
+import { propertyLabel } from "./property-label";
 
 /** `10 of 10 peers met target "messages"`, for the least advanced target of the run. */
 export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
@@ -34,7 +35,7 @@ export function describeCone(events: number, peers: number): string {
 
 /** `property "agreement" violated` */
 export function describeViolation(property: string): string {
-  return `property ${quoted(property)} violated`;
+  return `property ${quoted(propertyLabel(property))} violated`;
 }
 
 /** Describes how a run ended, with advice if it hit the time limit. */
@@ -51,7 +52,7 @@ export function outcomeSentence(run: Run): string {
     case "stopped":
       return `Stopped ${after}: ${targets}.`;
     case "violated":
-      return `Violated ${after}: ${run.violations?.[0]?.property || error || "a property did not hold"}.`;
+      return `Violated ${after}: ${propertyLabel(run.violations?.[0]?.property ?? "") || error || "a property did not hold"}.`;
     case "failed":
       return `Failed ${after}: ${error || "no reason was reported"}.`;
     default:

@@ -2,6 +2,7 @@
 
 import type { LogLine } from "../../api/types";
 import { nameAndText } from "../../text/format";
+import { propertyLabel } from "../../text/property-label";
 import { AXIS_PX, type Frame, top, xOf } from "../geometry";
 import { flags } from "../landmarks";
 import { type DrawOptions, faded, SMALL_FONT, truncate } from "./options";
@@ -73,7 +74,7 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
 
 function wordsOf({ kind, name, text }: LogLine): string {
   if (kind !== "violated") return text || name;
-  return nameAndText(name, text, ": ");
+  return nameAndText(propertyLabel(name), text, ": ");
 }
 
 /** The same triangle as on the timeline. */
