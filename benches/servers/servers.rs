@@ -119,7 +119,7 @@ impl Server {
 
     /// Runs a workload. Returns `None` if the server does not support it.
     pub fn measure(&self, load: Load, scale: u64) -> Option<Figures> {
-        // With concurrent clients, etcd takes about as long for a tenth of the calls.
+        // With concurrent clients etcd is about ten times slower, so it gets a tenth of the calls.
         let calls = load.calls(scale) / if self.kind == Kind::Etcd && load.clients > 1 { 10 } else { 1 };
         let before = busy(&self.workers);
         let figures = match self.kind {

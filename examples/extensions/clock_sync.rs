@@ -32,7 +32,7 @@ pub struct Config {
     poll_every: Duration,
     offset_max: i64,
     drift_max_ppm: i64,
-    /// The bug: a response is taken as if it had arrived at once.
+    /// The bug: the network delay of a response is ignored.
     ignores_delay: bool,
 }
 
@@ -51,7 +51,7 @@ impl Hlc {
 /// A measured difference between two clocks.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Sample {
-    /// What to add to this peer's oscillator.
+    /// The correction to add to this peer's oscillator.
     offset: i64,
     round_trip: i64,
     /// The oscillator's reading when the measurement began.
@@ -61,7 +61,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// The most that the corrected clock can be wrong: half the round trip, plus the drift since then and rounding.
+    /// The error bound of the corrected clock: half the round trip, plus the drift since then and rounding.
     fn bound(&self, config: &Config, oscillator: i64) -> i64 {
         self.round_trip / 2 + 2 * (oscillator - self.taken) * config.drift_max_ppm / 1_000_000 + 3
     }

@@ -62,7 +62,7 @@ impl HyParView {
         }
     }
 
-    /// Notes a heartbeat. One from a peer that is no neighbor shows a half-open link, which is closed.
+    /// Records a heartbeat. A heartbeat from a non-neighbor reveals a half-open link, which is closed.
     pub fn heard(&mut self, from: u32) {
         match self.active.get_mut(&from) {
             Some(silent_ticks) => *silent_ticks = 0,

@@ -71,7 +71,7 @@ struct Disk {
     parts: Vec<(Id, Part)>,
 }
 
-/// What a rollback discards.
+/// The state that a rollback discards.
 #[derive(Clone, Default, Serialize)]
 struct Volatile {
     channels: Channels<Message>,
@@ -256,7 +256,7 @@ fn snapshots_are_consistent(peer: &Peer<'_, Snapshot>) -> Result<(), String> {
     })
 }
 
-/// It applies while all peers run in one epoch.
+/// Checks the total amount of money. Holds vacuously unless all peers are up and in the same epoch.
 fn money_is_conserved(world: &World<'_, Snapshot>) -> Result<(), String> {
     let epoch = world.all().map(|peer| peer.state.disk.epoch).max();
     let money = world.all().map(|Peer { state: Snapshot { disk, state, .. }, is_up, .. }| {

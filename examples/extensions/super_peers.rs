@@ -33,7 +33,7 @@ impl Config {
     }
 }
 
-/// How many publications of each publisher a peer has.
+/// For each publisher, the number of its publications that a peer has.
 type Cursors = BTreeMap<u32, usize>;
 
 /// Consecutive publications of one publisher, from the sequence number `first` on.
@@ -60,7 +60,7 @@ impl Batch {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    /// From a client, as its heartbeat: the topic, and what it has received.
+    /// A client's subscription, which is also its heartbeat: the topic and the client's cursors.
     Subscribe(u32, Cursors),
     /// The response: how many of the client's own publications the gateway has.
     Ack(usize),
@@ -88,10 +88,10 @@ pub struct Gateway {
 pub struct Client {
     gateway: u32,
     silent_ticks: u32,
-    /// It keeps its publications, because a gateway may fail before it has replicated them.
+    /// The client's own publications, kept because a gateway may fail before replicating them.
     published: Vec<u32>,
     cursors: Cursors,
-    /// What the application has received: publisher and sequence number.
+    /// The publications delivered to the application, as publisher and sequence number.
     delivered: Vec<(u32, usize)>,
 }
 
@@ -181,7 +181,7 @@ impl Gateway {
         }
     }
 
-    /// What a peer with these cursors lacks.
+    /// Returns the publications that a peer with these cursors is missing.
     fn missing(&self, cursors: &Cursors) -> impl Iterator<Item = Batch> {
         self.streams.iter().filter_map(|(from, stream)| Batch::of(*from, stream, *cursors.get(from).unwrap_or(&0)))
     }

@@ -55,7 +55,7 @@ pub struct Config {
     counts_to_infinity: bool,
 }
 
-/// What a peer gossips about itself. The newest row is the greatest.
+/// The state that a peer gossips about itself. Newer rows compare greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Row {
     incarnation: u64,
@@ -63,7 +63,7 @@ pub struct Row {
     parent: Option<u32>,
 }
 
-/// A path to a root. The best route is the least.
+/// A path to a root. Better routes compare less.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Route {
     root: u32,

@@ -182,7 +182,7 @@ impl TotalOrder {
         }
     }
 
-    /// Delivers from the head of the queue while nothing can get before it any more.
+    /// Delivers operations from the head of the queue while they are stable: no other can be ordered before them.
     fn deliver_stable(&mut self, cx: &mut Context<'_, Self>) {
         let config = cx.config;
         self.queue.sort_by_key(|pending| (pending.priority, (!config.lacks_tie_break).then_some(pending.operation)));

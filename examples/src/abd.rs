@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use rumormill::check::workload::{Call, Register, RegisterOp, linearizable};
 use rumormill::prelude::*;
 
-/// A known mistake.
+/// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// A read returns without storing what it found, so a later read can return an older value.
@@ -42,7 +42,7 @@ pub enum Message {
     Found(u64, Versioned),
     /// Asks a replica to keep a version, unless it has a newer one.
     Store(u64, Versioned),
-    /// Acknowledges that.
+    /// Acknowledges a store.
     Stored(u64),
 }
 

@@ -8,7 +8,7 @@
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
 
-/// A known mistake.
+/// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// A joining node learns one successor, and the second only at its next stabilization.
@@ -130,7 +130,7 @@ impl Protocol for Chord {
 }
 
 impl Chord {
-    /// Adopts a live successor and its list, and asks its predecessor if that would be a better one.
+    /// Adopts a live successor and its list, and queries that node's predecessor if it would be a closer successor.
     fn stabilize(&mut self, cx: &mut Context<'_, Self>, node: u32, its_predecessor: Option<u32>, list: Vec<u32>) {
         self.successors = std::iter::once(node).chain(list).take(SUCCESSORS).collect();
         match its_predecessor.filter(|&better| is_between(self.seat.peerid, better, node)) {

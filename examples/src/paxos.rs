@@ -6,7 +6,7 @@ use rumormill::core::Init;
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
 
-/// A known mistake.
+/// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// A proposer adopts the last accepted value that it hears of, not the one with the highest ballot.

@@ -5,7 +5,7 @@
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
 
-/// A known mistake.
+/// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
     /// The coordinator announces a commit before its log record is durable.
@@ -31,9 +31,9 @@ pub enum Phase {
     /// The disk is empty.
     #[default]
     New,
-    /// It has done the transaction's work, which a crash undoes.
+    /// The participant has done the transaction's work, which a crash undoes.
     Working,
-    /// It has voted yes, and must wait for the outcome.
+    /// The participant has voted yes, and must wait for the outcome.
     Prepared,
     /// The outcome: whether the transaction committed.
     Ended(bool),

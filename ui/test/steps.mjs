@@ -82,7 +82,7 @@ export class Lab {
   is = async (name, pattern) => pattern.test((await this.text(name)) ?? "");
   ready = () => this.page.locator(id("run")).isEnabled();
 
-  /** Loads the page anew at a route such as `#/run/r1/graph`. */
+  /** Reloads the page at a route such as `#/run/r1/graph`. */
   async load(route) {
     // A new query string forces a load; a new fragment alone would not.
     this.#loads += 1;

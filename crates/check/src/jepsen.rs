@@ -42,7 +42,7 @@ const LISTED_MAX: usize = 20;
 
 const RAISE_LIMIT: &str = "; `rumormill check` raises the limit with --scale-limits";
 
-/// What the operations of a history mean.
+/// The data type that a history's operations are checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Model {
@@ -119,12 +119,12 @@ pub struct Analysis {
     pub anomalies: Vec<Anomaly>,
     /// Why the check is incomplete, if it is.
     pub undecided: Option<String>,
-    /// What was ignored or assumed, and what the checker could not rule out.
+    /// Notes on ignored input, assumptions, and anomalies that the checker could not rule out.
     pub notes: Vec<String>,
     /// For `set-full`: the nanoseconds until each element was in all later reads, in ascending order.
     #[serde(skip)]
     pub stable_latencies: Vec<u64>,
-    /// Whether it is undecided because of a limit.
+    /// Whether the check is undecided because it exceeded a search limit.
     #[serde(skip)]
     is_over_limit: bool,
 }
@@ -133,14 +133,14 @@ pub struct Analysis {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Anomaly {
-    /// Its name in Jepsen or in the literature.
+    /// The anomaly's name in Jepsen or in the literature.
     pub name: String,
     /// An explanation.
     pub text: String,
     /// The witness, as indexes into [`History::operations`].
     #[serde(skip)]
     pub operations: Vec<usize>,
-    /// Other operations that were considered, and do not explain it.
+    /// Other operations that were considered but do not explain the anomaly.
     #[serde(skip)]
     context: Vec<usize>,
 }
@@ -152,7 +152,7 @@ impl Analysis {
         (!self.anomalies.is_empty() || self.undecided.is_none()).then_some(self.anomalies.is_empty())
     }
 
-    /// Adds an anomaly, unless one of this name is known.
+    /// Adds an anomaly, unless one with this name was already reported.
     pub fn report(&mut self, name: &str, operations: impl IntoIterator<Item = usize>, text: impl FnOnce() -> String) {
         if !self.has(name) {
             self.anomalies.push(Anomaly {

@@ -21,7 +21,7 @@ pub struct Coverage<P: Protocol> {
     pub is_after_changes: bool,
 }
 
-/// What a [`Coverage`] records.
+/// The measurement that a [`Coverage`] records.
 pub enum Probe<P: Protocol> {
     /// Whether a peer calls [`Context::reach`](crate::Context::reach) with the name.
     Reachable,

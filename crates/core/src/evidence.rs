@@ -33,7 +33,7 @@ impl Evidence {
     }
 }
 
-/// What all runs of a search lacked, which makes it inconclusive unless it is allowed.
+/// A kind of evidence that all runs of a search lacked. It makes the search inconclusive unless it is allowed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

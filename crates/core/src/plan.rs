@@ -246,14 +246,14 @@ pub enum Fault {
     Disk {
         /// The affected peers.
         peers: Peers,
-        /// What happens to each disk.
+        /// The fault to apply to each disk.
         fault: DiskFault,
     },
     /// Drops, delays, duplicates, holds or releases chosen messages. Simulator only, like all variants below.
     Intercept {
         /// The affected messages, including those already in flight.
         messages: Messages,
-        /// What happens to them.
+        /// The action to apply to these messages.
         action: Intercept,
     },
     /// Until the next [`Fault::Heal`], partitions and cuts also drop the messages that were already in flight.

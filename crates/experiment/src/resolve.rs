@@ -47,7 +47,7 @@ pub struct Stop {
     pub time_limit: Duration,
 }
 
-/// What resolving an experiment reports besides its [`Setup`].
+/// The diagnostics from resolving an experiment, which accompany its [`Setup`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Notes {

@@ -34,7 +34,7 @@ pub(crate) enum Signal<'a> {
     Reached(&'a str),
 }
 
-/// A message's kind, and the one that it was split from.
+/// A message's current kind, and its former kind from before that was split.
 #[derive(Clone, Copy)]
 pub(crate) struct Kinds {
     pub(crate) current: &'static str,

@@ -141,7 +141,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         })
     }
 
-    /// Has the protocol validate a request or parameter change, in time order with the planned ones.
+    /// Validates a request or parameter change against the protocol, in time order with the planned ones.
     fn check_with_protocol(&self, at: u64, fault: &Fault) -> Result<(), SettingsError> {
         let planned = self.shards[0].timeline.iter().map(|scheduled| (scheduled.at, "plan", &scheduled.fault));
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();

@@ -80,7 +80,7 @@ pub struct Summary {
     pub faults_planned: u64,
     /// Faults that were applied. A run that completes early does not reach its later faults.
     pub faults_applied: u64,
-    /// What the seeds exercised.
+    /// The handlers, operations and faults that the seeds exercised.
     pub activity: Activity,
     /// The names of the properties that were checked.
     pub properties: Vec<&'static str>,

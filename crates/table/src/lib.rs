@@ -95,7 +95,7 @@ impl<'a> Table<'a> {
             && let Some(number) = lines.next(&mut line)?
         {
             sample.push_back((number, std::mem::take(&mut line)));
-            // Comments say nothing about the separator, and a licence can be long.
+            // Skip comments, which do not reveal the separator and can be long, as in a licence header.
             if sample.len() == SAMPLE_LINES && number < 1_000 && separator::is_comment(&sample[0].1) {
                 sample.pop_front();
             }

@@ -80,7 +80,7 @@ export interface Shrinking {
   messages?: [number, number];
 }
 
-/** What the seeds that passed have checked and reached. */
+/** The checked properties and the coverage of the passing seeds. */
 export interface Coverage {
   seeds: number;
   branches: number;

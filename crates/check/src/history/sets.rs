@@ -48,7 +48,8 @@ pub(super) enum Reason<'a> {
     Only(Update<'a>),
     /// Several updates could explain it.
     Several,
-    /// Nothing explains it. This update precedes the read and contradicts it; `None` if the member was never inserted.
+    /// No update explains the observation. Holds an earlier update that contradicts it, or `None` if the member was
+    /// never inserted.
     None(Option<Update<'a>>),
 }
 

@@ -14,8 +14,8 @@ pub struct Checker {
     pub model: Model,
     /// Transactions must satisfy all of these. The default is strict serializability.
     pub consistency: Vec<Consistency>,
-    /// Whether each key is checked by itself. It is the field `key`, or else every value is a pair `[key value]`. For
-    /// registers, pairs are detected.
+    /// Whether each key is checked independently. The key is in the field `key`, or else every value is a pair `[key
+    /// value]`. For registers, pairs are detected automatically.
     pub is_independent: bool,
     /// The sum of a bank's balances. The default is that of the first read.
     pub total: Option<i64>,
@@ -26,12 +26,12 @@ pub struct Checker {
     /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Strict models from
     /// repeatable read up imply it.
     pub has_linearizable_keys: bool,
-    /// For `rw-register`: whether they follow each process (`sequential-keys?`). Strong-session models from repeatable
-    /// read up imply it.
+    /// For `rw-register`: whether each key's versions follow process order (`sequential-keys?`). Strong-session models
+    /// from repeatable read up imply it.
     pub has_sequential_keys: bool,
     /// For `rw-register`: whether a write follows the version that its transaction read (`wfr-keys?`). The default is true.
     pub has_wfr_keys: bool,
-    /// The factor of the limits beyond which a check is undecided. The default is 1.
+    /// A multiplier for the search limits, beyond which a check is undecided. The default is 1.
     pub limit_scale: usize,
 }
 
@@ -117,7 +117,7 @@ impl Checker {
         }
     }
 
-    /// Withdraws a verdict that does not hold in the order of the events' times.
+    /// Makes the verdict undecided if it changes when the events are ordered by their `time` field.
     fn confirm(&self, by_time: &ByTime, parts: &[Vec<Entry<'_>>], analysis: &mut Analysis) -> Result<(), BadInput> {
         let may_change = |&is_valid: &bool| if is_valid { by_time.may_invalidate } else { by_time.may_validate };
         let Some(is_valid) = analysis.is_valid().filter(may_change) else { return Ok(()) };

@@ -14,9 +14,9 @@ const FIELDS_MAX: usize = 31;
 pub struct EventCounts {
     /// All events.
     pub read: usize,
-    /// Those of clients.
+    /// Client events.
     pub used: usize,
-    /// Those of the nemesis.
+    /// Nemesis events.
     pub ignored: usize,
     /// The lines of a log that are neither events nor empty.
     pub other_lines: usize,
@@ -26,9 +26,9 @@ pub struct EventCounts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Source {
     pub(super) counts: EventCounts,
-    /// What was ignored or assumed.
+    /// Notes on ignored input and assumptions.
     pub(super) notes: Vec<String>,
-    /// Why the file suits only a model without values.
+    /// The error to report if the model needs values and an event lacks one.
     pub(super) missing_value: Option<BadInput>,
     pub(super) lacks_processes: bool,
     /// The order of the field `time`, where it differs.
@@ -67,12 +67,12 @@ pub(super) struct Event {
     key: Datum,
     value: Datum,
     is_final: bool,
-    /// The known fields that it has, and the unknown ones, as bits.
+    /// Bit sets of the known and the unknown fields that are present.
     known: u8,
     unknown: u32,
 }
 
-/// The fields of [`Event::known`], and the bit of the first.
+/// The field names in the bit order of [`Event::known`]. `VALUE` is the first bit.
 const KNOWN: [&str; 8] = ["value", "type", "f", "process", "time", "index", "key", "final?"];
 const VALUE: u8 = 1;
 
@@ -263,7 +263,7 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // Writers of JSON often omit nulls. But a field that only the completion has may be its value.
+            // JSON writers often omit nulls, but an unknown field that only the completion has may hold the value.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

@@ -2,7 +2,7 @@
 
 use super::{Analysis, Datum, History, Model, Operation, Outcome};
 
-/// Makes the analysis of a vacuous history undecided, and notes what a one-sided history does not show.
+/// Marks a vacuous history as undecided, and adds a note if its successful operations exercise only part of the model.
 pub(super) fn weigh(model: Model, history: &History, analysis: &mut Analysis) {
     let all = || history.operations.iter();
     let succeeded = || all().filter(|operation| operation.outcome == Outcome::Ok);

@@ -8,15 +8,15 @@ use serde::{Deserialize, Serialize};
 use super::events::Source;
 use super::{Datum, EventCounts};
 
-/// How an operation ended.
+/// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
-    /// It took effect.
+    /// The operation took effect.
     Ok,
-    /// It did not take effect.
+    /// The operation did not take effect.
     Fail,
-    /// It may have taken effect, or may do so later.
+    /// Indeterminate: the operation may have taken effect, or may do so later.
     Info,
 }
 
@@ -66,7 +66,7 @@ impl Operation {
         matches!(&*self.f, "read" | "get")
     }
 
-    /// Returns the index of the event from which on the operation has certainly taken effect.
+    /// Returns the index of the event by which the operation has certainly taken effect.
     #[must_use]
     pub fn acknowledged(&self) -> Option<usize> {
         self.completed.filter(|_| self.outcome == Outcome::Ok)
@@ -113,7 +113,7 @@ pub struct History {
     pub(super) source: Source,
 }
 
-/// Histories are equal if their events are, whatever else their files had.
+/// Histories are equal if their events are. File metadata is ignored.
 impl PartialEq for History {
     fn eq(&self, other: &Self) -> bool {
         (&self.operations, self.events, self.is_unordered) == (&other.operations, other.events, other.is_unordered)

@@ -20,7 +20,7 @@ const OVERWRITTEN: &str = "the last operation saw a value that was gone before i
 
 /// A sequential specification of Jepsen's operations.
 trait Specification<'a> {
-    /// What an operation requires and does.
+    /// An operation's precondition and effect.
     type Access;
 
     fn access(&mut self, entry: &Entry<'a>) -> Result<Self::Access, BadInput>;
@@ -30,7 +30,7 @@ trait Specification<'a> {
     /// Returns the parts of the state that are only read and overwritten.
     fn cells<'c>(&'c self, calls: &[Call<'c, Self::Access>]) -> Vec<Cell<'c>>;
 
-    /// Returns the index of an operation that saw a state which no updates produce. It may be slower than the search.
+    /// Returns the index of an operation that observed an unreachable state. This check may be slower than the search.
     fn refute(&self, _: &[Call<'_, Self::Access>]) -> Option<usize> {
         None
     }

@@ -8,15 +8,15 @@ use std::collections::BTreeMap;
 use super::events::{Event, Tally, Type};
 use super::{BadInput, Datum, Operation, Outcome};
 
-/// What determines the real-time order of events.
+/// The source of the events' real-time order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Order {
-    /// Their position in the file.
+    /// The position in the file.
     File,
-    /// Their field `index`.
+    /// The field `index`.
     Index,
-    /// Their field `time`.
+    /// The field `time`.
     Time,
 }
 
@@ -30,9 +30,11 @@ impl Order {
 pub(super) struct ByTime {
     /// The position of each event.
     positions: Vec<usize>,
-    /// Whether a success precedes an invocation only by time, so that a valid history may become invalid.
+    /// Whether `time` orders a successful operation before an invocation and the file does not, so that a valid history
+    /// may become invalid.
     pub(super) may_invalidate: bool,
-    /// Whether one does so only in the file, and no index confirms it, so that an invalid history may become valid.
+    /// Whether only the file orders such a pair, and no `index` confirms it, so that an invalid history may become
+    /// valid.
     pub(super) may_validate: bool,
 }
 
@@ -51,7 +53,7 @@ impl ByTime {
     }
 }
 
-/// Sorts the events. Unless the order is given, returns that of `time` if it differs.
+/// Sorts the events. If no order is given and `time` gives a different one, returns that order.
 pub(super) fn arrange(
     events: &mut Vec<Event>,
     order: Option<Order>,
@@ -86,7 +88,7 @@ pub(super) fn arrange(
 struct Field(&'static str, fn(&Event) -> &Datum);
 
 impl Field {
-    /// Notes its unreadable values. Returns a note if it goes backwards.
+    /// Adds a note for unparsable values of this field. Returns a message if its values ever decrease.
     fn inspect(&self, events: &[Event], notes: &mut Vec<String>) -> Option<String> {
         let (mut unreadable, mut backwards, mut latest) = (Tally::default(), Tally::default(), i128::MIN);
         for event in clients(events).filter(|event| *self.1(event) != Datum::Nil) {

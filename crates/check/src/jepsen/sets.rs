@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
 
-/// What the history shows of one element.
+/// The observations of one set element.
 struct Element<'a> {
     add: &'a Entry<'a>,
     /// The first operation to complete that proves its presence: its `add`, or a read.
     known: Option<&'a Entry<'a>>,
-    /// The latest reads, by their invocations, that had it and that did not.
+    /// The last-invoked read that returned the element, and the last one that did not.
     present: Option<&'a Entry<'a>>,
     absent: Option<&'a Entry<'a>>,
     /// The latest final read that did not have it.
@@ -107,7 +107,7 @@ fn final_reads<'a>(model: Model, entries: &'a [Entry<'a>]) -> BTreeMap<usize, &'
     reads.into_iter().map(|read| (read.index, read)).collect()
 }
 
-/// Returns the one that was acknowledged first, if any was.
+/// Returns the operation that was acknowledged first, if either was.
 fn earlier<'a>(known: Option<&'a Entry<'a>>, other: &'a Entry<'a>) -> Option<&'a Entry<'a>> {
     known.into_iter().chain(other.is_ok().then_some(other)).min_by_key(|entry| entry.operation.completed)
 }

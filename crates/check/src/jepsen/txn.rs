@@ -40,7 +40,7 @@ struct Txns<'a> {
     /// The steps of each transaction. Only one that succeeded has reads.
     steps: Vec<Vec<Step<'a>>>,
     keys: Vec<&'a Datum>,
-    /// For each key, by value.
+    /// For each key, the writer of each value.
     writers: Vec<BTreeMap<&'a Datum, Writer>>,
     /// The key and the transaction of each write.
     versions: Vec<(u32, u32)>,
@@ -49,7 +49,7 @@ struct Txns<'a> {
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.
     found: Analysis,
-    /// What the inferred dependencies cannot rule out.
+    /// Why the inferred dependencies are insufficient for a verdict, if they are.
     unknown: Option<String>,
 }
 

@@ -135,7 +135,7 @@ impl Monitor for Recorder {
         if event.kind == Kind::Note && event.name == COMPLETED {
             let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
             let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
-            // An update did what it was asked to do, whatever its reply says.
+            // An update's value is its argument, regardless of the reply.
             let update = self.history.in_flight(event.value as i64).filter(|it| !it.is_read() && it.f != "txn");
             let value = update.map_or(value, |update| update.argument.clone());
             self.history.complete(event.value as i64, r#type, value, time);
@@ -157,7 +157,7 @@ impl Monitor for Recorder {
             let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.process, it.label())).collect();
             return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
         }
-        // A short run may read nothing, which is no failure. A search that gave up is one.
+        // A short run without reads is not a failure, but a search that exceeded its limit is.
         let why = analysis.undecided.filter(|_| analysis.is_over_limit);
         why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
     }

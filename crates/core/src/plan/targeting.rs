@@ -28,7 +28,7 @@ impl Messages {
     }
 }
 
-/// What happens to selected messages when they arrive. "Next" is the next one at each selected receiver.
+/// The action applied to selected messages on arrival. "Next" means the next message at each selected receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]

@@ -173,7 +173,7 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
     Ok(all)
 }
 
-/// The gaps that do not make a search inconclusive.
+/// Reads `allow`: the evidence gaps that do not make a search inconclusive.
 pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
     let named = |name: &String| {
         Gap::ALL.iter().copied().find(|gap| gap.name() == name).ok_or_else(|| {

@@ -17,7 +17,7 @@ pub(super) fn scan(source: &str) -> Result<String, Problem> {
             }
             '"' | '\'' => {
                 let quote = if rest.as_bytes().starts_with(&[c as u8; 3]) { &rest[..3] } else { &rest[..1] };
-                // The parser reports a string that does not end.
+                // Leave an unterminated string for the parser to report.
                 let Some(body) = body(&rest[quote.len()..], quote) else { return Ok(out + rest) };
                 length = body.len() + 2 * quote.len();
                 let word = out.trim_end_matches(|c: char| c.is_alphanumeric() || c == '_').len();

@@ -21,7 +21,7 @@ const PRINTED_MAX: usize = 100;
 const CONTAINER_MAX: usize = 2_000;
 
 thread_local! {
-    /// What the file that this thread evaluates has printed.
+    /// The `print` output of the file that this thread evaluates.
     pub(super) static PRINTED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 

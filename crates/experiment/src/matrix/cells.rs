@@ -81,7 +81,7 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<Row>, String> {
             row.cells().for_each(|cell| notation.learn(without_unit(cell).0));
         }
     }
-    // R writes NA for a gap, but among the names of rows it is North America.
+    // R writes NA for a missing value, but as a row name it means North America.
     let cell = |text: &str| match text {
         "NA" if begins_with_na && has_row_names => Ok(Cell::Text(text.into())),
         _ => cell(text, notation),

@@ -83,7 +83,7 @@ fn list(rows: &[Row]) -> Result<Grid, String> {
 }
 
 fn matrix(mut rows: Vec<Row>, header: &[&str]) -> Result<Grid, String> {
-    // The first column of text has the names, wherever it is. Further ones are remarks.
+    // The first text column holds the names, in any position. Further text columns are remarks.
     let mut text_columns = (0..rows[0].cells.len())
         .filter(|&column| rows.iter().all(|row| row.cells.get(column).and_then(Cell::text).is_some()));
     if let (Some(names), remarks) = (text_columns.next(), text_columns.rev().collect::<Vec<_>>()) {
@@ -152,7 +152,7 @@ fn has_numbered_header(rows: &[Row]) -> bool {
             is_sequence(columns)
         }
         [Cell::Empty] if inner(0, 0).is_some() => is_repeated,
-        // `0,1,2,3` can also be the times of a site, but not if going through that site is a large shortcut.
+        // `0,1,2,3` could also be a site's latencies, unless they would grossly violate the triangle inequality.
         _ => {
             let is_detour = |from, to| inner(from, to).is_some_and(|time| time > 2.0 * (from + to + 2) as f64);
             is_repeated && is_sequence(columns) && (0..rows.len()).any(|from| (0..from).any(|to| is_detour(from, to)))

@@ -31,7 +31,7 @@ struct ExploreStatus {
     done: u64,
     shrink: Option<Shrink>,
     found: Option<Value>,
-    /// What was checked and covered, once all seeds have run.
+    /// The checked properties and the coverage, once all seeds have run.
     summary: Option<Summary>,
 }
 

@@ -55,7 +55,7 @@ impl InspectedRun {
             None => view.clock(),
         };
         let latest = match view.run().outcome {
-            // The re-execution ends at the same point by itself.
+            // The re-execution ends at the same point without a limit.
             Some(Outcome::Completed | Outcome::TimeLimit) => Instant::MAX,
             _ => end,
         };

@@ -84,7 +84,7 @@ pub struct Peers {
     /// A bitmap of peers per community, for constant-time membership tests.
     members: Vec<Chunks<u64>>,
     targets: Lists,
-    /// With `goal`, the progress of each peer's first target.
+    /// The current value and the goal of each peer's first target.
     current: Chunks<u64>,
     goal: Chunks<u64>,
     /// The current value and goal of all other targets, by peer and target.

@@ -16,7 +16,7 @@ const CHUNK_BYTES: usize = 64 << 10;
 const LAST: u32 = 1 << 31;
 const MAX_MESSAGE_BYTES: usize = 512 << 20;
 
-/// The messages that wait at each end.
+/// The maximum number of messages queued at each end.
 const QUEUED: usize = 8;
 
 const HEARTBEAT: Duration = Duration::from_secs(1);
@@ -53,7 +53,7 @@ impl Channel {
             loop {
                 let message = read(&mut from).await;
                 let is_last = message.is_err();
-                // Reading goes on without a receiver, so that the other end can finish.
+                // Keep reading if the receiver was dropped, so that the other end can finish sending.
                 let _ = incoming.send(message).await;
                 if is_last {
                     return;

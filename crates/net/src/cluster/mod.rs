@@ -26,10 +26,10 @@ pub use channel::{Channel, Receiver, Sender};
 pub use launcher::{Launchers, with_advice};
 pub use watchdog::Watchdog;
 
-/// The most hosts of one run.
+/// The maximum number of hosts in a run.
 pub const MAX_HOSTS: u32 = 256;
 
-/// What starts programs on other hosts.
+/// The mechanism that starts programs on other hosts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -63,11 +63,11 @@ impl FromStr for Engine {
     }
 }
 
-/// Where to run.
+/// The hosts to run on, and how to reach them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Cluster {
-    /// What starts the programs.
+    /// The mechanism that starts the agents.
     pub engine: Engine,
     /// The number of hosts. For SSH the default is all that are named, and for Slurm 1.
     pub hosts: Option<u32>,
@@ -91,7 +91,7 @@ pub struct Agent {
     pub host: String,
     /// The address at which other hosts reach its host.
     pub address: IpAddr,
-    /// Its messages. It exits when this is dropped or falls silent.
+    /// The connection to the agent, which exits when this is dropped or the heartbeats stop.
     pub channel: Channel,
 }
 
@@ -127,11 +127,11 @@ pub enum ClusterError {
     Build {
         /// Its name.
         host: String,
-        /// Its build.
+        /// The host's build.
         theirs: String,
-        /// This machine's.
+        /// This machine's build.
         ours: String,
-        /// What to do.
+        /// A suggested remedy.
         advice: &'static str,
     },
     /// Something failed on this machine.
@@ -189,7 +189,7 @@ impl Cluster {
                 ssh::connect(hosts.get(..count as usize).ok_or_else(too_many)?, &program).await?
             }
         };
-        // An agent on the coordinator's own host is reached where the others reach the coordinator.
+        // For an agent on the coordinator's host, use the coordinator's external address instead of loopback.
         let here = connected.iter().map(|(hello, _)| hello.coordinator).find(|address| !address.is_loopback());
         let agent = |(hello, channel): (Hello, Channel)| {
             let address = here.filter(|_| hello.own.is_loopback()).unwrap_or(hello.own);

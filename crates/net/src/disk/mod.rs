@@ -46,7 +46,7 @@ pub(crate) struct DiskError {
     pub kind: ErrorKind,
 }
 
-/// What a [`DiskError`] says about the stored data.
+/// The state of the stored data after a [`DiskError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
     /// Another handle to the database exists.

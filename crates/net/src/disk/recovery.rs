@@ -21,7 +21,7 @@ use super::{DiskError, ErrorKind, StorageEngine};
 /// The folder that holds the saved files while the database is being opened.
 const SAVED: &str = "disk.saved";
 
-/// That folder's name until the copy is complete.
+/// The temporary name of [`SAVED`] until the copy is complete.
 const SAVING: &str = "disk.saving";
 
 /// Opens the database in `folder`, which the caller has locked.

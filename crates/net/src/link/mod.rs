@@ -93,7 +93,7 @@ impl CloseCode {
     }
 }
 
-/// A message on its way out.
+/// An outgoing message.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     pub to: PeerId,

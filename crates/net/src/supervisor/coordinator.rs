@@ -102,13 +102,13 @@ pub(super) struct PeerState {
 /// The lifecycle state of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Condition {
-    /// It has never booted.
+    /// The peer has never booted.
     NotStarted,
-    /// It is booting or running.
+    /// The peer is booting or running.
     Up,
-    /// Its process has been killed but has not exited yet.
+    /// The peer's process has been killed but has not exited yet.
     Dying,
-    /// It has crashed.
+    /// The peer has crashed.
     Down,
 }
 

@@ -45,7 +45,8 @@ pub(super) struct Hosts {
 }
 
 impl Hosts {
-    /// Has each agent create the keys of its peers, tells all of them the run, and estimates their clocks.
+    /// Asks each agent to create its peers' keys, sends all agents the run's configuration, and estimates their clock
+    /// offsets.
     pub async fn open(launch: &LaunchConfig, mut agents: Vec<Agent>, router: &Router) -> Result<Self, StartError> {
         let count = agents.len();
         warn_of_partition(&agents);

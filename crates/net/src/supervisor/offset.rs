@@ -32,7 +32,7 @@ impl ClockOffset {
         start.saturating_add_signed(*self.base.get_or_insert(current))
     }
 
-    /// What to add to a time on the host's run clock, which has drifted since [`ClockOffset::start`].
+    /// The correction for the drift of the host's run clock since [`ClockOffset::start`].
     pub fn correction(&self) -> i64 {
         self.base.map_or(0, |base| base - self.current())
     }

@@ -16,7 +16,7 @@ pub(super) struct Observed {
     /// The number of operations before the final ones, if the test got that far.
     pub(super) finals: Option<usize>,
     pub(super) steps: Vec<Step>,
-    /// What the nodes did wrong apart from the history.
+    /// Node failures that are not visible in the history.
     pub(super) found: Analysis,
     pub(super) warnings: Vec<String>,
     pub(super) messages: Traffic,
@@ -130,7 +130,7 @@ fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
 }
 
 /// Each final read must have every element that was acknowledged or read before the recovery ended. This replaces the
-/// `lost` of `set-full`, which knows neither the nodes nor when they have had their time to converge.
+/// `lost` result of `set-full`, which takes neither nodes nor the convergence period into account.
 fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
     let mut known = BTreeMap::<&Datum, usize>::new();

@@ -183,7 +183,7 @@ impl<'a> Clients<'a> {
     }
 
     fn complete(&mut self, index: usize, call: Call, outcome: Outcome, result: Datum, network: &mut Network<'_>) {
-        // An operation without effects has failed unless it succeeded.
+        // An indeterminate operation without side effects can safely be recorded as failed.
         let outcome =
             if outcome == Outcome::Info && matches!(call.0, "read" | "assign") { Outcome::Fail } else { outcome };
         if outcome == Outcome::Ok {

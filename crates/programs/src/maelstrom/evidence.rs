@@ -1,4 +1,4 @@
-//! What a test must have exercised before it can be valid.
+//! The minimum activity that a test needs before it can be valid.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use rumormill_check::jepsen::{Datum, Operation, Outcome};
 
 use super::{FaultKind, Options, Step, Workload, kafka};
 
-/// What happened in a test.
+/// The observations of a test.
 pub(super) struct Evidence<'a> {
     pub(super) options: &'a Options,
     pub(super) operations: &'a [Operation],
@@ -26,12 +26,12 @@ impl<'a> Evidence<'a> {
         self.succeeded(self.finals.unwrap_or(usize::MAX))
     }
 
-    /// Returns the name of the node that was asked.
+    /// Returns the name of the node that received an operation.
     pub(super) fn node(&self, operation: &Operation) -> &'a str {
         &self.options.nodes[self.options.node_of(operation.process)]
     }
 
-    /// Returns the indexes of the nodes that none of these operations asked.
+    /// Returns the indexes of the nodes that received none of these operations.
     fn nodes_without(&self, operations: impl Iterator<Item = (usize, &'a Operation)>) -> Vec<usize> {
         let asked: BTreeSet<usize> = operations.map(|(_, operation)| self.options.node_of(operation.process)).collect();
         (0..self.options.nodes.len()).filter(|node| !asked.contains(node)).collect()

@@ -15,7 +15,7 @@ use crate::process::excerpt;
 /// The maximum total size of messages in flight. Further messages are dropped, and the test fails.
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
 
-/// What an address belongs to.
+/// The owner of an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
     Node(usize),
@@ -34,12 +34,12 @@ struct Address {
     peer: Option<u32>,
 }
 
-/// What happens to a message that has arrived.
+/// The handling of a message on arrival.
 pub(super) enum Admission {
     Deliver,
-    /// It waits for [`Network::release`].
+    /// Hold the message until [`Network::release`].
     Hold,
-    /// Its receiver is down.
+    /// Drop the message, because its receiver is down.
     Drop,
 }
 

@@ -31,7 +31,7 @@ macro_rules! named {
 }
 
 named! {
-    /// What the clients ask for, and what is checked.
+    /// The clients' operations and their checker.
     Workload {
         Echo = "echo", UniqueIds = "unique-ids", Broadcast = "broadcast", GSet = "g-set", GCounter = "g-counter",
         PnCounter = "pn-counter", LinKv = "lin-kv", ListAppend = "txn-list-append", RwRegister = "txn-rw-register",
@@ -45,7 +45,7 @@ named! {
 }
 
 named! {
-    /// What the nemesis does.
+    /// A kind of fault that the nemesis injects.
     FaultKind { Partition = "partition", Kill = "kill", Pause = "pause" }
 }
 
@@ -95,7 +95,7 @@ impl Topology {
     }
 }
 
-/// The settings of a test. They mean what Maelstrom's flags of the same names do.
+/// The settings of a test, with the same meaning as Maelstrom's flags of the same names.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "`rumormill maelstrom test --help` describes each")]
 pub struct Options {
@@ -124,12 +124,14 @@ pub struct Options {
 }
 
 impl Options {
-    /// The number of workers. Those beyond `concurrency` only make the final reads of nodes that have no other.
+    /// The number of workers. Workers beyond `concurrency` only make the final reads on nodes that have no other
+    /// worker.
     pub(super) fn workers(&self) -> usize {
         self.concurrency.max(self.nodes.len())
     }
 
-    /// Returns the index of the node that a process asks. A worker's processes are [`Options::workers`] apart.
+    /// Returns the index of the node that a process sends its requests to. A worker's process ids are
+    /// [`Options::workers`] apart.
     pub(super) fn node_of(&self, process: i64) -> usize {
         process as usize % self.workers() % self.nodes.len()
     }

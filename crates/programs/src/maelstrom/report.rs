@@ -1,4 +1,4 @@
-//! What a test reports: its results, the nemesis's steps, and warnings.
+//! A test's report: its results, the nemesis's steps, and warnings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,7 @@ pub struct Counts {
 pub struct Results {
     /// Whether the test passed, or `None` if that is unknown.
     pub valid: Option<bool>,
-    /// What is wrong with the history or the nodes.
+    /// The anomalies in the history, and node failures.
     #[serde(flatten)]
     pub analysis: Analysis,
     /// By function.
@@ -46,10 +46,10 @@ pub struct Results {
     /// The number of peers in the trace.
     #[serde(skip)]
     pub peers: u32,
-    /// What the nemesis did.
+    /// The faults that the nemesis injected.
     #[serde(skip)]
     pub faults: Vec<Timed>,
-    /// What the clients saw.
+    /// The clients' history.
     #[serde(skip)]
     pub history: History,
 }
@@ -63,7 +63,7 @@ pub struct Report {
     pub results: Results,
     /// The nemesis's steps, in order.
     pub nemesis: Vec<Step>,
-    /// What deserves attention but does not affect the verdict.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
     /// Whether the rate was 0 and the nodes ran to the end without an anomaly. The workload then has no verdict.
     pub idle: bool,

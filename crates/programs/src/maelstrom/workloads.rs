@@ -218,7 +218,7 @@ pub(super) fn unknown_fields(workload: Workload, body: &Datum) -> impl Iterator<
     names.filter(move |name| own.is_some_and(|own| ![own, "type", "in_reply_to", "msg_id"].contains(name)))
 }
 
-/// Returns the result that a successful reply gives, or what the reply should have had.
+/// Returns the result in a successful reply, or else a description of what was expected.
 pub(super) fn result(workload: Workload, f: &str, argument: &Datum, body: &Datum) -> Result<Datum, String> {
     let field = |name: &str, what: &str, fits: &dyn Fn(&Datum) -> bool| {
         body.get(name).filter(|value| fits(value)).cloned().ok_or_else(|| format!("{what} in the field {name}"))

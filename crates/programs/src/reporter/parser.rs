@@ -55,15 +55,15 @@ pub struct BadRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BadRecordKind {
-    /// It does not begin with CON, COM, CTM or END.
+    /// The record does not begin with CON, COM, CTM or END.
     Unknown,
-    /// It has the wrong number of fields.
+    /// The record has the wrong number of fields.
     Fields,
     /// A numeric field is not a valid integer.
     Number,
-    /// It is longer than [`RECORD_BYTES_MAX`].
+    /// The record is longer than [`RECORD_BYTES_MAX`].
     TooLong,
-    /// It is not valid UTF-8.
+    /// The record is not valid UTF-8.
     NotText,
 }
 

@@ -27,7 +27,7 @@ const NO_FOLDER: u32 = 75;
 const POLL_EVERY: Duration = Duration::from_millis(200);
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
-/// The range of the time between two questions to Slurm's controller. It grows with the age of the job.
+/// The bounds of the interval for polling Slurm's controller, which grows with the job's age.
 const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
 /// A job's folder.
@@ -50,7 +50,7 @@ pub enum Followed {
     Ended,
     /// A node does not see the folder.
     NotShared,
-    /// It was cancelled.
+    /// The user cancelled the job.
     Cancelled,
 }
 
@@ -145,7 +145,7 @@ impl Array {
         &self.job
     }
 
-    /// Where it runs.
+    /// The cluster that runs the job.
     #[must_use]
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
@@ -253,7 +253,7 @@ impl Array {
                 match self.id.as_deref().map(slurm::state).transpose().map(Option::unwrap_or_default) {
                     Ok(state) if state.exit_codes.contains(&NO_FOLDER) => return Ok(Followed::NotShared),
                     Ok(slurm::ArrayState { stuck: Some(why), .. }) => return Err(problem(why)),
-                    // The last results may take a moment to become visible, so it takes two such answers.
+                    // The last results may take a moment to become visible, so wait for two inactive polls in a row.
                     Ok(state) if !state.is_active && was_inactive => return Ok(Followed::Ended),
                     Ok(state) => {
                         (is_down, was_inactive) = (false, !state.is_active);

@@ -1,4 +1,4 @@
-//! The files that travel with a job: the experiment, the data that it reads, and the folder of its program.
+//! The files that are shipped with a job: the experiment, its data files, and its program's folder.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 const BYTES_MAX: u64 = 256 << 20;
 const FILES_MAX: usize = 20_000;
 
-/// The subfolders of a program's folder that stay behind, besides hidden ones and virtual environments.
+/// The subfolders of a program's folder that are not shipped, besides hidden ones and virtual environments.
 const LEFT_OUT: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
 
 /// Files by their absolute paths on the submitting machine, each with its mode.
@@ -76,7 +76,7 @@ pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Res
     Ok(hash.finalize().to_hex()[..32].into())
 }
 
-/// Where an absolute path of the submitting machine lies in a bundle that was unpacked in `root`.
+/// Maps an absolute path on the submitting machine to its location in a bundle unpacked in `root`.
 pub(crate) fn under(root: &Path, path: &Path) -> PathBuf {
     let mut inside = PathBuf::new();
     for component in path.components() {

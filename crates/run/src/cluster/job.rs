@@ -12,10 +12,10 @@ use super::bundle::{self, Bundle};
 use super::problem;
 use crate::{Mode, Order, Sweep, Workbench};
 
-/// The most shards of a job: Slurm's default limit for an array.
+/// The maximum number of shards: Slurm's default limit for an array.
 pub const SHARDS_MAX: u32 = 1_000;
 
-/// What a job does with its seeds.
+/// The kind of job: a search or a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Work {
@@ -28,7 +28,7 @@ pub enum Work {
         /// The wall time of each shard.
         time_budget: Option<Duration>,
     },
-    /// A sweep. Its runs are dealt to the shards in turn.
+    /// A sweep. Its runs are assigned to the shards round-robin.
     Sweep {
         /// The parameter that changes.
         parameter: String,
@@ -163,7 +163,7 @@ impl Job {
         (start < end).then(|| start as u64..=(end - 1) as u64)
     }
 
-    /// Makes this process use the job's version of Python. Under another, the same seed can give another run.
+    /// Makes this process use the job's Python version, because the same seed can give a different run under another.
     pub(super) fn select_python(&self, named: Option<&str>) -> Result<(), Problems> {
         let Some(wanted) = &self.python else { return Ok(()) };
         let advice =

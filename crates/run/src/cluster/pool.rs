@@ -1,4 +1,4 @@
-//! Runs a job's shards on agents. Each takes the next shard when it is free, and that of a lost host runs elsewhere.
+//! Runs a job's shards on agents. An idle agent takes the next shard, and a lost host's shard is reassigned.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +17,7 @@ use crate::Workbench;
 /// How often cancellation is checked and progress is reported.
 const TICK: Duration = Duration::from_millis(100);
 
-/// What a coordinator reports while it waits for shards.
+/// A status update from a coordinator that is waiting for shards.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum JobEvent<'a> {
@@ -73,7 +73,7 @@ async fn deal(
     watch: &dyn Fn(JobEvent<'_>),
 ) -> Result<(), Problems> {
     let ((tell, mut reports), mut readers) = (mpsc::channel(agents.len()), JoinSet::new());
-    // For each host that is not lost: its sender, and its shard with the runs so far.
+    // For each live host: its sender, its current shard, and the number of runs completed in that shard.
     let mut hosts = BTreeMap::new();
     for Agent { host, channel, .. } in agents {
         channel.sender.send(task).await;

@@ -32,7 +32,7 @@ pub(super) enum Payload {
 #[derive(Clone, Debug)]
 pub struct Shard {
     pub(super) job: Job,
-    /// From 1.
+    /// The shard's 1-based number.
     pub(super) number: u32,
     pub(super) payload: Payload,
 }
@@ -93,7 +93,7 @@ pub struct Results {
     shards: Vec<Option<Payload>>,
 }
 
-/// What a job's shards come to.
+/// The merged result of a job's shards.
 #[derive(Debug)]
 pub enum Merged {
     /// The result of a search.
@@ -164,8 +164,8 @@ impl Results {
         (1..).zip(needed).filter(|(_, shard)| shard.is_none()).map(|(number, _)| number).collect()
     }
 
-    /// The progress in runs, given that of the shards that are missing. With a time budget, finished shards count
-    /// nothing.
+    /// The number of completed runs, given the progress of each unfinished shard. With a time budget, finished shards
+    /// are not counted.
     pub(super) fn progress(&self, running: impl Fn(u32) -> u64) -> u64 {
         let (missing, shards) = (self.missing(), u128::from(self.job.shards));
         let finished = u128::from(self.job.runs()) * (shards - missing.len() as u128) / shards;

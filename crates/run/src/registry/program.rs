@@ -61,7 +61,7 @@ impl External {
 
     fn all(&self) -> Vec<Property<Remote>> {
         let mut all = checks::all(self.host.iter().flat_map(Host::properties).collect());
-        // Reports say nothing about deliveries.
+        // Reports contain no deliveries.
         all.retain(|property| self.host.is_some() || !RUNTIME_PROPERTIES.contains(&property.name));
         all
     }

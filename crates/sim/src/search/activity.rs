@@ -1,4 +1,4 @@
-//! What the runs of a search exercised.
+//! Statistics on the handlers, operations and faults that a search exercised.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of distinct operation kinds. Further kinds count as `other`.
 const KINDS_MAX: usize = 16;
 
-/// What happened in the seeds that passed, without their branches.
+/// The activity of the passing seeds, excluding their branches.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Activity {
@@ -49,9 +49,9 @@ pub struct Handlers {
 pub struct Operations {
     /// All operations.
     pub invoked: u64,
-    /// Those that completed with a result.
+    /// The operations that completed with a result.
     pub succeeded: u64,
-    /// Those that completed with a refusal.
+    /// The operations that were refused.
     pub failed: u64,
 }
 

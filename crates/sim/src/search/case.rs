@@ -54,7 +54,7 @@ impl Case {
             stop,
             plan,
         };
-        // One fault on each line. A quote within a string is escaped, so this cannot match there.
+        // Put each fault on its own line. The pattern cannot match inside a string, where quotes are escaped.
         serde_json::to_string(&case).unwrap_or_default().replace(r#"{"at":"#, "\n{\"at\":") + "\n"
     }
 
@@ -104,7 +104,7 @@ impl Case {
     }
 }
 
-/// Saves a counterexample without replacing another one, and returns the text that tells the user so.
+/// Saves a counterexample without overwriting an existing file, and returns a message for the user.
 pub(super) fn save(folder: &Path, subject: &Subject, found: &Counterexample) -> String {
     let name = subject.type_name.split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
     let stem = format!("{}-seed-{}", name.to_lowercase(), found.settings.seed);

@@ -13,7 +13,7 @@ use crate::testing::Summary;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Inconclusive {
-    /// What the runs lacked.
+    /// The kind of evidence that was missing.
     pub gap: Gap,
     /// The cause and the remedy.
     pub text: String,

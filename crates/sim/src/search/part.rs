@@ -15,7 +15,7 @@ use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
 use crate::{Digest, Settings, StopRule};
 
-/// The most seeds that a [`Cause`] lists.
+/// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
 
 /// The result of [`Search::run_part`]. Its encoding is meant only for the same build.
@@ -50,7 +50,7 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// Adds it to a list that is in the order of first occurrence.
+    /// Merges this cause into a list that is ordered by first occurrence.
     pub(super) fn add_to(self, causes: &mut Vec<Self>) {
         let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause) else { return causes.push(self) };
         same.count += self.count;

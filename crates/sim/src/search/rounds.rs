@@ -214,7 +214,8 @@ impl Search<'_> {
             let horizon = point.time + log_uniform(&mut rng, duration / 200, duration / 6);
             let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
-            // Liveness needs an expensive complete run. If there are invariants, it gets a quarter of the events.
+            // Checking liveness needs an expensive complete run, so it gets only a quarter of the event budget if there
+            // are also invariants to check.
             if !self.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25) {
                 run.shards[0].coverage = None;
                 run.shards[0].direct(|director, _| director.heal_by(horizon + 1));

@@ -129,7 +129,7 @@ impl Shrinker<'_> {
         }
         self.needs_liveness = self.is_live_without_faults(&original);
         self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
-        // While all faults are there, a failure is most likely to survive with fewer peers.
+        // Reduce the peers first: the failure is most likely to survive that while all faults are present.
         self.reduce_size();
         self.repeat_steps();
         self.itemize(None);

@@ -32,9 +32,9 @@ type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + 
 /// The purpose of a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// Searching: it records coverage.
+    /// A search run, which records coverage.
     Search,
-    /// Checking: only the result matters.
+    /// A run of which only the result matters.
     Check,
     /// Like `Check`, with the sampled properties too.
     Audit,
@@ -143,7 +143,7 @@ impl Subject {
 }
 
 pub(crate) fn test_line(type_name: &str, file: &std::path::Path) -> String {
-    // Without module paths, also in type arguments.
+    // Strip module paths, including those in type arguments.
     let words = type_name.split_inclusive(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter));
     let name: String = words.filter_map(|word| word.rsplit("::").next()).collect();
     format!("#[test] fn regression() {{ rumormill::sim::testing::replay::<{name}>({file:?}).unwrap(); }}")

@@ -89,7 +89,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Returns the activity of a run that has ended at `end`.
     pub(crate) fn take_activity(&mut self, end: Duration) -> Activity {
         let ActivityRecorder { handlers, calls, begun } = *self.activity.take().unwrap_or_default();
-        // With clients, the operations that peers begin are steps of their calls.
+        // If there are clients, count their calls: the operations that peers begin are only steps of those.
         let table = if calls.activity.operations.is_empty() { begun } else { calls };
         let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
         for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {

@@ -33,7 +33,7 @@ pub(crate) enum Effect<P: Protocol> {
     /// A write, and whether later effects wait for it.
     Persist(Box<Write>, bool),
     Done,
-    /// For the trace only; but the kind [`Kind::Crashed`] halts the peer.
+    /// An observation for the trace. Only [`Kind::Crashed`] also has an effect: it halts the peer.
     Observe(Box<Observed>),
     /// An observation that is not needed, and only takes its event id.
     Skipped(Kind),

@@ -39,7 +39,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             _ => true,
         });
-        // Those that another rule selects are held again.
+        // Messages that still match another rule will be held again.
         intercepts.held.drain(..).for_each(|event| self.calendar.push(time, event));
     }
 

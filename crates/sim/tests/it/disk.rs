@@ -99,7 +99,7 @@ fn a_peer_with_too_slow_a_disk_runs_out_of_memory() {
     assert!(simulation.state(2).unwrap().entries.is_empty());
 }
 
-/// Like [`settings`], with these faults of the server at these milliseconds in place of the crash.
+/// Like [`settings`], but replaces the server's crash with these disk faults, each at a time in milliseconds.
 fn with_faults(faults: &[(u64, DiskFault)]) -> Settings {
     let mut settings = settings(1, disk(0, 0.0), DiskFate::Kept);
     let timed = |&(at, fault)| Timed { at: Duration::from_millis(at), fault: Fault::Disk { peers: server(), fault } };

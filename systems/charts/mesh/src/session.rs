@@ -24,7 +24,7 @@ const MESSAGE_TTL: i32 = 50_000;
 /// The timeout of the handshake. RabbitMQ takes 3 s to refuse a login.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What the broker reports about a channel.
+/// A notification from the broker about a channel.
 pub(crate) enum Notice {
     /// Publisher confirm for this delivery tag, or if the flag is set for all tags up to it.
     Confirmed(u64, bool),
@@ -58,7 +58,7 @@ impl Session {
         Ok(session)
     }
 
-    /// An error, with the broker's own reason if it has closed the channel.
+    /// Builds an error from the broker's reason for closing the channel, or else from `otherwise`.
     pub(crate) fn failure(&mut self, otherwise: impl ToString) -> BrokerError {
         let mut notices = std::iter::from_fn(|| self.notices.try_recv().ok());
         let reason = notices.find_map(|notice| if let Notice::Ended(why) = notice { Some(why) } else { None });

@@ -39,7 +39,7 @@ pub enum SnoopEvent {
 /// An update from the listener tasks.
 #[allow(clippy::large_enum_variant, reason = "almost every update is the large one")]
 enum Update {
-    /// With the routing key of the latest refused message.
+    /// A listener's event, with the routing key of the latest refused message.
     Heard(Network, ListenerEvent, String),
     /// Whether other programs have links to this one.
     Others(bool),

@@ -27,7 +27,7 @@ pub(crate) struct ChartArgs {
     output: Option<PathBuf>,
 }
 
-/// What a chart is written as.
+/// The output format of a chart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Format {
     /// A state diagram for Markdown pages

@@ -55,7 +55,7 @@ pub enum SyncMethod {
 pub enum InjectedBug {
     /// A revoke does not undo the later records that arrived before it.
     NoReevaluation,
-    /// Of an authorize and a revoke with equal global time, the last to arrive decides.
+    /// When an authorize and a revoke have the same global time, the last to arrive wins.
     NoTieBreak,
 }
 

@@ -31,7 +31,7 @@ pub struct Database {
     pub(crate) changes: Vec<(Change, Record)>,
 }
 
-/// Records that compete for a limited number of places.
+/// A group of records that compete for a limited number of places.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
     /// An author, a type and a sequence number. The oldest record wins.
@@ -53,7 +53,7 @@ pub(crate) enum Change {
 /// Why a record is not admitted.
 pub(crate) enum Refusal {
     Drop(Dropped),
-    /// Its author has signed this other record for the same global time.
+    /// The author also signed this other record for the same global time.
     DoubleSigned(Record),
     NotPermitted,
     /// The sequence numbers from this one on are missing.
@@ -160,7 +160,8 @@ impl Database {
         self.sequence(member, kind, [0, limit]).next_back().and_then(Record::sequence).unwrap_or(0)
     }
 
-    /// Stores an authentic record, unless it is direct. `fills_gap` says whether a permitted record waits for its number.
+    /// Stores an authenticated record, unless it is direct. `fills_gap` returns whether a permitted record is waiting
+    /// for this record's sequence number.
     pub(crate) fn admit(&mut self, record: &Record, fills_gap: impl FnOnce() -> bool) -> Result<(), Refusal> {
         let Some(author) = record.author() else { return Ok(()) };
         if self.is_blacklisted(author) {
@@ -186,7 +187,7 @@ impl Database {
         Ok(())
     }
 
-    /// Takes a record from the disk, in the order of keys. The only changes are the deletions that a crash has cut short.
+    /// Loads a record from disk, in key order. The only resulting changes are deletions that a crash interrupted.
     pub(crate) fn restore(&mut self, record: &Record) {
         if record.author().is_some_and(|author| self.is_blacklisted(author)) {
             return self.changes.push((Change::Deleted, record.clone()));
@@ -265,7 +266,7 @@ impl Database {
         self.changes.push((Change::Deleted, record));
     }
 
-    /// The last winner of a slot whose places are all taken by active records, and the records after it.
+    /// Returns the lowest-ranked winner of a slot that is full of active records, and the records ranked below it.
     fn ranking(&self, slot: Slot) -> (Option<Key>, impl Iterator<Item = Key>) {
         let mut keys: Vec<Key> = self.slots.range((slot, Key::MIN)..(slot, Key::MAX)).map(|(_, key)| *key).collect();
         let mut places = 1;

@@ -9,9 +9,9 @@ use crate::sync::{Fingerprint, Key, Parts, Query};
 /// A message between two peers of a community.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Message {
-    /// A step of the walk: asks for another peer.
+    /// A step of the walk: requests an introduction to another peer.
     IntroductionRequest(Box<Introduction>),
-    /// Names that peer.
+    /// Introduces a peer.
     IntroductionResponse(Box<Introduction>),
     /// Asks the introduced peer to open its NAT for the walker.
     PunctureRequest {
@@ -33,21 +33,21 @@ pub enum Message {
         cookie: u64,
         /// The query's id, or 0 if it needs no [`Message::SyncResponse`].
         id: u32,
-        /// What the sender has.
+        /// A summary of the sender's records in a range.
         query: Box<Query>,
     },
-    /// Follows the records that a query asked for.
+    /// Sent after the records that answer a query.
     SyncResponse {
         /// The query's id.
         id: u32,
         /// The ranges to compare next.
         parts: Parts,
     },
-    /// Asks for what a delayed record waits for.
+    /// Requests the dependency of a delayed record.
     Missing {
         /// The receiver's [cookie](Summary::cookie) for the sender.
         cookie: u64,
-        /// What is missing.
+        /// The missing dependency.
         what: Missing,
     },
     /// Answers [`Missing::Member`].
@@ -82,11 +82,11 @@ pub struct Summary {
     pub time: u64,
     /// The fingerprint of its active records.
     pub fingerprint: Fingerprint,
-    /// What the receiver must return with each request for records, so that a forged source address gets none.
+    /// A cookie that the receiver must echo in each request for records, so that a spoofed source address gets none.
     pub cookie: u64,
 }
 
-/// What a delayed record waits for.
+/// The missing dependency of a delayed record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Missing {
     /// The key with this hash.

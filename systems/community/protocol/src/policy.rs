@@ -13,39 +13,40 @@ pub struct MessageType {
     pub id: u8,
     /// Its name.
     pub name: &'static str,
-    /// Who signs it.
+    /// The authentication policy: who signs a message.
     pub authentication: Authentication,
-    /// Who may create it.
+    /// The resolution policy: who may create a message.
     pub resolution: Resolution,
-    /// Which of its messages are stored.
+    /// The distribution policy: which messages are stored.
     pub distribution: Distribution,
-    /// Where a new message is sent.
+    /// The destination policy: where a new message is sent.
     pub destination: Destination,
     /// Whether a payload is valid. It must give the same answer at every member and at all times.
     pub check: fn(&[u8]) -> bool,
 }
 
-/// Who signs a message.
+/// The authentication policy: who signs a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Authentication {
-    /// No member. The type must be public and direct.
+    /// Unsigned. The type must be public and direct.
     None,
-    /// Its author, whose key it contains.
+    /// Signed by the author, whose key is in the message.
     Member,
-    /// Its author, named by a hash: 56 bytes less, but a receiver may first have to ask for the key.
+    /// Signed by the author, identified by a hash. This saves 56 bytes, but a receiver may have to request the key.
     MemberId,
-    /// Two members. The type cannot have sequence numbers.
+    /// Signed by two members. The type cannot have sequence numbers.
     DoubleMember,
 }
 
-/// Who may create a message. The master always may.
+/// The resolution policy: who may create a message. The master always may.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Resolution {
     /// Every member.
     Public,
     /// The members that hold [`Permission::Permit`] at the message's global time.
     Linear,
-    /// Public or linear, as [`Member::set_public`](crate::Member::set_public) last said before the message's global time.
+    /// Public or linear, as last set by [`Member::set_public`](crate::Member::set_public) before the message's global
+    /// time.
     Dynamic {
         /// Whether it is public until then.
         starts_public: bool,
@@ -55,24 +56,24 @@ pub enum Resolution {
 /// Which messages are stored and synchronized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Distribution {
-    /// All.
+    /// All messages.
     FullSync,
-    /// All, and each member's are accepted in the order of their sequence numbers.
+    /// All messages, and each member's are accepted in sequence-number order.
     Sequenced,
-    /// The newest of each member, or of each pair of members: this many.
+    /// This number of the newest messages of each member, or of each pair of members.
     Last(u16),
     /// None. A message is sent once, and may be lost.
     Direct,
 }
 
-/// Where a new message is sent.
+/// The destination policy: where a new message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
-    /// To the peers that its author names. The type must be direct.
+    /// The peers that the author names. The type must be direct.
     Candidate,
-    /// To random candidates; the others get it by synchronization.
+    /// Random candidates. Other members receive the message by synchronization.
     Community {
-        /// The most candidates that it is pushed to.
+        /// The maximum number of candidates that a message is pushed to.
         push: u8,
     },
 }
@@ -81,13 +82,13 @@ pub enum Destination {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Permission {
-    /// To create such messages.
+    /// May create messages of the type.
     Permit,
-    /// To grant permissions, and to switch a dynamic resolution.
+    /// May grant permissions, and switch a dynamic resolution.
     Authorize,
-    /// To revoke permissions.
+    /// May revoke permissions.
     Revoke,
-    /// To undo the messages of other members.
+    /// May undo the messages of other members.
     Undo,
 }
 

@@ -20,7 +20,7 @@ pub const PAYLOAD_MAX: usize = 1024;
 /// The highest global time.
 pub(crate) const TIME_MAX: u64 = i64::MAX as u64;
 
-/// How IPv8 begins a Curve25519 key: its length and its tag. A key for encryption and the Ed25519 key follow.
+/// The prefix of a Curve25519 key in IPv8: its length and tag. An encryption key and the Ed25519 key follow.
 const KEY_HEADER: &[u8] = b"\0\x4aLibNaCLPK:";
 
 pub(crate) const AUTHORIZE: MessageType = MessageType::new(201, "authorize");
@@ -45,12 +45,12 @@ struct Parsed {
     body: Body,
 }
 
-/// What a record means to the community.
+/// The content of a record, as the community interprets it.
 #[derive(Clone, Debug)]
 pub enum Body {
-    /// It has one of the application's types.
+    /// A message of one of the application's types.
     Application,
-    /// It authorizes or revokes, from its own global time on.
+    /// An authorize or a revoke, effective from its own global time.
     Grant {
         /// The affected member.
         member: MemberKey,
@@ -61,16 +61,16 @@ pub enum Body {
         /// Whether it authorizes.
         is_granted: bool,
     },
-    /// It undoes an earlier record, which need not have arrived.
+    /// Undoes an earlier record, which need not have arrived.
     Undo {
-        /// That record's author.
+        /// The undone record's author.
         member: MemberKey,
-        /// The id of its type.
+        /// The id of the undone record's type.
         kind: u8,
-        /// Its global time.
+        /// The undone record's global time.
         time: u64,
     },
-    /// It switches a dynamic resolution, after its own global time.
+    /// Switches a dynamic resolution, effective after its own global time.
     Settings {
         /// The id of the message type.
         kind: u8,
@@ -100,7 +100,7 @@ pub fn take_key(bytes: &mut &[u8]) -> Option<MemberKey> {
     take(bytes).map(MemberKey)
 }
 
-/// Appends a member's key in IPv8's encoding. Members have no key for encryption, so its place repeats the other.
+/// Appends a member's key in IPv8's encoding. Members have no encryption key, so the signing key fills both fields.
 pub fn put_key(bytes: &mut Vec<u8>, key: MemberKey) {
     bytes.extend([KEY_HEADER, &key.0, &key.0].concat());
 }
@@ -156,7 +156,7 @@ pub(crate) fn proof(community: CommunityId, member: MemberKey, [one, other]: [&R
     [&header(community, PROOF.id), &member.0[..], &length, one.bytes(), other.bytes()].concat()
 }
 
-/// What parsing needs to know of a community.
+/// The community's parameters that are needed to parse a record.
 #[derive(Clone, Copy)]
 pub(crate) struct Parser<'a> {
     pub community: CommunityId,
@@ -201,7 +201,7 @@ impl Parser<'_> {
             Body::Settings { .. } => 2,
             _ => Key::RANK,
         };
-        // Without the signatures, of which a member can make many for the same content.
+        // The hash excludes the signatures, because a member can create many for the same content.
         let key = Key { time, rank, hash: *blake3::hash(&bytes[..payload.end]).as_bytes() };
         Ok(Record(Arc::new(Parsed { bytes: bytes.into(), kind, key, author, cosigner, sequence, payload, body })))
     }
@@ -280,7 +280,7 @@ impl Record {
         &self.0.bytes[self.0.payload.clone()]
     }
 
-    /// Returns what it means to the community.
+    /// Returns its content, as the community interprets it.
     #[must_use]
     pub fn body(&self) -> &Body {
         &self.0.body

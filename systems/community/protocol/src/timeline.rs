@@ -6,7 +6,7 @@ use crate::policy::{self, MessageType, Permission, Resolution};
 use crate::sync::Key;
 use crate::{Body, MemberKey, Record};
 
-/// What an entry decides: for a type, a member's permission, or else whether the type is public.
+/// The subject of a timeline entry: a message type, and either a member's permission or the type's public flag.
 type Subject = (u8, Option<(MemberKey, Permission)>);
 
 #[derive(Clone, Default)]

@@ -20,17 +20,17 @@ const REVISIT_AFTER: u64 = 55;
 /// The maximum number of candidates. A new one replaces the stalest that has not answered a request.
 pub const CANDIDATES_MAX: usize = 256;
 
-/// How a member knows a candidate.
+/// A candidate's category: how the member last had contact with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Category {
-    /// It has recently answered an introduction request.
+    /// The candidate recently answered an introduction request.
     Walk,
-    /// It has recently sent one.
+    /// The candidate recently sent an introduction request.
     Stumble,
-    /// Another peer has recently introduced it.
+    /// Another peer recently introduced the candidate.
     Intro,
-    /// It is a bootstrap peer, or was known before a restart.
+    /// A bootstrap peer, or one that was known before a restart.
     Discovered,
 }
 
@@ -45,7 +45,7 @@ impl Category {
     }
 }
 
-/// What a member knows of a peer.
+/// A member's record of another peer.
 #[derive(Clone, Debug, Default)]
 pub struct Candidate {
     /// Its last introduction request or response.
@@ -84,14 +84,14 @@ impl Candidate {
     }
 }
 
-/// How well the walk gets through NATs.
+/// NAT traversal statistics.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Reachability {
     /// Whether a request has come from a peer with which this one had no contact.
     pub is_connectable: bool,
-    /// The first requests to introduced peers.
+    /// The number of first requests to introduced peers.
     pub first_requests: u64,
-    /// How many of those were answered.
+    /// The number of those requests that were answered.
     pub first_responses: u64,
 }
 
@@ -102,7 +102,7 @@ pub struct Walker {
     now: u64,
     /// The id of the last request, and whether that was the first one to an introduced peer.
     last_request: Option<(u16, bool)>,
-    /// How well the walk gets through NATs.
+    /// NAT traversal statistics.
     pub reachability: Reachability,
 }
 
@@ -188,7 +188,7 @@ impl Walker {
             _ => Category::Discovered,
         };
         let eligible = self.candidates().filter(|(.., it)| is_eligible(it));
-        // Without one of that category, take the longest unvisited of any.
+        // If no candidate has the preferred category, take the least recently visited one.
         let (peer, category, _) = eligible
             .min_by_key(|(_, category, it)| (*category != preferred, it.walked, it.stumbled.or(it.introduced)))?;
         let (id, now) = (rng.next_u64() as u16, self.now);
@@ -200,7 +200,7 @@ impl Walker {
         Some((peer, id))
     }
 
-    /// Takes a request, and chooses the peer to introduce: its internal and its external address.
+    /// Handles an introduction request, and returns the internal and external address of the peer to introduce.
     pub(crate) fn stumbled(&mut self, from: PeerId, request: Box<Introduction>, rng: &mut Rng) -> Option<[PeerId; 2]> {
         let reachable = self.active().filter_map(|(peer, it)| {
             let last = it.last.as_ref().filter(|_| peer != from)?;
@@ -215,7 +215,7 @@ impl Walker {
         introduced
     }
 
-    /// Takes a response. Returns false if it answers no request.
+    /// Handles an introduction response. Returns false if it matches no request.
     pub(crate) fn replied(&mut self, me: PeerId, from: PeerId, response: Box<Introduction>) -> bool {
         let Some(candidate) = self.candidates.get_mut(&from).filter(|it| it.pending == Some(response.id)) else {
             return false;
@@ -224,7 +224,7 @@ impl Walker {
         let (external, introduced) = (response.destination, response.introduced);
         (candidate.pending, candidate.replied, candidate.last) = (None, Some(self.now), Some(response));
         if let Some([lan, wan]) = introduced {
-            // Many NATs do not forward between two of their own hosts.
+            // Many NATs do not support hairpinning.
             let is_neighbor = external != me && is_same_host(wan, external) && lan.0 >> 16 != 0;
             for peer in [Some(wan), is_neighbor.then_some(lan)].into_iter().flatten() {
                 if peer != me && peer != external {
@@ -235,7 +235,7 @@ impl Walker {
         true
     }
 
-    /// Takes a puncture. Behind a symmetric NAT, its source differs from the introduced address.
+    /// Handles a puncture. Behind a symmetric NAT, its source differs from the introduced address.
     pub(crate) fn punctured(&mut self, from: PeerId, id: u16) {
         if self.last_request.is_some_and(|(last, _)| last == id) {
             self.entry(from).introduced = Some(self.now);

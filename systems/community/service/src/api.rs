@@ -20,11 +20,11 @@ use crate::board::{self, Board, Entry, Kind};
 use crate::sync::Key;
 use crate::{Body, Event, Master, Member, MemberKey, Node, Permission, PublishError, Record};
 
-/// How many entries or events a response has at most, and how many events are kept.
+/// The maximum number of entries or events in a response, and the number of events retained.
 pub(crate) const PAGE: usize = 1000;
 const EVENTS_KEPT: usize = 16_384;
 
-/// How long a request for events waits for one.
+/// The long-poll timeout of a request for events.
 const POLL: Duration = Duration::from_secs(20);
 
 type Reply<T> = Result<Json<T>, Problem>;
@@ -42,7 +42,7 @@ struct Api {
 /// The state of a node.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub(crate) struct Status {
-    /// What others join: the master's key, or the id of a community that has none.
+    /// The identifier with which others join: the master's key, or the id of a community without a master.
     pub community: String,
     /// The community's id in IPv8.
     pub id: String,
@@ -52,8 +52,8 @@ pub(crate) struct Status {
     pub permissions: Vec<String>,
     /// Its global time.
     pub time: u64,
-    /// How often a peer has shown that this time is not behind its own. A revocation undoes what has a later time, so
-    /// wait for this number to grow before sending one.
+    /// The number of times that a peer has confirmed that this node's global time is not behind its own. A revocation
+    /// undoes later messages, so wait for this number to grow before sending one.
     #[serde(default)]
     pub clock_checks: u64,
     /// The number of active records.
@@ -86,7 +86,7 @@ pub(crate) struct Candidate {
 pub(crate) struct Change {
     /// Its number, counted from the node's start.
     pub number: u64,
-    /// Whether the entry was undone or replaced, and not accepted.
+    /// True if the entry was undone or replaced, false if it was accepted.
     pub undone: bool,
     #[serde(flatten)]
     pub entry: Entry,
@@ -242,7 +242,7 @@ async fn read(State(api): State<Api>, query: Result<Query<After>, QueryRejection
     let first = after.as_deref().map_or(Ok(Key::MIN), |id| first_key("after", id))?;
     let page = api.node.act(move |member| {
         let records = || member.community.database().records_from(first);
-        // If that entry is gone, its global time is listed again.
+        // If the `after` entry no longer exists, restart at the first entry of its global time.
         let mut peers = records().take_while(|record| record.time() == first.time);
         let seen = peers.position(|record| Some(board::id(record.key())) == after).map_or(0, |place| place + 1);
         records().skip(seen).take(PAGE).map(Entry::from).collect()
@@ -250,7 +250,7 @@ async fn read(State(api): State<Api>, query: Result<Query<After>, QueryRejection
     page.await.map(Json).map_err(stopped)
 }
 
-/// Publish a message. Unless it is a chat, it is durable when the response comes.
+/// Publish a message. Except for a chat, it is durable before the response is sent.
 #[utoipa::path(
     post, path = "/v1/messages", tag = "board", request_body = NewMessage,
     responses((status = 200, description = "The message.", body = Entry), Errors),

@@ -22,7 +22,7 @@ const RESPONSE: u8 = 245;
 const PUNCTURE_REQUEST: u8 = 250;
 const PUNCTURE: u8 = 249;
 
-/// The same four in the new style, whose addresses have a type. They are read but never sent.
+/// The same four messages in IPv8's new style, with typed addresses. They are accepted but never sent.
 const NEW_REQUEST: u8 = 234;
 const NEW_RESPONSE: u8 = 233;
 const NEW_PUNCTURE_REQUEST: u8 = 232;
@@ -33,7 +33,7 @@ const PUBLIC: u8 = 0x80;
 const SYMMETRIC: u8 = 0xc0;
 const ADVICE: u8 = 0x01;
 
-/// Begins extra bytes that are a summary.
+/// The prefix of extra bytes that hold a summary.
 const SUMMARY: &[u8] = b"rmc1";
 
 const NO_ADDRESS: PeerId = PeerId(0);
@@ -95,7 +95,7 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
         decode(peer.community.id(), from, datagram).map_err(|why| peer.community.count(why)).ok()
     }
 
-    /// Only direct records, which no other member has to accept.
+    /// Only direct records are verified in batches, because no other member has to accept them.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let (signed, &signature) = datagram.split_last_chunk().filter(|_| datagram.len() <= Message::MAX_BYTES)?;
         let (&id, mut rest) = signed.get(22..)?.split_first()?;

@@ -1,4 +1,4 @@
-//! How many peers behind NATs become connectable, with and without puncturing.
+//! Measures how many peers behind NATs become connectable, with and without puncturing.
 
 use std::time::Duration;
 

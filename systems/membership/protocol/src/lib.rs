@@ -94,14 +94,14 @@ pub struct Membership {
 /// The lifecycle stage of a member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// Not yet asked to join.
+    /// The member has not been asked to join yet.
     #[default]
     Outside,
     /// Waiting for a contact's full state.
     Joining,
     /// A member of the group.
     Inside,
-    /// Has left the group.
+    /// The member has left the group.
     Left,
 }
 

@@ -22,7 +22,7 @@ pub(super) struct Probe {
     target: PeerId,
     /// The members that were sent a ping-req. At most [`Config::indirect`].
     asked: SmallVec<[PeerId; 4]>,
-    /// Those among them that responded with a nack.
+    /// The members in `asked` that responded with a nack.
     nacks: SmallVec<[PeerId; 4]>,
 }
 

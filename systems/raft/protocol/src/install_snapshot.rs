@@ -13,7 +13,7 @@ impl<C: Command> Raft<C> {
             return;
         }
         let SnapshotMetadata { index, members, .. } = metadata.clone();
-        // Not the latest members: if its addition was never committed, this peer has not been removed.
+        // Compare with the committed membership: a peer whose addition was never committed has not been removed.
         let before = self.log.snapshot_metadata_at(self.commit).unwrap_or_default().members;
         self.log.install(cx, metadata);
         self.commit = index;

@@ -77,7 +77,8 @@ impl Vote {
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
-        // As in `Wire::encode`, only a sequence of unknown length fails, and any test of such a type reveals that.
+        // As in `Wire::encode`, postcard fails only on a sequence of unknown length, which any test of the type
+        // reveals.
         Err(error) => unreachable!("a value of unknown length: {error}"),
     }
 }

@@ -24,7 +24,7 @@ const WAIT_TIMEOUTS: u32 = 3;
 /// This key exists while the disk is known to be rolled back and the log has not caught up.
 const ROLLED_BACK: &[u8] = b"rolled back";
 
-/// What a member has learned since it started.
+/// The state of the recovery protocol since this member started.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Guard {
     /// The end of the wait.
@@ -78,7 +78,7 @@ impl<C: Command> Raft<C> {
         peers.filter(|peer| *peer != me && !answered.contains(peer)).collect()
     }
 
-    /// Sees every message first. Returns whether it is to be handled further.
+    /// Inspects each message before its handler. Returns whether the handler should run.
     pub(super) fn passes_guard(&mut self, cx: &mut Context<'_, Self>, from: PeerId, term: u64, body: &Body<C>) -> bool {
         if let &Body::Ask { beforehand, handed_over, last_index, last_term } = body {
             if let Some(guard) = &mut self.guard
@@ -115,7 +115,7 @@ impl<C: Command> Raft<C> {
             guard.answered = None;
             let mut term = guard.term.max(self.vote.term);
             if !silent.is_empty() {
-                // A silent member may know later terms. Two leaders of one term could never be told apart.
+                // An unresponsive member may have seen later terms. Skip far ahead, to avoid two leaders in one term.
                 term = term.saturating_add(1_000 + cx.rng.below(1_000));
                 guard.until = cx.now + cx.config.timeout * WAIT_TIMEOUTS;
             }
@@ -138,7 +138,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Called at each election timeout: repeats the probes, and says what a rolled-back member waits for.
+    /// Called at each election timeout: repeats the probes, and reports which members a rolled-back member is waiting
+    /// for.
     pub(super) fn guard_tick(&mut self, cx: &mut Context<'_, Self>) {
         self.advance_guard(cx);
         self.probe(cx);

@@ -133,12 +133,12 @@ impl Replica {
     }
 }
 
-/// What a replica of a store with several does when its database cannot be read.
+/// The behaviour of a replica whose database is unreadable, in a store with several replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OnDamage {
-    /// It sets the database aside and recovers from the other replicas.
+    /// Set the database aside and recover from the other replicas.
     Recover,
-    /// It does not start.
+    /// Refuse to start.
     Refuse,
 }
 

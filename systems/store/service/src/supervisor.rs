@@ -105,7 +105,8 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for places in cluster.processes(spec.apart) {
-            // All at once. No damaged database is set aside before another replica is known to have an intact one.
+            // Start all processes at once. A damaged database is set aside only after another replica is known to be
+            // intact.
             let child = spawn(&spec, cluster, &places, OnDamage::Refuse)?;
             started.push((places, child));
         }

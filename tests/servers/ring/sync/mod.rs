@@ -206,7 +206,7 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     let all = setup.contents("a");
     fs::remove_dir_all(setup.at("a/files")).unwrap();
     assert_eq!(setup.once("a", &[]).expect(1).complains(&["--confirm-deletions"]).json()["held_deletions"], 12);
-    // It stays held when the missing files are no longer the majority.
+    // The deletion stays held when the missing files are no longer the majority.
     (0..30).for_each(|number| setup.write(format!("a/more/{number}"), "more"));
     (0..2).for_each(|_| drop(setup.once("a", &[]).expect(1)));
     setup.sync("b");

@@ -12,15 +12,15 @@ use crate::ring::Node;
 use crate::support::http::request;
 use crate::support::{Said, eventually, run};
 
-/// What a proxy does to its clients, once they have sent a given number of bytes.
+/// A fault that the proxy injects once its clients have sent a given number of bytes.
 #[derive(Clone, Copy, PartialEq)]
 enum Fault {
-    /// It collects garbage just before the next verification.
+    /// Collects garbage just before the next verification.
     Collects,
-    /// It also denies that blocks are missing, so the client publishes as earlier releases did.
+    /// Also hides missing blocks, so the client publishes as earlier releases did.
     HidesCollection,
     Disconnects,
-    /// It asks for a route that the node lacks, as a node of an earlier release lacks this one.
+    /// Requests an unknown route instead, to imitate a node of an earlier release.
     IsOutdated,
 }
 

@@ -19,11 +19,11 @@ pub(super) enum Bug {
     UpdatesDoNotWait,
     /// A retried call is executed again.
     NoCallTable,
-    /// Of concurrent writes, the last to arrive at a replica wins there.
+    /// Among concurrent writes, the last to arrive at a replica wins there.
     ArrivalWins,
     /// Forced updates are executed in any causal order.
     ForcedIsCausal,
-    /// Of two forced writes, the earlier may win.
+    /// The earlier of two forced writes may win.
     FirstForcedWins,
     /// A replica loses an acknowledged update.
     Forgets,

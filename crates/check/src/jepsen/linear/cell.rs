@@ -27,7 +27,8 @@ impl<'a> Cell<'a> {
         read.map(|(entry, ..)| entry.index)
     }
 
-    /// Returns an operation that left another value after every write of a value, and a later one that saw that value.
+    /// Finds a stale read: an operation that left a different value after all writes of some value, and a later
+    /// operation that still observed that value.
     pub(super) fn overwritten(&self) -> Option<[usize; 2]> {
         // For each value: the invocation of each write, and the last completion up to that write.
         let mut writes = BTreeMap::<&str, Vec<(usize, usize)>>::new();
@@ -40,7 +41,7 @@ impl<'a> Cell<'a> {
             }
             ends.extend(end.zip(written.or(seen)).map(|(end, value)| (end, entry, value)));
         }
-        // Of the operations that have completed at some time, the one that began last.
+        // Keep only running maxima, so that a binary search by time finds the completed operation that began last.
         ends.sort_by_key(|(end, ..)| *end);
         ends.dedup_by(|later, kept| later.1.operation.invoked < kept.1.operation.invoked);
         self.reads().find_map(|(read, seen, read_end)| {
@@ -52,7 +53,8 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Returns a value that was seen before any write of it began and any other write succeeded.
+    /// Returns a candidate initial value: one observed before any write of it began and before any other write
+    /// succeeded.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

@@ -81,13 +81,13 @@ impl<'a> Specification<'a> for Registers<'a> {
         let start = if is_from_start { self.initial.clone() } else { vec![ANY; self.initial.len()] };
         let calls =
             calls.iter().filter(|call| call.completed.is_some() || call.access.iter().any(|step| step.is_write));
-        // The search counts a dozen words for a configuration, and nothing for its state.
+        // The search's memory limit does not count the state's size, so scale it down for large states.
         let limit = limit / (1 + start.len() / 24);
         search(&Start(start, is_from_start), calls.map(|call| (call, call.access)), limit)
     }
 }
 
-/// The first state, and whether it is known.
+/// The initial state, and whether it is known.
 struct Start(Vec<u32>, bool);
 
 impl linear::Model for Start {

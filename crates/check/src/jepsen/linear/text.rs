@@ -80,7 +80,7 @@ impl<'a> Specification<'a> for Register<'a> {
         vec![Cell { initial: &self.initial, accesses: accesses.collect() }]
     }
 
-    /// Looks for a text that is no written value followed by appended ones.
+    /// Looks for an observed string that cannot be built from a written value followed by appended ones.
     fn refute(&self, calls: &[Call<'_, Written<'a>>]) -> Option<usize> {
         let by_length = |texts: &mut dyn Iterator<Item = &str>| {
             let mut groups = BTreeMap::<usize, BTreeSet<Vec<u8>>>::new();
@@ -127,7 +127,7 @@ impl<'a> Specification<'a> for Register<'a> {
             let Access { requires, sets, appends } = call.access;
             (call, Access { requires: state(requires), sets: state(sets), appends: *appends })
         });
-        // An optional update that no operation observes may as well not have happened.
+        // An optional update that no operation observes can be omitted.
         let mut longest: Vec<&str> = model.observed.iter().rev().copied().collect();
         longest.dedup_by(|shorter, longer| longer.starts_with(*shorter));
         let is_observed = |access: &Access<'_, State>| match access.appends {
@@ -176,7 +176,8 @@ impl Text<'_> {
 
 impl<'a> linear::Model for Text<'a> {
     type Operation = Access<'a, State>;
-    /// The text, and whether the last operation was optional. That is pointless if the next one overwrites it.
+    /// The string, and whether the last operation was optional. Overwriting an optional operation at once is pruned,
+    /// because it equals omitting that operation.
     type State = (State, bool);
 
     fn start(&self) -> Self::State {

@@ -20,7 +20,7 @@ pub(super) fn infer(txns: &mut Txns<'_>) {
     let orders: Vec<_> = reads.iter().zip(0..).map(|(reads, key)| version_order(txns, key, reads)).collect();
     for ((reads, (longest, writers)), key) in reads.iter().zip(orders).zip(0..) {
         let observed: BTreeSet<&Datum> = longest.iter().collect();
-        // Committed appends that no read saw come after all that one saw.
+        // Committed appends that no read observed are ordered after all observed ones.
         let unobserved = txns.writers[key as usize].iter().filter(|(value, _)| !observed.contains(*value));
         let later: Vec<u32> =
             unobserved.map(|(_, writer)| writer.txn).filter(|&txn| txns.is_committed[txn as usize]).collect();

@@ -49,7 +49,7 @@ impl Consistency {
         if self.isolation >= Isolation::RepeatableRead { self.orders } else { 0 }
     }
 
-    /// Whether it forbids an anomaly that is no cycle.
+    /// Whether the model forbids this non-cycle anomaly.
     pub(super) fn forbids(self, anomaly: &str) -> bool {
         self.isolation
             >= match anomaly {

@@ -14,7 +14,7 @@ pub(super) const REALTIME: u8 = 16;
 /// The maximum number of edges from a read to all later writes. Beyond it, a history without a cycle is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
-/// A shortest cycle is sought through as many edges as this budget of visited states allows, and at least a few.
+/// The search for a shortest cycle tries a few starting edges, and more until it has visited this many states.
 const VISITS_MAX: usize = 1 << 22;
 const CANDIDATES_MIN: usize = 16;
 
@@ -47,7 +47,7 @@ struct Edge {
 pub(super) struct Graph {
     txns: u32,
     edges: Vec<Edge>,
-    /// Once the edges are sorted, where those of each node begin.
+    /// The offset of each node's edges, once they are sorted.
     starts: Vec<usize>,
     /// The maximum number of edges, and whether some were left out because of it.
     pub(super) limit: usize,
@@ -101,7 +101,8 @@ impl Graph {
         self.starts = starts.collect();
     }
 
-    /// Returns the components of the `ww` edges by twice each node, and the keys of a short cycle if there is one.
+    /// Returns the strongly connected components of the `ww` edges, indexed by `2 * node`, and the keys of a short
+    /// cycle if there is one.
     pub(super) fn write_cycle(&self) -> (Vec<u32>, Vec<u32>) {
         let view = View { graph: self, kinds: WW, separates_rw: false };
         let components = view.components();
@@ -204,8 +205,8 @@ impl View<'_> {
             .all(|state| self.steps(state).all(|(_, next)| components[next] != components[state]))
     }
 
-    /// Finds a short cycle that begins with an edge of `first` and continues with edges of `rest`. If those are all
-    /// kinds, it finds one whenever one exists.
+    /// Finds a short cycle that begins with an edge of kind `first` and continues with edges of the kinds `rest`. The
+    /// search is complete if `rest` has all kinds.
     fn cycle(&self, components: &[u32], first: u8, rest: u8) -> Option<Vec<Edge>> {
         let candidates = (0..2 * self.graph.txns as usize).flat_map(|state| {
             let closes =

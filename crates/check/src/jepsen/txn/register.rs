@@ -10,7 +10,7 @@ use super::{Checker, Datum, Txns};
 #[derive(Clone, Copy)]
 struct Access {
     txn: u32,
-    /// What it read before it wrote, and what it wrote last.
+    /// The version read before the transaction's first write, and the last version written.
     read: Option<u32>,
     written: Option<u32>,
 }
@@ -76,7 +76,8 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         else {
             continue;
         };
-        // A stale read would turn every cycle into one of writes. Without it, the cycle shows the read.
+        // Within a cycle, `ww` edges inferred from a stale read would make it look like a write cycle. Omit them, so
+        // that the reported cycle shows the read.
         if !is_read || components[2 * from as usize] != components[2 * to as usize] {
             txns.graph.add(earlier, later, WW, key);
             readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));
@@ -93,7 +94,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         Some(format!("anomalies that depend on an order of writes that does not follow from {}", sources.join(" or ")));
 }
 
-/// Checks each read by itself, and returns the accesses to each key.
+/// Checks each read in isolation, and returns the accesses to each key.
 fn accesses(txns: &mut Txns<'_>, checker: &Checker) -> Vec<Vec<Access>> {
     let mut accesses = vec![Vec::new(); txns.keys.len()];
     for (steps, txn) in txns.take_steps().iter().zip(0..) {
@@ -149,7 +150,7 @@ fn follow(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut
         let mut ends: Vec<_> =
             chain.iter().filter_map(|access| Some((operation(access).acknowledged()?, *access))).collect();
         ends.sort_unstable_by_key(|(end, _)| *end);
-        // The transactions that have completed, without those that precede another one of them.
+        // The frontier: the completed transactions that precede no other completed one.
         let mut frontier = 0..0;
         for later in chain {
             while let Some((_, access)) = ends.get(frontier.end).filter(|(end, _)| *end < operation(later).invoked) {

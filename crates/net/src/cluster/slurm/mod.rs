@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use super::{Cluster, ClusterError};
 
-/// What squeue says about a job that the controller has forgotten.
+/// The error that squeue prints for a job that the controller has purged.
 const UNKNOWN_JOB: &str = "Invalid job id";
 
 /// Runs one of Slurm's commands, and returns its output.
@@ -15,7 +15,7 @@ fn run(program: &'static str, arguments: &[String], input: &str) -> Result<Strin
     let mut command = Command::new(program);
     // Ctrl-C must not end sbatch between the submission and its reply.
     command.args(arguments).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // These would change the output, hide jobs, or address another cluster than the job's.
+    // These variables would change the output, hide jobs, or select the wrong cluster.
     for (name, _) in std::env::vars_os() {
         let is_filter = ["SQUEUE_", "SINFO_", "SCANCEL_"].iter().any(|it| name.to_string_lossy().starts_with(it));
         if is_filter || name == "SLURM_CLUSTERS" && program != "sbatch" {
@@ -193,7 +193,7 @@ pub struct ArrayState {
     pub is_active: bool,
     /// The exit codes of the tasks that failed, while Slurm remembers them.
     pub exit_codes: Vec<u32>,
-    /// Set if it can never start.
+    /// The reason why the job can never start, if any.
     pub stuck: Option<String>,
     /// Slurm's reason why tasks are pending, if none is running.
     pub pending: Option<String>,

@@ -9,7 +9,7 @@ use rumormill_mesh::{Broker, Links, Search, this_address};
 use super::address::Address;
 use rumormill_cli::{Failure, output};
 
-/// How charts are looked for.
+/// The options for discovering charts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Find {
     /// Probe every host of the subnet for a broker

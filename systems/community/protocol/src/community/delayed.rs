@@ -22,7 +22,7 @@ const STEPS: u64 = 10;
 /// The maximum number of requests for missing dependencies per step.
 const REQUESTS_MAX: usize = 64;
 
-/// What a record waits for.
+/// The dependency that a delayed record waits for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Wait {
     Member(MemberId),
@@ -41,7 +41,7 @@ pub(super) struct Waiting {
 pub(super) struct Delayed {
     records: BTreeMap<Key, (Wait, Waiting)>,
     unidentified: VecDeque<(MemberId, Bytes, u64)>,
-    /// What was requested in this step.
+    /// The dependencies requested in this step.
     requested: BTreeSet<Wait>,
 }
 
@@ -92,7 +92,7 @@ impl Delayed {
         later.any(|(wait, it)| *wait == Wait::Sequence(author, record.kind().id) && it.record.sequence() > Some(number))
     }
 
-    /// Whether this may be requested now.
+    /// Whether this dependency may be requested now.
     pub fn may_request(&mut self, wait: Wait) -> bool {
         self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
     }

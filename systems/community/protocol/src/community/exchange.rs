@@ -10,7 +10,7 @@ use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 /// The maximum size of the records in one message, unless it has only one.
 const DATAGRAM_BYTES: usize = 1400;
 
-/// After how many steps a session gives way to one with another peer, and after how many without an answer it ends.
+/// The number of steps after which a session yields to another peer, and after which an unanswered session ends.
 const SESSION_STEPS: u64 = 60;
 const SILENT_STEPS: u64 = 3;
 
@@ -123,7 +123,7 @@ impl Community {
         }
     }
 
-    /// Sends what another member's delayed record waits for.
+    /// Sends the dependency that another member's delayed record is missing.
     pub(super) fn supply(&self, cx: &mut Cx<'_>, to: PeerId, what: &Missing) {
         match *what {
             Missing::Member(id) => {
@@ -144,7 +144,7 @@ impl Community {
     }
 }
 
-/// Sends the first records, up to the limit of an answer, in as few messages as possible.
+/// Sends records up to the size limit of an answer, in as few messages as possible.
 fn send_records<'a>(cx: &mut Cx<'_>, to: PeerId, records: impl Iterator<Item = &'a Record>) {
     let (mut batch, mut batch_bytes, mut total) = (Vec::<Bytes>::new(), 0, 0);
     for bytes in records.map(Record::bytes) {

@@ -1,4 +1,4 @@
-//! One member's part of a community, as a protocol.
+//! The community protocol at one member.
 
 mod delayed;
 mod exchange;
@@ -23,15 +23,15 @@ const RECORDS: &[u8] = b"record/";
 const CLOCK: &[u8] = b"clock";
 const CANDIDATES: &[u8] = b"candidates";
 
-/// How far a record's global time may be ahead.
+/// The maximum amount by which an accepted record's global time may be ahead.
 const TIME_MARGIN: u64 = 10_000;
 
-/// For how many steps a member with a rolled-back disk waits for its own lost records, unless it finds none missing.
+/// The maximum number of steps for which a member with a rolled-back disk waits to recover its own records.
 const RECOVERY_STEPS: u64 = 30;
 
 type Cx<'a> = Context<'a, Community>;
 
-/// One member's part of a community. [`CommunityPeer`](crate::CommunityPeer) combines it with an application.
+/// The community protocol at one member. [`CommunityPeer`](crate::CommunityPeer) combines it with an application.
 #[derive(Clone, Default)]
 pub struct Community {
     id: CommunityId,
@@ -49,15 +49,15 @@ pub struct Community {
     delayed: delayed::Delayed,
     replay_windows: BTreeMap<MemberKey, receive::ReplayWindow>,
     dropped: BTreeMap<Dropped, u64>,
-    /// The hash of the candidates that the trace last got.
+    /// The hash of the candidates that were last traced.
     shown: u64,
 }
 
-/// What happens in a community.
+/// An event that a community reports to its application.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// A record is active: it is new, or a late authorize has redone it. A direct record is only ever this event.
+    /// A record became active: it is new, or a late authorize has redone it. Direct records cause only this event.
     Accepted(Record),
     /// A record is no longer active: it was undone, revoked or superseded, or its author was blacklisted.
     Undone(Record),
@@ -75,29 +75,29 @@ pub enum Event {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Dropped {
-    /// It cannot be decoded.
+    /// The message cannot be decoded.
     Malformed,
-    /// It has another community's id, or an undeclared type.
+    /// The message has another community's id, or an undeclared type.
     Unknown,
-    /// It is too long.
+    /// The message is too long.
     Oversized,
-    /// Its payload fails its type's check.
+    /// The payload fails its type's check.
     Invalid,
     /// A signature is wrong.
     Forged,
-    /// It has arrived before. Synchronization causes some of these.
+    /// The record is a duplicate. Synchronization causes some duplicates.
     Replayed,
-    /// Its global time is too far ahead.
+    /// The global time is too far ahead.
     FarFuture,
-    /// Its author is blacklisted.
+    /// The author is blacklisted.
     Blacklisted,
-    /// Newer records have replaced it, or an older one has its sequence number.
+    /// Newer records have replaced the record, or an older one has its sequence number.
     Superseded,
-    /// It answers no request, or has the wrong cookie.
+    /// The message matches no request, or has the wrong cookie.
     Unsolicited,
-    /// It was delayed, and what it waited for has not come.
+    /// A delayed record's dependency did not arrive in time.
     Expired,
-    /// It was delayed, and made room for another.
+    /// A delayed record was evicted to make room for another.
     Evicted,
 }
 
@@ -272,7 +272,7 @@ impl Community {
         self.reserved = reserved.unwrap_or(0);
         self.time = self.time.max(self.reserved);
         if cx.is_rolled_back() || reserved.is_none() || !damaged.is_empty() {
-            // A global time that is used twice would get this member blacklisted.
+            // Reusing a global time would get this member blacklisted.
             cx.warn("the disk has lost data: this member publishes again once it has synchronized");
             (self.time, self.recovers_until) = (self.time + TIME_MARGIN / 2, RECOVERY_STEPS);
             self.claim_time(cx, 0);

@@ -8,7 +8,7 @@ use crate::policy::{self, Authentication, Destination, MessageType};
 use crate::record::{self, Draft, PAYLOAD_MAX, ParseError, TIME_MAX};
 use crate::{Body, Member, MemberKey, Message, Permission, Record};
 
-/// How many global times one write reserves for direct records, which have no write of their own.
+/// The number of global times that one disk write reserves for direct records, which are not stored.
 const RESERVED_TIMES: u64 = 1024;
 
 /// Why a record was not created.
@@ -170,7 +170,7 @@ impl Community {
 
     pub(super) fn push(&self, cx: &mut Cx<'_>, record: &Record) {
         let Destination::Community { push } = record.kind().destination else { return };
-        // Plain IPv8 peers know no permissions.
+        // Plain IPv8 peers do not support permissions.
         let is_for_all = matches!(record.body(), Body::Application);
         let peers = self.walker.active().filter(|(_, it)| is_for_all || it.summary().is_some()).map(|(peer, _)| peer);
         let peers = cx.rng.sample(&peers.collect::<Vec<_>>(), push.into());

@@ -127,7 +127,7 @@ impl Community {
         cx.indicate(Event::Accepted(record.clone()));
     }
 
-    /// Asks a candidate for what is missing. From any other peer, only synchronization can bring it.
+    /// Requests a missing dependency, if the peer is a candidate. Otherwise only synchronization can supply it.
     fn request(&mut self, cx: &mut Cx<'_>, peer: PeerId, wait: Wait, what: Missing) {
         if let Some(summary) = self.walker.summary(peer).filter(|_| self.delayed.may_request(wait)) {
             cx.reach(match wait {

@@ -26,7 +26,7 @@ const ANONYMOUS: MessageType = MessageType::new(9, "anonymous")
     .distribution(Distribution::Direct)
     .destination(Destination::Candidate);
 
-/// Records its events, and signs whatever it is asked to.
+/// An application that logs its events and countersigns every request.
 #[derive(Default)]
 struct Log(Vec<String>);
 
@@ -121,7 +121,7 @@ fn a_late_revoke_undoes_and_a_late_authorize_redoes() {
     assert_eq!(receive(&mut peer, [signed(2, 10, LINEAR), grant(1, 1, true, 2, LINEAR, 1)]), "+1 +10");
     assert_eq!(receive(&mut peer, [signed(2, 4, LINEAR), grant(1, 5, false, 2, LINEAR, 1)]), "+4 +5 -10");
     assert_eq!(receive(&mut peer, [grant(1, 10, true, 2, LINEAR, 1)]), "+10 +10");
-    // Member 3 revokes, and then turns out to have lost that right before.
+    // Member 3 revokes, but a late record shows that it had already lost that permission.
     assert_eq!(receive(&mut peer, [grant(1, 2, true, 3, LINEAR, 15), grant(3, 4, false, 2, LINEAR, 1)]), "+2 +4 -4");
     assert_eq!(receive(&mut peer, [grant(1, 3, false, 3, LINEAR, Permission::Revoke.bit())]), "+3 -4 +4");
 }

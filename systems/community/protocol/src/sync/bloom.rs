@@ -11,7 +11,7 @@ const BYTES: usize = 1264;
 const HASHES: u64 = 7;
 pub(super) const CAPACITY: usize = 1055;
 
-/// A Bloom filter of keys. Its salt makes other keys the false positives of each round.
+/// A Bloom filter of keys. A new salt in each round gives different false positives.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BloomFilter {
     salt: u8,
@@ -51,7 +51,8 @@ impl Query {
             let previous = position.checked_sub(1).and_then(|previous| index.key(previous));
             index.key(position).zip(previous).map_or(otherwise, |(key, previous)| key.bound_after(previous))
         };
-        // Of the ranges to its left and right, the one that spans more time is more likely to lack records.
+        // Choose between the ranges left and right of the pivot: the one that spans more time is more likely to lack
+        // records.
         let [left, right] = starts.map(|start| [bound(start, Key::MIN), bound(start + CAPACITY, Key::MAX)]);
         let width = |[lower, upper]: [Key; 2]| upper.time.min(now).saturating_sub(lower.time);
         let range = if width(left) > width(right) { left } else { right };

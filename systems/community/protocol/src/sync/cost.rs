@@ -5,7 +5,7 @@ use rumormill_core::{Rng, Wire as _};
 use super::{Index, Query, Session};
 use crate::{Message, SyncMethod};
 
-/// What a reconciliation took, apart from the missing records themselves.
+/// The overhead of a reconciliation, excluding the missing records themselves.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Cost {
     /// Round trips.

@@ -138,7 +138,7 @@ impl Session {
         Some((self.next_id, Query { range, have }))
     }
 
-    /// Takes the answer to a query. Returns false if that query is not in flight.
+    /// Handles the answer to a query. Returns false if that query is not in flight.
     pub fn answered(&mut self, index: &Index, id: u32, parts: &Parts) -> bool {
         let Some(([lowest, end], _)) = self.in_flight.remove(&id) else { return false };
         let uppers = parts.iter().skip(1).map(|(lower, _)| *lower).chain([end]);
@@ -154,7 +154,7 @@ impl Session {
         true
     }
 
-    /// Queues the queries again that have been in flight since the last call.
+    /// Requeues the queries that have been in flight since the last call.
     pub fn retry(&mut self) {
         let lost = self.in_flight.extract_if(.., |_, (_, is_old)| std::mem::replace(is_old, true));
         self.queue.extend(lost.map(|(_, (range, _))| range));

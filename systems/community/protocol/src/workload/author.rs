@@ -73,7 +73,7 @@ impl Application for Workload {
         let own = member.community.key();
         let Some(place) = self.keys.iter().position(|&key| key == own) else { return };
         if self.acted < self.actions {
-            // Others have nothing to act with until the master's grants arrive.
+            // Other authors have no permissions until the master's grants arrive.
             if place == 0 || member.community.database().index().count() > 0 {
                 // Many actions are refused, because permissions keep changing.
                 let _ = if (place, self.acted) == (0, 0) { self.found(member) } else { self.act(member) };

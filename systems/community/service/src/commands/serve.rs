@@ -32,7 +32,7 @@ struct Membership {
 #[derive(Clone, Copy)]
 pub(super) enum Role<'a> {
     Master,
-    /// With `COMMUNITY@HOST:PORT`.
+    /// A member that joins through this `COMMUNITY@HOST:PORT`.
     Member(&'a str),
     AsBefore,
 }

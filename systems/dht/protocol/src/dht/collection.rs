@@ -30,7 +30,7 @@ pub(super) struct Collection {
     swept: BTreeSet<Id>,
 }
 
-/// The content that one node's keys refer to.
+/// The garbage collection roots of one node: the content that its keys refer to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Roots {

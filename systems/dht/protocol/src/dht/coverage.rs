@@ -17,15 +17,15 @@ use crate::ring::Id;
 /// The key of the [`Record`].
 const KEY: &[u8] = b"coverage";
 
-/// What a node knows of the completeness of its data.
+/// A node's record of the key ranges for which its data is complete.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coverage {
     record: Record,
     /// The arc that the node has synchronized since its start.
     synchronized: Record,
-    /// After a restart: the nodes that its ring must have before this one takes calls.
+    /// After a restart: the ring size that is required before this node accepts calls.
     awaited: usize,
-    /// Since when it has owned keys that it does not cover.
+    /// The time since which the node has owned keys that it does not cover.
     gap_since: Option<Instant>,
     /// Whether the node has joined for the first time, and does not yet cover its own range.
     is_new: bool,
@@ -38,7 +38,7 @@ struct Record {
     me: Id,
     /// The arc's exclusive start, if there is an arc. The node's own id stands for the whole circle.
     after: Option<Id>,
-    /// The nodes that a read has needed: the read quorum, or fewer in a smaller ring.
+    /// The effective read quorum: the configured one, or fewer in a smaller ring.
     quorum: usize,
 }
 
@@ -68,7 +68,7 @@ impl Dht {
         self.coverage.record = stored.unwrap_or_default();
         let record = match stored.filter(|record| record.me == me) {
             Some(record) if !self.is_member() => record,
-            // Also the folder of a version that had no such record.
+            // This also handles a disk written by a version without this record.
             _ => Record { me, after: (self.is_member() || was_member).then_some(me), quorum: 1 },
         };
         self.coverage.awaited = record.quorum;
@@ -106,7 +106,7 @@ impl Dht {
         self.tracks_coverage(cx) && self.coverage.synchronized.arc().is_some_and(|arc| arc.has(key))
     }
 
-    /// Whether this node has restarted and has not yet met enough others for a read quorum.
+    /// Whether this node has restarted and does not yet know enough others for a read quorum.
     pub(super) fn is_isolated(&self) -> bool {
         self.coverage.awaited > self.known_nodes()
     }
@@ -115,7 +115,7 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// The neighbors have changed. Only a node's `leave` lowers the quorum that is awaited after a restart.
+    /// Handles a change of neighbors. Only a graceful leave lowers the quorum that is awaited after a restart.
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
@@ -125,7 +125,8 @@ impl Dht {
         self.set_coverage(cx, Record { quorum, ..record });
     }
 
-    /// This node has received all keys of these ranges. It covers no more than `reach`, the arc that it replicates.
+    /// Records that this node has received all keys of these ranges. Coverage is limited to `reach`, the arc that it
+    /// replicates.
     pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
         let mut record = self.coverage.record;
         while ranges.iter().any(|&range| record.extend(range)) {}
@@ -138,7 +139,7 @@ impl Dht {
         }
     }
 
-    /// This node has dropped keys up to `upto`, or all of them.
+    /// Records that this node has dropped the keys up to `upto`, or all of them.
     pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, upto: Option<Id>) {
         let record = self.coverage.record;
         match upto.filter(|&upto| upto != record.me) {
@@ -152,7 +153,7 @@ impl Dht {
         self.coverage.is_new
     }
 
-    /// Keys are still being handed to this node.
+    /// Records that a handoff to this node is still in progress.
     pub(super) fn note_handoff(&mut self) {
         if self.coverage.is_new {
             self.coverage.gap_since = None;

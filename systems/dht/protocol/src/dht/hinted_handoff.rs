@@ -58,7 +58,7 @@ impl Dht {
         self.strays.leaving.is_some()
     }
 
-    /// Whether this node is leaving, and a response would tell the sender that it has a copy here.
+    /// Whether this node is leaving, and acknowledging the message would make the sender count it as a replica.
     pub(super) fn refuses_while_leaving(&self, cx: &Context<'_, Self>, message: &Message) -> bool {
         use Message::{Compare, Keep, Take, Write};
         let relies = matches!(message, Write { .. } | Keep { .. } | Compare { .. } | Take { .. });

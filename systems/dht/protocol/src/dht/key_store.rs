@@ -39,7 +39,7 @@ pub struct KeyStore {
     epoch: u64,
 }
 
-/// What a node stores of a key.
+/// The stored state of a key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Record {
     versions: Versions,
@@ -49,7 +49,7 @@ struct Record {
     print: u128,
 }
 
-/// What anti-entropy, expiry and garbage collection need to know of a key without reading it.
+/// The metadata of a key that anti-entropy, expiry and garbage collection use without reading its value.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Summary {
     print: u128,

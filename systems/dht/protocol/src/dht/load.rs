@@ -110,7 +110,7 @@ impl Load {
         Some(acknowledged.as_ref().map_or(found.is_none(), is) || tried.iter().chain(unknown).any(is))
     }
 
-    /// Reads since the node's start that called a key missing after it had acknowledged a write of it.
+    /// The number of reads since the node's start that reported a key as missing after an acknowledged write to it.
     #[must_use]
     pub const fn false_misses(&self) -> usize {
         self.false_misses

@@ -247,7 +247,7 @@ pub enum Failure {
     /// Overloaded: the node has too many calls in flight.
     #[error("the node is overloaded: try again later")]
     Full,
-    /// No node that would know the key could be reached.
+    /// No replica with complete data for the key could be reached.
     #[error(
         "the nodes that store this key are unreachable; start them or, if they are permanently lost, bootstrap the \
          ring again"

@@ -378,7 +378,7 @@ impl Versions {
         while self.siblings.len() > MERGED_MAX {
             self.siblings.remove(1);
         }
-        // Of signed values, only the highest sequence number remains.
+        // Among signed values, only the highest sequence number remains.
         while let [.., older, newer] = &self.siblings[..]
             && older.dot.actor == AUTHOR
             && newer.dot.actor == AUTHOR

@@ -80,12 +80,12 @@ pub struct Ring {
 /// A node's membership state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Phase {
-    /// It has not started to join, or has left.
+    /// The peer has not started to join, or has left.
     #[default]
     Away,
-    /// It is looking up its position.
+    /// The peer is looking up its position.
     Joining,
-    /// It is a member.
+    /// The peer is a member of the ring.
     Member,
 }
 

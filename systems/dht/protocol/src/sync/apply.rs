@@ -6,12 +6,12 @@ use super::index::{ancestors, conflict_names, conflict_original, name_of};
 use super::merge::{Change, Changes};
 use super::{Content, Download, Item, Path, Place, Round};
 
-/// The most files, and beyond the first file the most bytes, that are downloaded before they are applied.
+/// The maximum number of files and bytes downloaded before they are applied. A single file may exceed the byte limit.
 const BATCH_FILES: usize = 2000;
 const BATCH_BYTES: u64 = 64 << 20;
-/// The names that are tried for a file that was edited while it was replaced.
+/// The maximum number of names tried for a file that was edited while it was being replaced.
 pub(super) const RESCUE_ATTEMPTS: usize = 100;
-/// The most equal files whose permissions a new one inherits.
+/// The maximum number of identical files whose permissions a new file inherits.
 const ORIGINS_MAX: usize = 16;
 
 impl Round<'_> {
@@ -57,7 +57,7 @@ impl Round<'_> {
                 match failures.remove(&path[..]) {
                     Some(why) => {
                         self.report.problems.push((path.clone(), why));
-                        // A restored backup can have a file in the slot, which would be in the way for ever.
+                        // A restored backup can leave a file in the slot, which would block this path permanently.
                         self.clear_slot(path, change.entry.item)?;
                     }
                     None if !change.copies.iter().all(|copy| applied.contains(copy)) => {
@@ -85,7 +85,7 @@ impl Round<'_> {
             if is_deleted {
                 by_name.entry(name_of(path)).or_default().push(path);
             }
-            // Empty files are equal by chance.
+            // Identical content does not relate two empty files.
             if is_deleted || content.size > 0 {
                 by_content.entry(content).or_default().push(path);
             }
@@ -182,7 +182,7 @@ impl Round<'_> {
         if content.is_some() && content == self.scanned(path).content() {
             return self.folder.trash(path);
         }
-        // Its directory may be gone by now.
+        // The file's directory may have been deleted, so fall back to the top level.
         let [beside, at_top] = [path, name_of(path)].map(|path| conflict_names(path, content).take(RESCUE_ATTEMPTS));
         let mut result = Ok(());
         for name in (download == Item::Deleted).then(|| path.to_vec()).into_iter().chain(beside).chain(at_top) {

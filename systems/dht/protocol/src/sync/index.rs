@@ -1,4 +1,4 @@
-//! What devices publish: paths, their items and their versions.
+//! The index that each device publishes: paths, their items and their versions.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ pub struct Content {
     pub root_length: u32,
 }
 
-/// What is at a path. Of concurrent items, the greatest keeps the path.
+/// The item at a path. Among concurrent items, the greatest keeps the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
     /// A tombstone.
@@ -103,7 +103,7 @@ impl Entry {
     }
 }
 
-/// Returns whether a path stays inside the folder and outside of any device's state, and has at most 64 names.
+/// Returns whether a path stays inside the folder, is outside any device's state, and has at most 64 components.
 #[must_use]
 pub fn is_valid(path: &[u8]) -> bool {
     path.split(|byte| *byte == b'/').enumerate().all(|(depth, name)| {
@@ -126,13 +126,13 @@ pub(super) fn conflict_names(path: &[u8], content: Option<Content>) -> impl Iter
     (1_u32..).map(move |number| {
         let tag = format!(".conflict-{}{}", &hash[..8], if number > 1 { format!("-{number}") } else { String::new() });
         let room = stem.len().min(NAME_MAX - tag.len() - extension.len());
-        // Not within a UTF-8 character.
+        // Truncate at a UTF-8 character boundary.
         let end = (0..=room).rfind(|end| stem.get(*end).is_none_or(|byte| byte & 0xc0 != 0x80)).unwrap_or(0);
         [directory, &stem[..end], tag.as_bytes(), extension].concat()
     })
 }
 
-/// The path of which this one is a conflict copy, if its name says so.
+/// Returns the original path, if this path is named like a conflict copy.
 #[must_use]
 pub fn conflict_original(path: &[u8]) -> Option<Path> {
     const TAG: &[u8] = b".conflict-";
@@ -142,7 +142,7 @@ pub fn conflict_original(path: &[u8]) -> Option<Path> {
     (length >= 8 && !rest.contains(&b'/')).then(|| [&path[..start], &rest[length..]].concat())
 }
 
-/// The last name of a path.
+/// The last component of a path.
 pub(super) fn name_of(path: &[u8]) -> &[u8] {
     path.rsplit(|byte| *byte == b'/').next().unwrap_or(path)
 }

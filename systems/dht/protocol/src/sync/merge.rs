@@ -41,7 +41,7 @@ impl Round<'_> {
                 self.report.problems.push((path.clone(), "another device has published this invalid path".into()));
             }
         }
-        // What is below a path needs a directory there, also if that was deleted or replaced concurrently.
+        // A path's ancestors must be directories, even if they were deleted or replaced concurrently.
         let paths = self.state.index.keys().filter(|path| !self.absent.contains(*path)).chain(changes.keys());
         let live = paths.filter(|path| self.wanted(path, &changes).is_some_and(|entry| entry.item != Item::Deleted));
         for directory in live
@@ -91,7 +91,7 @@ impl Round<'_> {
         losers.map(|loser| loser.item).collect()
     }
 
-    /// Keeps a file that has lost its path under another name.
+    /// Keeps the losing file of a conflict under another name.
     fn add_copy(&mut self, path: &Path, file: Item, changes: &mut Changes) {
         for name in conflict_names(path, file.content()) {
             let Entry { version, item } = self

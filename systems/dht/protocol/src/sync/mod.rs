@@ -36,7 +36,7 @@ pub struct Stamp {
     pub changed: i64,
 }
 
-/// What a scan finds at a path.
+/// A directory entry that a scan found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
     /// A regular file.
@@ -47,7 +47,7 @@ pub enum Found {
     Skipped,
 }
 
-/// Where a file is.
+/// The location of a file.
 #[derive(Clone, Copy, Debug)]
 pub enum Place<'a> {
     /// In the folder.
@@ -88,8 +88,8 @@ pub trait Folder {
     fn trash(&mut self, path: &[u8]) -> Result<(), String> {
         self.discard(path)
     }
-    /// Announces that the file to be created at `path` is a copy of the one at `origin`, or takes its place, and so must
-    /// be as private.
+    /// Declares that the file to be created at `path` is a copy or a move of the one at `origin`, so its permissions
+    /// must be at least as restrictive.
     fn inherit(&mut self, path: &[u8], origin: &[u8]) {
         let _ = (path, origin);
     }
@@ -107,18 +107,18 @@ pub trait Folder {
     fn save(&mut self, state: &State) -> Result<(), String>;
 }
 
-/// What a round does when most files are missing at once.
+/// The action to take when most files are missing at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MassDeletion {
-    /// Neither publishes nor undoes it.
+    /// Neither publishes nor undoes the deletion.
     Hold,
-    /// Publishes it.
+    /// Publishes the deletion.
     Confirm,
     /// Downloads the files again.
     Restore,
 }
 
-/// What a round did.
+/// The result of a round.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
     /// The number of paths that had changed in the folder.
@@ -139,7 +139,7 @@ pub struct State {
     device: u64,
     /// The number of versions that this device has created.
     counter: u64,
-    /// What the folder holds, apart from the held paths.
+    /// The folder's contents, apart from the held paths.
     index: Index,
     /// The stamps of the files that need not be read again.
     stamps: BTreeMap<Path, Stamp>,
@@ -253,7 +253,7 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// What the folder had at a path when it was scanned.
+    /// Returns the item that the scan found at a path.
     fn scanned(&self, path: &[u8]) -> Item {
         self.state.index.get(path).filter(|_| !self.absent.contains(path)).map_or(Item::Deleted, |entry| entry.item)
     }

@@ -9,7 +9,7 @@ use super::{Content, Entry, Found, Index, Item, MassDeletion, Path, Place, Round
 /// Deleting up to this number of files at once needs no confirmation, unless no file remains.
 const DELETIONS_MAX: usize = 10;
 
-/// What a scan compares the folder with, besides the device's index.
+/// The state that a scan compares the folder with, besides the device's index.
 struct Known<'a> {
     /// The changes that the last round may not have finished.
     pending: Index,
@@ -140,7 +140,7 @@ impl Round<'_> {
             let before = change.or(self.state.index.get(path)).map(|entry| entry.item);
             *is_executable = matches!(before, Some(Item::File { is_executable: true, .. }));
         }
-        // A time after the file's last change was set by a program, such as the one that restored it.
+        // An mtime later than the ctime was set explicitly, for example by a restore tool.
         let is_doubtful = |trusted_after: &i64| *modified <= *trusted_after || *modified > stamp.changed;
         let stays = !self.state.unwatched.get(path).is_some_and(is_doubtful) || self.keep_unwatched(path, item, known);
         if stays {
@@ -193,7 +193,7 @@ impl Round<'_> {
         true
     }
 
-    /// Records what is at a path: what was there before, the result of an interrupted change, or an edit.
+    /// Records the item at a path, which is unchanged, the result of an interrupted change, or an edit.
     fn observe(&mut self, path: &Path, item: Item, pending: &Index) {
         self.is_dirty |= self.state.stamps.remove(path).is_some() | self.state.unwatched.remove(path).is_some();
         let known = self.state.index.get(path);

@@ -175,7 +175,7 @@ Examples:
     Watch(WatchArgs),
 }
 
-/// What nodes of a ring speak.
+/// The wire protocol of a ring's nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Wire {
     /// Encrypted links, authenticated by each node's key
@@ -272,7 +272,7 @@ pub(crate) struct NodeArgs {
     pub(crate) parent: Option<u32>,
 }
 
-/// Which node is asked.
+/// Selects the node that receives the request.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct AskArgs {
     /// The node's address [default: the first node on this machine]
@@ -329,7 +329,7 @@ pub(crate) struct InviteArgs {
     pub(crate) ask: AskArgs,
 }
 
-/// What somebody may do.
+/// The right that an invitation grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Allowed {
     Read,

@@ -1,4 +1,4 @@
-//! What a node does when others refuse it: it gives up joining, or stops serving requests.
+//! Handles refused connections: the node gives up joining, or stops serving requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -12,7 +12,7 @@ const REQUESTS: [(&str, &str); 4] = [
     ("read", "At the leader: read the number of entries, by ReadIndex"),
 ];
 
-/// What the page showed before an activation.
+/// The published view before an activation.
 pub(super) struct Shown {
     role: (Role, u64),
     /// The last index and its term identify a log (Log Matching); then the commit index.

@@ -229,7 +229,7 @@ impl<A: Application> FrontEnd<A> {
             }
             // These refusals are transient, so later calls still prefer this replica.
             Refusal::Overloaded | Refusal::NotPrimary(_) | Refusal::Missing(_) => {}
-            // The time was stale. The retry gets one after the time that came with the refusal.
+            // The call's timestamp was stale. The retry gets a later one than the refusal carried.
             Refusal::Past(_) => next = Some(chain.to),
             _ => self.routes.avoid(chain.to, cx.now),
         }

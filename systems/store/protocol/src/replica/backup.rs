@@ -1,4 +1,4 @@
-//! What backups and content comparisons read from a replica, and the disk of a replica that is restored from a backup.
+//! Reads a replica's state for backups and content comparisons, and builds the disk of a restored replica.
 
 use rumormill_core::PeerId;
 

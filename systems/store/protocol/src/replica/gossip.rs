@@ -36,7 +36,7 @@ const SILENT_ROUNDS: u32 = 10;
 /// until it responds.
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(2);
 
-/// That period, for this interval between gossip rounds.
+/// Returns the silence after which a member counts as unresponsive, given the gossip interval.
 pub(super) fn unresponsive_after(every: Duration) -> Duration {
     UNRESPONSIVE_AFTER.max(every * SILENT_ROUNDS)
 }

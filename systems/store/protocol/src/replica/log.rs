@@ -45,9 +45,9 @@ pub(super) struct Entry<A: Application> {
 /// The reason why a record cannot be appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AppendError {
-    /// It is already in the log, or has been truncated.
+    /// The record is already in the log, or has been truncated.
     Known,
-    /// Its predecessor is missing.
+    /// The record's predecessor is missing.
     Gap,
     /// There are too many update streams.
     TooManyStreams,

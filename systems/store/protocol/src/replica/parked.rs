@@ -16,7 +16,7 @@ const MAX_WAITING: usize = 1 << 18;
 #[serde(bound = "")]
 pub(super) struct Parked<A: Application> {
     chains: BTreeMap<u64, Chain<A>>,
-    /// The number of each session's chain. Only the newest is kept.
+    /// For each session, the key of its chain in `chains`. Only a session's newest chain is kept.
     sessions: BTreeMap<SessionId, u64>,
     next: u64,
     /// Total number of calls in the chains.

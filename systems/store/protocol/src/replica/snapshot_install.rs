@@ -227,7 +227,8 @@ impl<A: Application> Replica<A> {
         }
         self.advance_retired();
         if self.log.held().get(self.line) < old.held().get(self.line) {
-            // Numbers of this replica's stream are in use that its new log does not know.
+            // The new log lacks sequence numbers that this replica has already used, so it must not continue its
+            // stream.
             self.begin_incarnation(cx);
         }
         self.answer_ready(cx);

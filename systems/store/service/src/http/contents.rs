@@ -30,7 +30,7 @@ enum Verdict {
     Equal,
     /// Two have executed the same updates and hold different data.
     Diverged,
-    /// They have executed different updates, or fewer than two answered.
+    /// The replicas have executed different updates, or fewer than two answered.
     Unknown,
 }
 

@@ -60,11 +60,11 @@ pub(super) struct ReachedReplica {
     after_ms: f64,
     /// A spare is not a member until it is added.
     member: Option<bool>,
-    /// It accepts no calls: it is not a member, or it lost its disk and has not caught up yet.
+    /// The replica accepts no calls: it is not a member, or it lost its disk and has not caught up yet.
     fenced: bool,
-    /// It accepts no calls: it has not reached the primary for a whole lease, so it may have been evicted.
+    /// The replica accepts no calls: its lease has expired, so it may have been evicted.
     out_of_touch: bool,
-    /// It accepts no calls for a moment, while an immediate call is being ordered.
+    /// The replica briefly accepts no calls, while an immediate call is being ordered.
     stopped: bool,
     /// The number of membership changes that it knows of.
     version: u64,

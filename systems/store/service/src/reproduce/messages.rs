@@ -24,9 +24,9 @@ type Formula = fn(f64, f64) -> f64;
 
 /// The claim about an operation's message count.
 enum Shows {
-    /// It matches the formula.
+    /// The count matches the formula.
     Formula,
-    /// It is below the formula, because concurrent operations share messages.
+    /// The count is below the formula, because concurrent operations share messages.
     Fewer,
 }
 

@@ -8,7 +8,7 @@ use rumormill_store_protocol::apps::kv::Answer;
 
 use super::reply::Reply;
 
-/// How an answer becomes a reply. Errors always stay errors.
+/// The conversion of a successful answer to a reply. Errors always become error replies.
 pub(super) enum Format {
     /// OK, as soon as the update is logged.
     Logged,
@@ -26,9 +26,9 @@ pub(super) enum Format {
 
 /// A command of a transaction.
 pub(super) enum Queued {
-    /// Its reply is known without the store.
+    /// The command's reply is known without the store.
     Known(Reply),
-    /// Its reply is the next answer.
+    /// The command's reply is the store's next answer.
     Asked(Format),
 }
 

@@ -8,7 +8,8 @@ use super::client::Client;
 use super::commands::Effect;
 use super::reply::Reply;
 
-/// What each command counts towards the limit besides its arguments. It exceeds the overhead of the encoding.
+/// The fixed size that each command adds to its arguments when the limit is checked. It exceeds the encoding's
+/// overhead.
 const COMMAND_BYTES: usize = 16;
 
 /// The commands since MULTI.

@@ -350,7 +350,8 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// A peer is gone, or has nothing of this content. A neighbor is tried again later; any other keeps its backoff.
+    /// Handles a peer that is unreachable or lacks this content. A neighbor is retried later; other peers keep their
+    /// backoff.
     pub(super) fn retry_later(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
         if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.back_off(peer, cx.now);

@@ -204,7 +204,7 @@ impl Dht {
     fn finish_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         if call.proves_nothing() {
-            // Its timer asks again.
+            // The call's timer will retry the read.
             call.is_unsure = true;
             return;
         }
@@ -284,8 +284,9 @@ impl Call {
         quorum.unwrap_or(default).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would
-    /// not replace the key's value, but it does not wait for new replicas: a growing ring must take writes.
+    /// Whether the read found nothing, but no replica with complete data has responded. A blind write that proceeded
+    /// would not supersede the key's value. It does not wait for new replicas, however: a growing ring must accept
+    /// writes.
     fn proves_nothing(&self) -> bool {
         let is_blind_write = matches!(self.deed, Operation::Write(_, None)) && !self.has_new_replica;
         (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()

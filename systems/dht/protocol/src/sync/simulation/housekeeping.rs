@@ -1,4 +1,4 @@
-//! What a user does to a folder without meaning to delete or change a file: ignore rules, mounts and restores.
+//! User actions that hide files without meaning to delete or change them: ignore rules, mounts and restores.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ use crate::sync::{Item, State};
 /// The path that is ignored, or on which a disk is mounted.
 pub(super) const HIDDEN: &[u8] = b"d";
 
-/// What happens once to each folder that is edited, or to the ring.
+/// An event that happens once to each edited folder, or to the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
     /// A directory is ignored, removed to free space, and no longer ignored.
@@ -30,12 +30,12 @@ pub(super) const EVENTS: [(Event, &str); 4] = [
     (Event::LostContent, "lost-content"),
 ];
 
-/// How far a device's event is.
+/// The progress of a device's event.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Stage {
-    /// It has not begun. These are the two halves of the backup.
+    /// The event has not begun. Holds the backup's files and its state.
     Before(Box<(Files, State)>),
-    /// The path is hidden, and a round has or has not seen that.
+    /// The path is hidden. `is_seen` is whether a round has run since.
     Hidden {
         is_seen: bool,
     },
@@ -58,7 +58,7 @@ impl Model<'_> {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }
 
-    /// Whether the user waits for the folder to be published, so that the event loses nothing by itself.
+    /// Whether the user is waiting for the folder to be published, so that the event itself loses no edit.
     pub fn is_waiting(&self) -> bool {
         let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max

@@ -33,7 +33,7 @@ const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 const COLLECTED: &str = "an upload is collected before it is published";
 const HOUSEKEEPING: &str = "a user hides or restores files";
 
-/// A known mistake, which the model makes on the algorithm's behalf.
+/// An injected bug. It is implemented in the model, so the algorithm stays unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
     /// A replaced file is deleted without another look at it.

@@ -30,7 +30,7 @@ pub(super) struct Files {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Disk {
     pub files: Files,
-    /// What a power cut leaves.
+    /// The files that survive a power cut.
     pub flushed: Files,
     pub state: State,
     inodes: u64,
@@ -55,7 +55,7 @@ pub(super) struct Model<'a> {
     pub missing: BTreeSet<Id>,
     /// The edits after which the user stops.
     pub edits_max: u64,
-    /// The operations until the process stops, which makes all further ones fail.
+    /// The number of operations until the process stops. All later ones fail.
     pub operations_left: u64,
 }
 

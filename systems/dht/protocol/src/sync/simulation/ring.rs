@@ -10,7 +10,7 @@ use super::Bug;
 use crate::ring::Id;
 use crate::sync::{Entry, Index};
 
-/// What a device writes after a round.
+/// The data that a device publishes after a round.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Publication {
     pub device: u64,
@@ -32,7 +32,7 @@ pub(super) struct Ring {
     pub devices: BTreeSet<u64>,
     pub published: BTreeMap<u64, Publication>,
     pub contents: BTreeSet<Id>,
-    /// A device whose publication was accepted although an upload of it was gone.
+    /// A device whose publication was accepted although one of its uploads was missing.
     pub unreadable: Option<u64>,
     has_lost_contents: bool,
 }

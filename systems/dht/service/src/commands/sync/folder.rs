@@ -25,14 +25,14 @@ use crate::ring::Id;
 
 /// The length of a node's key file.
 const KEY_BYTES: u64 = 32;
-/// The size of the files whose trees are kept, each of which takes about a hundredth of that.
+/// The maximum total size of the files whose trees are cached. A tree takes about 1 % of its file's size.
 const TREES_OF_BYTES: u64 = 4 << 30;
 
 pub(super) struct RealFolder {
     pub root: PathBuf,
     pub metadata: Metadata,
     pub blocks: Blocks,
-    /// What the last scan skipped, and why.
+    /// The paths that the last scan skipped, with the reasons.
     pub warnings: BTreeSet<(Path, String)>,
     /// The trees of the large files that this round has read, so that an upload need not split them again.
     pub trees: BTreeMap<Id, Tree>,
@@ -160,7 +160,7 @@ impl RealFolder {
             };
             match result {
                 Ok(item) => _ = found.insert(path, item),
-                // It was deleted during the scan.
+                // The entry was deleted during the scan.
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
                 Err(error) => {
                     found.insert(path.clone(), Found::Skipped);
@@ -255,7 +255,7 @@ impl Folder for RealFolder {
         let (mut of_file, of_parents) = (mode(origin), left.fold(0o777, |allowed, parent| allowed & mode(parent)));
         let new: Vec<&[u8]> = parents(path).filter(|parent| !self.at(Place::Folder(parent)).is_dir()).collect();
         if new.is_empty() {
-            // Those who could not enter the old directory do not get to read the file now.
+            // Users who could not enter the old directory must not gain access to the file.
             of_file &= (of_parents & 0o111) * 0o7;
         }
         for (path, mode) in new.into_iter().map(|parent| (parent, of_parents)).chain([(path, of_file)]) {

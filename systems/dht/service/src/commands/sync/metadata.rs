@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::trash::Trash;
 use crate::ring::Id;
 
-/// What the state file begins with. The hash of the rest follows.
+/// The header of the state file, which is followed by the hash of the rest.
 const HEADER: &[u8] = b"rumormill-sync state 2\n";
 /// Version 1 lacks the last field, a map.
 const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
@@ -158,7 +158,8 @@ impl Metadata {
         Ok(())
     }
 
-    /// The time of the file system, which may be another machine's. A stamp from before it changes with the next edit.
+    /// Returns the file system's current time, which may come from another machine. Any edit will change an older
+    /// stamp.
     pub fn now(&self) -> io::Result<i64> {
         // On tmpfs, a write through a memory map changes no stamp.
         #[cfg(target_os = "linux")]
@@ -182,7 +183,7 @@ impl Metadata {
         self.directory.join(format!("slots/{}", Id::of(path)))
     }
 
-    /// Where content is assembled.
+    /// The path of a partial download.
     pub fn part(&self, hash: Id) -> PathBuf {
         self.directory.join(format!("parts/{hash}"))
     }

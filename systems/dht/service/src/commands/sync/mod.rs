@@ -35,7 +35,7 @@ use transfer::Blocks;
 pub(crate) use undo::{TrashCommand, trash};
 use watcher::Watcher;
 
-/// How often the ring is asked for the changes of other devices.
+/// The interval for polling the ring for other devices' changes.
 const POLL_EVERY: Duration = Duration::from_millis(500);
 /// The pause before a path that failed is tried again.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
@@ -158,7 +158,8 @@ impl Device {
 
     fn round(&mut self) -> anyhow::Result<Report> {
         let mut state = self.state.take().map_or_else(|| self.folder.metadata.load(), Ok)?;
-        // Garbage collection waits meanwhile, so what the indexes refer to now is still there when this device's does.
+        // Hold off garbage collection, so that content in the current indexes survives until this device publishes its
+        // own.
         let mut _upload = self.folder.blocks.client.begin_upload()?;
         self.remote.refresh(&mut self.folder.blocks, state.device())?;
         let (indexes, own) = (self.remote.indexes(), self.remote.index_of(state.device()));
@@ -172,12 +173,12 @@ impl Device {
             self.folder.clean_up()?;
         }
         self.prune_trash()?;
-        // What the rules that have just arrived exclude must not be uploaded.
+        // Reload the ignore rules, so that paths excluded by newly received ones are not uploaded.
         self.folder.rules = Rules::read(&self.folder.root)?;
         for attempt in 1.. {
             match publish::publish(&mut self.remote, &mut self.folder, &state) {
                 Err(ClientError::Missing(_)) if attempt < UPLOAD_ATTEMPTS => {
-                    // A key may have come to refer to the blocks that are gone.
+                    // A published key may already refer to the missing blocks.
                     self.folder.metadata.set_verified(false);
                     _upload = self.folder.blocks.client.begin_upload()?;
                 }

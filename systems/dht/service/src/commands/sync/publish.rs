@@ -12,10 +12,10 @@ use super::remote::Remote;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Everything else is published before a file that is larger than this, and than all smaller uploads together. So a large
-/// file delays no small one, and cannot take its room on the ring.
+/// A file that is larger than this, and than all smaller uploads together, is published after everything else. So it
+/// neither delays small files nor uses up their quota.
 const STAGE_BYTES: u64 = 256 << 10;
-/// The part of a quota that uploads leave free for indexes and small edits: this many bytes, and for each path these.
+/// The quota that uploads reserve for indexes and small edits, in bytes: a fixed amount, and an amount per path.
 const RESERVE_BYTES: (u64, u64) = (128 << 10, 400);
 /// Up to this many bytes are uploaded without asking all nodes for their quotas.
 const UNCHECKED_BYTES: u64 = 16 << 10;
@@ -60,7 +60,7 @@ pub(super) fn publish(remote: &mut Remote, folder: &mut RealFolder, state: &Stat
     let room = room.map(|room| room.saturating_sub(reserve).max(room / 2));
     let mut publisher = Publisher { remote, folder, state, stored, checkpoint, room, problems: Vec::new() };
     match (publisher.upload_all(&files), files.last()) {
-        // The estimate was too high, and requests overlap, so the largest file takes the blame.
+        // The estimate of free space was too high. Requests overlap, so attribute the refusal to the largest file.
         (Err(ClientError::Refused(why)), Some((path, _))) => publisher.problems.push(((*path).clone(), why)),
         (result, _) => result?,
     }
@@ -95,7 +95,7 @@ impl Publisher<'_> {
             return Ok(());
         }
         let earlier = self.remote.index_of(self.state.device()).and_then(|index| index.get(path)?.content());
-        // It is not read if no part of it can be on the ring.
+        // If none of the file can be on the ring yet, check the quota before reading it.
         if earlier.is_none() && self.checkpoint.hashes().next().is_none() {
             self.room_after(content.size)?;
         }

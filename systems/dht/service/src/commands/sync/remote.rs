@@ -16,12 +16,12 @@ use super::tree::{self, Node, Tree};
 use crate::commands::client::{self, ClientError, Under};
 use crate::ring::Id;
 
-/// What an encoded index begins with. The number is the version of all formats on the ring.
+/// The header of an encoded index. The number is the version of all formats on the ring.
 const HEADER: &[u8] = b"rumormill-sync index 1\n";
 pub(super) const INDEX_BYTES_MAX: u64 = 1 << 30;
-/// The most contents that a device asks for at a time.
+/// The maximum number of contents that a device requests at a time.
 const REQUESTS_MAX: usize = 1024;
-/// How often the concurrent values of a key are read again when a write has replaced them meanwhile.
+/// The maximum number of times that a key's siblings are reread because a write replaced them during the read.
 const REREADS_MAX: usize = 20;
 
 /// A device's index, as the ring has it.
@@ -180,7 +180,7 @@ impl Remote {
         })
     }
 
-    /// Asks the other devices to upload these contents again, and returns what any device asks for.
+    /// Asks the other devices to upload these contents again, and returns the requests of all devices.
     pub fn exchange_requests(
         &self,
         blocks: &Blocks,

@@ -13,10 +13,10 @@ use super::tree::{self, CHUNK_MEAN, CHUNK_MIN, Node, Tree};
 use crate::commands::client::{Client, ClientError, Under};
 use crate::ring::{BATCH_BLOCKS, Id};
 
-/// The bytes that one request carries, about, and the requests in flight.
+/// The approximate size of a request in bytes, and the maximum number of requests in flight.
 const BATCH_BYTES: usize = 1 << 20;
 const REQUESTS: usize = 6;
-/// The most levels of listings. Each has at most half the nodes of the one below.
+/// The maximum depth of listings. Each level has at most half the nodes of the one below.
 const LEVELS_MAX: usize = 40;
 
 /// Local bytes and their tree.
@@ -169,7 +169,7 @@ impl Blocks {
                 is_new && node.is_listing && !new.listings.contains_key(&node.hash)
             });
             level = match self.descend(&level, None, usize::MAX) {
-                // What cannot be read is sent again.
+                // Blocks below an unreadable listing are uploaded again.
                 Err(ClientError::Here(_)) => {
                     level.iter().for_each(|node| _ = stored.remove(&node.hash));
                     break;
@@ -180,7 +180,8 @@ impl Blocks {
         Ok(())
     }
 
-    /// Queues the blocks at and below `node` that are not `stored`, children first. `on_listing` hears of each complete one.
+    /// Queues the blocks at and below `node` that are not `stored`, children first. Calls `on_listing` for each
+    /// completed listing.
     pub fn put(
         &mut self,
         source: &Source,

@@ -11,7 +11,7 @@ use rumormill_dht_protocol::sync::METADATA;
 
 use super::folder::rename_new;
 
-/// The names that are tried for a restored file whose path is taken.
+/// The maximum number of names tried for a restored file whose path is taken.
 const RESTORE_ATTEMPTS: u32 = 1000;
 
 pub(super) struct Trash {

@@ -71,7 +71,7 @@ pub(super) struct Tree {
     pub root: Node,
     pub size: u64,
     pub listings: BTreeMap<Id, Vec<Node>>,
-    /// Where each chunk occurs.
+    /// The offset of each chunk.
     pub offsets: BTreeMap<Id, u64>,
 }
 

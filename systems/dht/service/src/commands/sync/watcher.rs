@@ -10,7 +10,7 @@ use rumormill_dht_protocol::sync::METADATA;
 
 /// A scan waits until the folder has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(200);
-/// It waits at most this long, unless files are still being deleted: a mass deletion must be seen as one.
+/// The maximum delay of a scan, unless files are still being deleted: one scan must see the whole of a mass deletion.
 const SETTLE_MAX: Duration = Duration::from_secs(3);
 const DELETING_MAX: Duration = Duration::from_secs(600);
 

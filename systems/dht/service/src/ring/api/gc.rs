@@ -16,7 +16,7 @@ use super::ApiState;
 use super::errors::Unavailable;
 use crate::ring::{Collected, RingError};
 
-/// The interval of the line breaks by which a node notices that an uploader is gone.
+/// The interval of the heartbeat newlines with which a node detects that an uploader has disconnected.
 const HEARTBEAT: Duration = Duration::from_secs(5);
 
 /// The query parameters of a collection.
@@ -24,7 +24,7 @@ const HEARTBEAT: Duration = Duration::from_secs(5);
 #[serde(default)]
 #[into_params(parameter_in = Query)]
 pub(super) struct Options {
-    /// Count former nodes that are not on the ring as gone for good, with their keys.
+    /// Treat former nodes that are absent from the ring as permanently lost, with their keys.
     #[param(default = false)]
     forget_absent: bool,
 }

@@ -33,7 +33,7 @@ pub struct Sharing {
     pub bytes: u64,
     /// The number of nodes that it is downloading from.
     pub from: u32,
-    /// Whether the node has all of it.
+    /// Whether the node has the complete content.
     pub is_complete: bool,
     /// Error: why the content cannot be downloaded.
     #[doc(alias = "error")]

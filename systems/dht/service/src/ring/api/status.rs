@@ -106,7 +106,7 @@ pub struct Held {
     pub next: Option<String>,
 }
 
-/// What a node stores under a key.
+/// The values that a node stores under a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HeldKey {
     /// The key's identifier on the ring.

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 
 use crate::ring::{Id, Node, RingError};
 
-/// The blocks that are read at once.
+/// The maximum number of concurrent block reads.
 const CONCURRENCY: usize = 16;
 
 /// Returns those of `blocks` that are not reachable from `roots`, which are pairs of a key and its content's root.

@@ -30,13 +30,13 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// Maximum size of one node's roots: four million keys with large values.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
-/// The blocks that are removed in one activation.
+/// The maximum number of blocks removed in one activation.
 const BATCH: usize = 256;
 
-/// The blocks that are looked for on other nodes at once.
+/// The maximum number of concurrent block lookups on other nodes.
 const LOOKUPS: usize = 64;
 
-/// What a garbage collection removed, counting every copy.
+/// The totals that a garbage collection removed, counting every replica.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct Collected {

@@ -18,10 +18,10 @@ pub(super) use worker::Worker;
 
 use super::Id;
 
-/// The prefix of a task's request, which no request of a garbage collection has.
+/// The prefix that distinguishes task requests from garbage collection requests.
 pub(super) const PREFIX: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xfftask 1";
 
-/// Where a job's input may be divided.
+/// The boundaries at which a job's input may be split.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Split {

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::{PREFIX, Piece, Progress, Response, Split, Task};
 use crate::ring::{Id, Node, Place, RingError, rpc};
 
-/// The tasks of a job that are in flight.
+/// The maximum number of a job's tasks in flight.
 const WINDOW: usize = 12;
 /// The time without a result after which a task also starts at another holder.
 const BACKUP_AFTER: Duration = Duration::from_secs(1);

@@ -91,7 +91,7 @@ pub(crate) struct NodeArgs {
     pub(super) json: JsonArgs,
 }
 
-/// Which node is asked.
+/// Selects the node that receives the request.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct AskArgs {
     /// The node's address [default: the first node on this machine]

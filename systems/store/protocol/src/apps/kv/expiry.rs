@@ -204,7 +204,7 @@ enum Step<'a> {
 #[derive(Default)]
 struct Existence<'a> {
     kind: Kind,
-    /// Those that have uncompacted writes.
+    /// The registers that have uncompacted writes.
     written: BTreeSet<&'a Register>,
     /// Whether any other one does.
     has_others: bool,

@@ -1,4 +1,4 @@
-//! What sessions observe, and in which order.
+//! Tests of session guarantees and the order of answers.
 
 use super::*;
 

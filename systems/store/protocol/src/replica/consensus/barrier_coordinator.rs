@@ -88,8 +88,8 @@ struct ActiveBarrier<A: Application> {
     missing: BTreeSet<PeerId>,
     /// The reports of the members that have stopped.
     standings: BTreeMap<PeerId, StopReport>,
-    /// The update streams that the primary knew of at the beginning. Any other may belong to a member that has
-    /// restarted since it stopped and, after a rollback, does not know that it has.
+    /// The update streams that the primary knew when the barrier began. Any other stream may belong to a member that
+    /// stopped for the barrier, restarted from a rolled-back disk, and so forgot that it had stopped.
     known: BTreeSet<Slot>,
     /// Whether the result has been proposed to Raft.
     is_proposed: bool,

@@ -101,7 +101,7 @@ impl<A: Application> Replica<A> {
     /// Handles a request to join the consensus group. A store member that has lost its disk is admitted.
     pub(super) fn on_join_request(&mut self, member: Member) -> Option<raft::Request<LogCommand<A>>> {
         if self.council.cursor.replicas.members.contains(&member.peer) {
-            // It has forgotten any barrier that it stopped for.
+            // The member has lost its state, including any barrier that it stopped for.
             self.require_stop_again(member.peer);
             return Some(raft::Request::Change(Change::Add(member)));
         }
