@@ -29,7 +29,7 @@ fn chart() -> Chart<u64> {
         inner("left", "right"),
         inner("right", "left"),
     ];
-    states.into_iter().fold(Chart::build("deep"), Builder::state).begin("left").expect("the states fit together")
+    states.into_iter().fold(Chart::build("deep"), Builder::state).begin("left").expect("the chart is valid")
 }
 
 /// Runs with and without instrumentation (spy and trace).

@@ -4,7 +4,7 @@
 //! Nodes lie on a plane, delay equals distance, and the other nodes link to their nearest and to random nodes. With 3
 //! links among 50 nodes the search is exhaustive; otherwise local search swaps one link at a time until the cost stops
 //! falling.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::sync::Arc;
 use std::time::Duration;

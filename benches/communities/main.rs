@@ -2,7 +2,7 @@
 //!
 //! It compares the two methods of synchronization, and our signed messages with pyipv8's; `-- signed` runs only the
 //! latter. `RUMORMILL_PYTHON` names an interpreter that has pyipv8; without one, that peer is reported as skipped.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};

@@ -7,7 +7,7 @@
 //! system that is not installed is reported as skipped.
 //!
 //! Python's miros dispatches events within one process, so it is not part of the table.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 mod miros;
 mod nats;
@@ -81,7 +81,7 @@ async fn main() -> Result<()> {
         eprintln!("{round} of {ROUNDS}");
         for row in &mut rows {
             let figures = timeout(TIMEOUT, row.pair.measure()).await;
-            row.figures.push(figures.with_context(|| format!("{}: messages do not come", row.name))??);
+            row.figures.push(figures.with_context(|| format!("{}: timed out waiting for messages", row.name))??);
         }
     }
     print(&rows);
@@ -147,7 +147,7 @@ impl<S: Speak, L: Listen> Pair<S, L> {
         });
         for number in 1..=many {
             let heard = self.listener.hear().await?;
-            ensure!(heard == number, "message {heard} comes where {number} should");
+            ensure!(heard == number, "received message {heard}, expected {number}");
         }
         let took = begun.elapsed();
         speaking.await??;

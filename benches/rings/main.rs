@@ -6,7 +6,7 @@
 //! DHT, are threads. A hit is a read that returns the correct bytes.
 //!
 //! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls. A system that is not installed is reported as skipped.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 mod mainline;
 mod opendht;

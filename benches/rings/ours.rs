@@ -22,7 +22,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
         let mut line = String::new();
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
         nodes.0.push(child);
-        let up: serde_json::Value = serde_json::from_str(&line).expect("a node that is up says where");
+        let up: serde_json::Value = serde_json::from_str(&line).expect("a ready node prints its address");
         first.get_or_insert(up["contact"].as_str().unwrap().to_string());
     }
     let contact: Contact = first?.parse().unwrap();

@@ -17,7 +17,7 @@
 //! (default 3). `RUMORMILL_BENCH_PROGRAM` names a binary to use instead of the one built next to the benchmark.
 //! `RUMORMILL_BENCH_KEYS=1` sends all calls to one key, as redis-benchmark does without `-r` (default 100,000). A
 //! server that is not installed is reported as skipped.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 mod etcd;
 mod load;
@@ -37,7 +37,7 @@ fn main() {
     let is_asked = |load: &Load| arguments.is_empty() || arguments.iter().any(|filter| load.is_named(filter));
     let loads: Vec<Load> = Load::all().filter(is_asked).collect();
     if loads.is_empty() {
-        return println!("no load is called so; there are {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
+        return println!("unknown workload; choose from {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
     }
     let kinds: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| is_there(*kind)).collect();
     let mut figures: BTreeMap<(Load, Kind), Vec<Figures>> = BTreeMap::new();

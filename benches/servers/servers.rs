@@ -163,7 +163,7 @@ fn store(folder: &Path, ack: &str, replicas: u32) -> (u16, Vec<Child>, Vec<u32>)
         .unwrap();
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    let up: serde_json::Value = serde_json::from_str(&line).expect("a store that is up says where");
+    let up: serde_json::Value = serde_json::from_str(&line).expect("a ready store prints its address");
     let address = up["front_ends"][0]["redis"].as_str().expect("the front end speaks the Redis protocol");
     let address: std::net::SocketAddr = address.parse().unwrap();
     let all = ["replicas", "front_ends"].iter().filter_map(|role| up[role].as_array()).flatten();

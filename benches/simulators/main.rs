@@ -8,7 +8,7 @@
 //! In *flood*, one rumor spreads over a random graph of degree 8, relayed on first receipt, until every peer has it. In
 //! *ping*, every peer pings a random peer each second, with a 200 ms timeout for the reply, under 1 % loss, for five
 //! seconds. Latency is uniform between 5 and 50 ms. An event is a message or timer that a peer handled.
-#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+#![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 mod other_madsim;
 mod other_turmoil;

@@ -17,7 +17,7 @@ pub fn exchange(bytes: &[u8]) {
     assert_eq!(message.measure().bytes as usize, encoded.len());
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(again, message),
-        Err(error) => panic!("{message:?} does not come back: {error}"),
+        Err(error) => panic!("{message:?} does not round-trip: {error}"),
     }
     let mut peer = peer(1);
     for from in [2, 3, 9] {

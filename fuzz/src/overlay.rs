@@ -58,7 +58,7 @@ pub fn overlay(bytes: &[u8]) {
     // NaN is not equal to itself, so compare the encodings.
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(encode(&again), encoded),
-        Err(error) => panic!("{message:?} does not come back: {error}"),
+        Err(error) => panic!("{message:?} does not round-trip: {error}"),
     }
     let mut node = node(1);
     for from in [2, 3, 9] {

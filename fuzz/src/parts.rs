@@ -30,7 +30,7 @@ pub fn parts(bytes: &[u8]) {
     let seen = state.digest();
     for watermark in [1 << 20, 1 << 27, u64::MAX] {
         state.settle(watermark, &mut changed);
-        assert_eq!(state.digest(), seen, "settling changes nothing that is seen");
+        assert_eq!(state.digest(), seen, "compaction must not change the visible state");
         assert_eq!(again(&state).digest(), seen);
     }
 }

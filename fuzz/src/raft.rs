@@ -18,7 +18,7 @@ pub fn raft(bytes: &[u8]) {
     assert_eq!(message.measure().bytes as usize, encoded.len());
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(again, message),
-        Err(error) => panic!("{message:?} does not come back from {encoded:02x?}: {error}"),
+        Err(error) => panic!("{message:?} does not decode from {encoded:02x?}: {error}"),
     }
     let Some((mut members, _)) = group() else { return };
     for member in &mut members {

@@ -31,7 +31,7 @@ pub fn replica(bytes: &[u8]) {
         let encoded = encode(&message);
         match Message::<KeyValue>::decode(&encoded) {
             Ok(again) => assert_eq!(encode(&again), encoded),
-            Err(error) => panic!("{message:?} does not come back from {encoded:02x?}: {error}"),
+            Err(error) => panic!("{message:?} does not decode from {encoded:02x?}: {error}"),
         }
         for ack in [Ack::Fsync, Ack::Replicas(1)] {
             let mut replica = founder(1, ack);

@@ -20,7 +20,7 @@ pub fn ring(bytes: &[u8]) {
     assert_eq!(message.measure().bytes as usize, encoded.len());
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(again, message),
-        Err(error) => panic!("{message:?} does not come back from {encoded:02x?}: {error}"),
+        Err(error) => panic!("{message:?} does not decode from {encoded:02x?}: {error}"),
     }
     for overlay in ["chord", "kademlia"] {
         let mut node = node(2, overlay);
@@ -29,7 +29,7 @@ pub fn ring(bytes: &[u8]) {
         for from in [1, 3, 9] {
             let effects = node.message(PeerId(from), message.clone());
             let sent = effects.iter().filter(|effect| matches!(effect, Effect::Send { .. })).count();
-            assert!(sent <= 64, "{message:?} makes it send {sent} messages");
+            assert!(sent <= 64, "{message:?} causes {sent} messages to be sent");
         }
         (1..8).for_each(|ticket| _ = node.timer(Timer::Late(ticket)));
         node.timer(Timer::Stabilize);

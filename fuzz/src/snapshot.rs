@@ -45,13 +45,13 @@ pub(crate) fn chart() -> Chart<u32, u32> {
         .state(State::new("first").on("ON").go("second"))
         .state(State::new("second").ends())
         .begin("first")
-        .unwrap_or_else(|error| panic!("a chart that fits together: {error}"));
+        .unwrap_or_else(|error| panic!("the chart is invalid: {error}"));
     let work = State::new("work").enter(|cx| _ = cx.every(SECOND, SECOND, "ON")).region(side).on("REST").go("rest");
     let work = work.on("LATER").hook(|cx, event| _ = cx.defer(event.clone()));
     let rest = State::new("rest").on("WORK").go_back_deep("work").on("NOW").hook(|cx, _| _ = cx.recall());
     let states = [work, rest, State::new("begin").on("WORK").go("work")];
     let chart = states.into_iter().fold(Chart::build("chart"), Builder::state).begin("begin");
-    chart.unwrap_or_else(|error| panic!("a chart that fits together: {error}"))
+    chart.unwrap_or_else(|error| panic!("the chart is invalid: {error}"))
 }
 
 const SECOND: std::time::Duration = std::time::Duration::from_secs(1);

@@ -27,7 +27,7 @@ pub fn swarm(bytes: &[u8]) {
     assert_eq!(message.measure().bytes as usize, encoded.len());
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(again, message),
-        Err(error) => panic!("{message:?} does not come back: {error}"),
+        Err(error) => panic!("{message:?} does not round-trip: {error}"),
     }
     let (root, blocks) = file();
     for mut peer in [downloader(1, root), seeder(1, root, &blocks)] {

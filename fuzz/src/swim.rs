@@ -18,7 +18,7 @@ pub fn swim(bytes: &[u8]) {
     assert_eq!(message.measure().bytes as usize, encoded.len());
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(again, message),
-        Err(error) => panic!("{message:?} does not come back from {encoded:02x?}: {error}"),
+        Err(error) => panic!("{message:?} does not decode from {encoded:02x?}: {error}"),
     }
     for detector in detectors() {
         let mut member = member(1, detector, &[2, 3]);

@@ -1,5 +1,5 @@
 //! Every fuzz target on its corpus, and on seeded mutations of it. `RUMORMILL_FUZZ_MUTATIONS` sets their number.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use rumormill_fuzz::smoke::{corpus, smoke};
 use rumormill_fuzz::{TARGETS, Target};

@@ -1,5 +1,5 @@
 //! End-to-end tests of the command line: the real binary's text output, JSON and exit codes.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod chart;
 mod check;

@@ -2,7 +2,7 @@
 //! experiment files, lock-step children and simulation digests.
 //!
 //! The files in `fixtures/` describe those releases. A failure here means that a change breaks users: fix the change.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 #![allow(deprecated, reason = "the tests use the release's names")]
 
 #[path = "../support/mod.rs"]

@@ -24,7 +24,7 @@ impl Networks for MockNetworks {
     fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems> {
         match wanted.key.reveal() {
             KEY => Ok(Box::new(MockNetwork(wanted.place.reveal().into()))),
-            _ => Err(Problem::field("key", "this is no key").into()),
+            _ => Err(Problem::field("key", "invalid key").into()),
         }
     }
 }

@@ -49,7 +49,7 @@ impl Page {
                 return;
             }
         }
-        panic!("{what} never came; the cursor is {}", self.state.cursor);
+        panic!("timed out waiting for {what}; the cursor is {}", self.state.cursor);
     }
 
     async fn next_problem(&mut self) -> String {

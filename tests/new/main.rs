@@ -1,5 +1,5 @@
 //! `rumormill new NAME`: `cargo test` passes in the new crate, and fails once its protocol is broken.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 #[path = "../support/mod.rs"]
 mod support;

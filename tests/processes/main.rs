@@ -1,6 +1,6 @@
 //! Runs as real processes: peers are separate processes, runs complete despite crashes, and no process is left behind.
 #![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod complete;
 mod manual_faults;

@@ -87,7 +87,7 @@ fn kill_some(store: &Store, processes: usize, seed: u64) {
         }
     }
     let back = eventually(Duration::from_secs(60), || (store.processes().len() == processes).then_some(()));
-    assert!(back.is_some(), "not all came back: {:?}", store.processes());
+    assert!(back.is_some(), "not all processes restarted: {:?}", store.processes());
 }
 
 /// Asserts that this replica, queried alone, has every acknowledged write.

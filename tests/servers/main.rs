@@ -1,6 +1,6 @@
 //! Tests of real server processes on this machine, driven through their public interfaces and killed.
 #![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;
 mod community;

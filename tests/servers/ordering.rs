@@ -82,7 +82,7 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
     }
     let refused = clients[0].ask(&["SESSION", "ORDER", "any"]);
     assert!(refused.starts_with("-ERR SESSION ORDER: 'any' is unknown; use causal"), "{refused}");
-    assert_eq!(clients[0].ask(&["SESSION", "ORDER"]), "+immediate", "a wrong one changes nothing");
+    assert_eq!(clients[0].ask(&["SESSION", "ORDER"]), "+immediate", "an invalid order changes nothing");
     let answer = send(&store.http(1), "POST", "/v1/keys/counter/add?order=immediate", &[], r#"{"by": 2}"#);
     assert!(answer.body.contains("32"), "{answer:?}");
 }

@@ -56,7 +56,7 @@ impl Node {
             let up = about["nodes"].as_array().unwrap().iter().filter(|node| node["delay_ms"].is_number()).count();
             (up == others).then_some(())
         });
-        assert!(known.is_some(), "it never knows {others} others: {:#}", self.ask(folder, &["nodes"]));
+        assert!(known.is_some(), "the node never discovered {others} others: {:#}", self.ask(folder, &["nodes"]));
     }
 }
 

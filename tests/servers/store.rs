@@ -46,7 +46,7 @@ impl Store {
             }
         });
         let mut store = Self { child, line: Value::Null };
-        let line = line.recv_timeout(LIMIT).expect("the store says that it is ready");
+        let line = line.recv_timeout(LIMIT).expect("the store reports that it is ready");
         store.line = serde_json::from_str(&line).unwrap();
         store
     }

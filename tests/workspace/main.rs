@@ -1,5 +1,5 @@
 //! Rules for the workspace: dependencies between crates, determinism, packaging and tidiness.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod code;
 mod dependencies;

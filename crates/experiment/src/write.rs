@@ -164,7 +164,7 @@ fn latency(latency: &Latency) -> String {
             let pairs = pairs.collect::<Vec<_>>().join(", ");
             format!("latency(regions = {{{pairs}}}, jitter = {:?})", regions.jitter)
         }
-        other => unreachable!("{other:?} has been written to a file or does not exist"),
+        other => unreachable!("{other:?} is written to a separate file or is unknown"),
     }
 }
 

@@ -121,7 +121,7 @@ impl Assignment {
     pub fn to_bytes(&self) -> Vec<u8> {
         match postcard::to_stdvec(self) {
             Ok(bytes) => bytes,
-            Err(error) => unreachable!("every length in an assignment is known: {error}"),
+            Err(error) => unreachable!("an assignment is always serializable: {error}"),
         }
     }
 }

@@ -296,7 +296,7 @@ pub(crate) fn fuzz_chain(bytes: &[u8]) {
         assert_eq!(
             CapabilityChain::decode(&chain.encode()).ok().as_ref(),
             Some(&chain),
-            "a pass that decodes must encode to itself"
+            "a decoded capability chain must round-trip"
         );
         let _ = chain.check(&chain.network(), 0, |_, _| false);
     }

@@ -238,7 +238,7 @@ pub fn fuzz_frame(bytes: &[u8]) {
     };
     // A record may have a non-canonical encoding (padded varints), so only frames without records are compared.
     if bytes.get(3) == Some(&0) || bytes.get(1) == Some(&HELLO) {
-        assert_eq!(&again[4..], bytes, "a frame that decodes must encode to itself");
+        assert_eq!(&again[4..], bytes, "a decoded frame must round-trip");
     }
 }
 

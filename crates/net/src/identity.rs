@@ -189,7 +189,7 @@ mod tests {
         let identity = Identity::from_seed(&[7; 32]);
         let hash = blake3::hash(&identity.key().0);
         assert_eq!(identity.id().to_bytes(), hash.as_bytes()[..8]);
-        assert!(!format!("{identity:?}").contains("0707"), "the secret is shown");
+        assert!(!format!("{identity:?}").contains("0707"), "the debug output reveals the secret key");
     }
 
     #[test]

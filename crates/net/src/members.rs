@@ -170,7 +170,7 @@ mod tests {
         let members = Members::new(vec![one, two]);
         assert_eq!(members.admit(7, three), None);
         assert_eq!((members.count(), members.highest(), members.ids()), (3, 7, vec![one.id(), two.id(), three.id()]));
-        assert_eq!(members.admit(2, three), Some(two), "a number has one owner");
+        assert_eq!(members.admit(2, three), Some(two), "admitting a new key must evict the number's previous one");
         assert_eq!((members.id(7), members.number(two.id()), members.key(three.id())), (None, None, Some(three)));
         assert!(members.expel(&one) && !members.expel(&one) && !members.expel(&two));
         assert_eq!(members.ids(), [three.id()]);

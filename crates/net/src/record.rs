@@ -89,7 +89,7 @@ impl PeerRecord {
     pub fn encode(&self, buffer: &mut Vec<u8>) {
         match postcard::to_extend(self, std::mem::take(buffer)) {
             Ok(full) => *buffer = full,
-            Err(error) => unreachable!("every length in a record is known: {error}"),
+            Err(error) => unreachable!("a record is always serializable: {error}"),
         }
     }
 
@@ -157,7 +157,7 @@ fn signed_bytes(key: &PeerKey, sequence: u64, addresses: &[SocketAddr]) -> Vec<u
     let content = postcard::to_stdvec(&(key, sequence, addresses));
     match content {
         Ok(content) => [DOMAIN, &content].concat(),
-        Err(error) => unreachable!("every length in a record is known: {error}"),
+        Err(error) => unreachable!("a record is always serializable: {error}"),
     }
 }
 

@@ -73,10 +73,7 @@ mod linux {
     }
 
     impl Timer {
-        #[expect(
-            deprecated,
-            reason = "what takes its place is unsafe, for handles that change; this one stays the same"
-        )]
+        #[expect(deprecated, reason = "the replacement is unsafe, because descriptors may change; this one does not")]
         pub fn new() -> io::Result<Self> {
             let fd = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC)?;
             Ok(Self { fd: AsyncFd::new(fd)?, set_for: 0 })

@@ -241,7 +241,7 @@ impl Names {
     /// The number that stands for a missing name.
     pub(crate) const NONE: u32 = u32::MAX;
 
-    #[expect(clippy::ptr_arg, reason = "whether the name is static is the question")]
+    #[expect(clippy::ptr_arg, reason = "it distinguishes borrowed from owned names")]
     fn number(&mut self, name: &Cow<'static, str>) -> u32 {
         let Cow::Borrowed(name) = name else { return self.number_of(name) };
         let place = (name.as_ptr() as usize, name.len());

@@ -1,5 +1,5 @@
 //! A Rust protocol runs the same in lock step as linked into the lab.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
 use std::path::Path;

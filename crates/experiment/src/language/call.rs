@@ -1,5 +1,5 @@
 //! The `experiment()` call, which defines an experiment.
-#![allow(clippy::too_many_arguments, reason = "they are named by who writes the experiment")]
+#![allow(clippy::too_many_arguments, reason = "experiment files pass them by name")]
 
 use starlark::environment::GlobalsBuilder;
 use starlark::eval::Evaluator;

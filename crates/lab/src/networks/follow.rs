@@ -52,7 +52,7 @@ pub(crate) fn join(manager: &RunManager, network: Box<dyn Network>) -> Result<St
         let stopped = Arc::clone(&stopped);
         move || stopped.notify_one()
     });
-    let thread = std::thread::Builder::new().name("hears a network".into());
+    let thread = std::thread::Builder::new().name("network listener".into());
     let thread = thread.spawn(move || runtime.block_on(follow(network, external, &stopped)));
     thread.inspect_err(|error| run.fail(error.to_string()))?;
     Ok(id)

@@ -220,7 +220,7 @@ mod tests {
         send(&mut session, &mut trace, 2, "CON2,Flood;END2;");
         assert_eq!(session.outcome(), None, "peer 1 has not ended");
         send(&mut session, &mut trace, 1, "END1;");
-        assert_eq!(session.outcome(), Some(Outcome::Completed), "peer 9 is only named");
+        assert_eq!(session.outcome(), Some(Outcome::Completed), "peer 9 was only mentioned, and need not end");
     }
 
     #[test]

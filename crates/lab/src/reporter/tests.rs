@@ -72,7 +72,7 @@ async fn split_records_are_reassembled_and_clients_end_together() {
     send(&mut other, "CON10001,FloodCommunity;COM10001,10003,FloodCommunity;nonsense;", 7).await;
     send(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
     lab.until("a message and a malformed record", |runs| runs.len() == 1 && runs[0].messages.sent == 1).await;
-    assert!(!ended(&lab.manager.list()), "the first END does not end all");
+    assert!(!ended(&lab.manager.list()), "the first END must not end the run");
     send(&mut other, "END10001;", 3).await;
     assert_eq!((answer(one).await.as_str(), answer(other).await.as_str()), ("OK", "OK"));
 

@@ -116,7 +116,7 @@ pub(super) async fn establish(
 ) -> Result<(), EstablishError> {
     let key = remote_key(&connection).ok_or(EstablishError::NoKey)?;
     let remote = key.id();
-    debug_assert!(dialled.is_none_or(|wanted| wanted == remote), "the handshake let another key pass");
+    debug_assert!(dialled.is_none_or(|wanted| wanted == remote), "the handshake accepted the wrong key");
     let exchanged = timeout(HANDSHAKE, exchange(inner, &connection, key)).await.map_err(|_| EstablishError::Silent);
     // A peer without a capability chain finds that out from this side's, and closes the connection with that reason.
     let is_not_invited = connection.close_reason().and_then(|it| Refusal::of(&it)) == Some(Refusal::NotInvited);

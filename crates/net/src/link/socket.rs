@@ -38,7 +38,7 @@ impl LinkSocket {
 }
 
 /// Registers a socket with the reactor for `interest` only.
-#[expect(deprecated, reason = "what takes its place is unsafe, for handles that change; this one stays the same")]
+#[expect(deprecated, reason = "the replacement is unsafe, because descriptors may change; this one does not")]
 fn watched(socket: UdpSocket, interest: Interest) -> io::Result<AsyncFd<UdpSocket>> {
     AsyncFd::with_interest(socket, interest)
 }

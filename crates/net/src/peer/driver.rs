@@ -488,7 +488,7 @@ impl<P: Hosted + 'static> Driver<P> {
             self.apply_effects(now, cause, effects.rest.drain(..));
         } else if ticket.is_some() || !effects.rest.is_empty() {
             let back = self.held.hold(ticket, (cause, effects.rest.drain(..).collect()));
-            debug_assert!(back.is_none(), "nothing holds what an activation asked for");
+            debug_assert!(back.is_none(), "an activation's effects were not held");
         }
         self.effects = effects;
         Ok(())

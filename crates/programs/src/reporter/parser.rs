@@ -122,7 +122,7 @@ pub fn fuzz_reporter(bytes: &[u8]) {
     let whole = Parser::default().push(bytes);
     let mut parser = Parser::default();
     let chunks: Vec<_> = bytes.chunks(usize::from(size) + 1).flat_map(|chunk| parser.push(chunk)).collect();
-    assert_eq!(whole, chunks, "records depend on how they are cut");
+    assert_eq!(whole, chunks, "the records depend on chunk boundaries");
 }
 
 fn parse(record: &[u8]) -> Result<Record, BadRecord> {

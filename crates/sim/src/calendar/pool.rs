@@ -77,7 +77,7 @@ impl<E> Pool<E> {
     /// Appends an empty chunk to a list.
     fn extend(&mut self, list: &mut List) {
         let id = if self.free == NONE {
-            assert!(self.chunks.len() < NONE as usize, "a hundred billion events wait");
+            assert!(self.chunks.len() < NONE as usize, "the event pool is exhausted");
             self.chunks.push(Chunk { offsets: [0; CHUNK], entries: [const { None }; CHUNK], next: NONE });
             self.chunks.len() as u32 - 1
         } else {

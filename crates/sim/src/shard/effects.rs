@@ -48,7 +48,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             Effect::Skipped(kind) => {
                 self.recorder.write(trigger.time, self.first + trigger.index as u32, kind, trigger.cause, |_| {});
             }
-            Effect::Persist(..) => unreachable!("writes go to the disk"),
+            Effect::Persist(..) => unreachable!("the disk handles writes"),
         }
     }
 

@@ -126,7 +126,7 @@ pub(super) struct Latencies {
 impl Default for Latencies {
     fn default() -> Self {
         // The histogram grows with the largest latency, to at most 256 KiB for one hour.
-        let recorded = Recorded::new(3).expect("three digits are a precision that there is");
+        let recorded = Recorded::new(3).expect("three significant digits are supported");
         Self { recorded, least: u64::MAX, most: 0, sum: 0 }
     }
 }

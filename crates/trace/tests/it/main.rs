@@ -1,5 +1,5 @@
 //! Integration tests of run folders: recording, metrics and exports.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod exports;
 mod metrics;

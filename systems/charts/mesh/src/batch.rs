@@ -111,7 +111,7 @@ fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
 #[doc(hidden)]
 pub fn fuzz_batch(bytes: &[u8]) {
     let incoming = read(bytes);
-    assert!(incoming.len() <= MESSAGES_MAX + 1, "more than may go together");
+    assert!(incoming.len() <= MESSAGES_MAX + 1, "the batch exceeds its message limit");
     let message = incoming.iter().filter_map(|incoming| match incoming {
         ListenerEvent::Said(message, stamp) => Some(write(message, stamp.as_ref())),
         _ => None,
@@ -120,7 +120,7 @@ pub fn fuzz_batch(bytes: &[u8]) {
     let again = read(&again);
     assert!(
         again.len() == count && again.iter().all(|incoming| matches!(incoming, ListenerEvent::Said(..))),
-        "it does not come back"
+        "the batch does not round-trip"
     );
 }
 

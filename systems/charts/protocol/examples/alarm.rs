@@ -84,7 +84,7 @@ pub fn days() -> Result<Vec<String>, Box<dyn Error>> {
     Ok(shown.iter().cloned().chain(steps).collect())
 }
 
-#[allow(dead_code, reason = "the test that shares this file has no use for it")]
+#[allow(dead_code, reason = "unused in the test that includes this file")]
 fn main() -> Result<(), Box<dyn Error>> {
     days()?.iter().for_each(|line| println!("{line}"));
     Ok(())

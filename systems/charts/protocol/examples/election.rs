@@ -3,7 +3,7 @@
 //!
 //! `cargo run --release -p rumormill-charts --example election` runs elections in 200 networks and prints one of them.
 //! A type with a chart is an [`Actor`], and [`Peer`] adapts it to a protocol, so it runs on every runtime.
-#![allow(clippy::unwrap_used, reason = "there is always room for the few events of an election")]
+#![allow(clippy::unwrap_used, reason = "an election's few events cannot fill the queue")]
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -173,7 +173,7 @@ pub fn elect(seed: u64) -> Result<Vec<Fate>, Box<dyn Error>> {
     Ok(machines.map(fate).collect())
 }
 
-#[allow(dead_code, reason = "the test that shares this file has no use for it")]
+#[allow(dead_code, reason = "unused in the test that includes this file")]
 fn main() -> Result<(), Box<dyn Error>> {
     let (mut terms, mut doubled) = (BTreeSet::new(), 0);
     for seed in 0..200 {

@@ -2,7 +2,7 @@
 //!
 //! `cargo xtask test` installs miros from PyPI into `target/miros`. If that fails, it reports the failure and this test
 //! is skipped.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -33,7 +33,7 @@ pub(super) struct Author {
     /// All numbers from 1 to this one are held.
     pub(super) prefix: u32,
     /// The numbers held beyond the prefix; never contains `prefix + 1`.
-    #[expect(clippy::box_collection, reason = "mostly absent: 8 bytes of a million peers instead of 24")]
+    #[expect(clippy::box_collection, reason = "usually `None`, so boxing takes 8 bytes per peer instead of 24")]
     pub(super) ahead: Option<Box<BTreeSet<u32>>>,
 }
 

@@ -37,7 +37,7 @@ fn the_litmus_histories_have_their_published_verdicts() {
         build.session(1).write("z", 1).write("x", 1).write("y", 1);
         build.session(2).write("x", 2).absent("z").read("y", 1).read("x", 2);
     });
-    assert_eq!(found(&b), ["", "", "WriteHBInitRead"], "convergent, but no causal memory");
+    assert_eq!(found(&b), ["", "", "WriteHBInitRead"], "convergent, but not causal memory");
     let c = history(|build| {
         build.session(1).write("x", 1);
         build.session(2).write("x", 2).read("x", 1).read("x", 2);
@@ -170,7 +170,7 @@ fn the_source_of_an_ambiguous_read_is_inferred() {
         build.session(2).write("x", 1);
         build.session(3).read("x", 2).read("x", 1).from(1, 0);
     });
-    assert_eq!(found(&told), ["WriteCORead"; 3], "the store says that it was session 1");
+    assert_eq!(found(&told), ["WriteCORead"; 3], "the store attributes the write to session 1");
 }
 
 #[test]

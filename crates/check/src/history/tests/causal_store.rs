@@ -250,7 +250,7 @@ impl Store {
                     Some((_, is_present)) if self.bug == Bug::RemovalsTakeMore => *is_present = false,
                     _ => node.put(member, update.version, false),
                 },
-                kind => panic!("{kind:?} is no update"),
+                kind => panic!("{kind:?} is not an update"),
             }
         }
     }

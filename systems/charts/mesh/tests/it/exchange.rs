@@ -45,7 +45,7 @@ fn peers_discover_each_other_from_a_ring_and_after_restarts() {
         simulation.run_for(Duration::from_secs(3));
         simulation.inject(Fault::Restart { peers: peers(), disk: DiskFate::Lost }).unwrap();
         simulation.run_for(Duration::from_secs(8));
-        assert!(know_all(&simulation), "seed {seed}, after two were away");
+        assert!(know_all(&simulation), "seed {seed}, after two peers restarted");
     }
 }
 

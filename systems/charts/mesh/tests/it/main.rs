@@ -1,5 +1,5 @@
 //! Integration tests of networked statecharts: direct links, a real RabbitMQ, Python nodes and multi-process examples.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod broker;
 mod common;

@@ -50,7 +50,7 @@ impl PythonChart {
             if timeout(Duration::from_secs(10), python_chart.prints(&["STARTED"])).await.is_ok() {
                 return python_chart;
             }
-            eprintln!("Python hangs: it is started again");
+            eprintln!("Python hangs; restarting it");
         }
         panic!("Python does not start");
     }

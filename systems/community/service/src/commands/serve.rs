@@ -44,7 +44,7 @@ fn master(community: &str) -> Result<Master> {
 }
 
 fn resolve(peer: &str) -> Result<SocketAddrV4> {
-    let mut all = peer.trim().to_socket_addrs().with_context(|| format!("{peer:?} is no reachable HOST:PORT"))?;
+    let mut all = peer.trim().to_socket_addrs().with_context(|| format!("cannot resolve {peer:?} as HOST:PORT"))?;
     all.find_map(|address| if let SocketAddr::V4(address) = address { Some(address) } else { None })
         .with_context(|| format!("{peer} has no IPv4 address, and IPv6 is not supported"))
 }

@@ -125,7 +125,7 @@ fn a_recursive_lookup_is_acknowledged_and_answered_to_its_initiator() {
     let arrived = Message::Arrived { errand: RecursiveLookup { hops: 2, ..errand }, owners: vec![all[1]] };
     assert_eq!(said, [(all[2].peer(), Message::Pong { ticket: 5 }), (all[2].peer(), arrived.clone())]);
     let mut other = peer_with(all[2].peer().0 as u32, 3, &one_successor);
-    assert_eq!(other.message(all[0].peer(), arrived), [], "it did not send it");
+    assert_eq!(other.message(all[0].peer(), arrived), [], "the peer did not send that request");
 }
 
 #[test]

@@ -26,13 +26,13 @@ pub enum DrizzleError {
     #[error("no BitDrizzle node answers at {0}; is one running there?")]
     NoNetwork(String),
     /// The node is already in a network.
-    #[error("this node is a member of a network already; it can leave that one first")]
+    #[error("this node is already a member of a network; leave that one first")]
     Member,
     /// The node has left its network.
-    #[error("this node is in no network")]
+    #[error("this node has not joined a network")]
     Out,
     /// The join failed.
-    #[error("the network did not take this node in: {0}")]
+    #[error("this node could not join the network: {0}")]
     NotPlaced(&'static str),
     /// No responsive owner of the key was found.
     #[error("no node answers for the key {0}: part of the network is down")]
@@ -41,7 +41,7 @@ pub enum DrizzleError {
     #[error("{0} has no room for the value")]
     Full(Contact),
     /// The value contains a `|`, and the key's owner is a BitDrizzle node, which would truncate it there.
-    #[error("{0} is a node of BitDrizzle, and cannot keep a value with a | in it")]
+    #[error("{0} is a BitDrizzle node, which cannot store a value that contains |")]
     Bar(String),
     /// A node refused the write.
     #[error("the value was not written: {0}")]
@@ -50,7 +50,7 @@ pub enum DrizzleError {
     #[error("there is no value for the key {0}")]
     Missing(Key),
     /// The value does not fit in one message.
-    #[error("the value has {0} bytes, and {VALUE_BYTES_MAX} fit into a message; write it in pieces")]
+    #[error("the value has {0} bytes, but a message holds at most {VALUE_BYTES_MAX}; write it in pieces")]
     TooLong(usize),
     /// This many values could not be handed off, and are lost with this node.
     #[error("left the ring, but could not hand off {0} of its values")]

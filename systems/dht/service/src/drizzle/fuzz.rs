@@ -33,7 +33,7 @@ fn in_pieces<T: Debug>(bytes: &[u8], parse: fn(&[u8]) -> Parsed<T>) {
     let message = parse(bytes).at_end();
     for end in [bytes.len() / 2, bytes.len().saturating_sub(1)] {
         if matches!(parse(&bytes[..end]), Parsed::Wrong) {
-            assert!(message.is_none(), "{message:?} after {end} bytes that are none");
+            assert!(message.is_none(), "{message:?} has an invalid prefix of {end} bytes");
         }
     }
 }

@@ -231,7 +231,7 @@ fn the_local_port_supports_bitdrizzles_commands() {
         );
         assert_eq!(tell(&nodes[0], "JOIN_NETWORK|").await, "Already a member of network");
         assert_eq!(tell(&nodes[0], "LEAVE_NETWORK|").await, "Left network");
-        assert_eq!(tell(&nodes[0], "NETWORK_SIZE|").await, "this node is in no network");
+        assert_eq!(tell(&nodes[0], "NETWORK_SIZE|").await, "this node has not joined a network");
         assert_eq!(tell(&nodes[0], "JOIN_NETWORK|").await, format!("Joined at: {other}"));
         assert_eq!(tell(&nodes[1], "NETWORK_SIZE|").await, "Total nodes in network: 2");
     });

@@ -1,6 +1,6 @@
 //! Pins the digest of a small simulated flood, so that any change of behavior is detected. The digest is the same in
 //! debug and release builds and for any number of threads.
-#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use rumormill_core::{Launch, Outcome, Parameters, Value};
 use rumormill_flood_protocol::Flood;

@@ -30,7 +30,10 @@ fn a_refutation_cancels_the_suspicion() {
     assert_eq!(reported(&peer.message(PeerId(2), gossip(&[alive(3, 1)]))), [Indication::Alive { peer: PeerId(3) }]);
     peer.now = peer.now + Duration::from_secs(99);
     assert!(reported(&peer.timer(Timer::Suspicion { peer: PeerId(3), incarnation: 0 })).is_empty());
-    assert!(reported(&peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]))).is_empty(), "of its last incarnation");
+    assert!(
+        reported(&peer.message(PeerId(2), gossip(&[suspect(3, 0, 2)]))).is_empty(),
+        "the suspicion is of an earlier incarnation"
+    );
     assert!(peer.state.is_alive(PeerId(3)));
 }
 
@@ -60,7 +63,7 @@ fn a_member_refutes_claims_about_itself() {
     assert!(answer.rumors.contains(&alive(1, 1)));
     assert_eq!(peer.state.health(), 1, "a refutation raises the health score");
     peer.message(PeerId(2), gossip(&[suspect(1, 0, 3)]));
-    assert_eq!(peer.state.incarnation(), 1, "that is refuted already");
+    assert_eq!(peer.state.incarnation(), 1, "the suspicion was already refuted");
     peer.message(PeerId(2), gossip(&[failed(1, 6)]));
     assert_eq!(peer.state.incarnation(), 7);
     misbehaves(&mut peer, 2, gossip(&[failed(1, u32::MAX)]));
@@ -88,7 +91,7 @@ fn a_suspected_or_failed_receiver_gets_its_own_update_first() {
         one.message(PeerId(2), gossip(&[alive(8, 0)]));
     }
     assert_eq!(told(&mut peer, 3), [suspect(3, 0, 2)], "the buddy system");
-    assert_eq!(told(&mut plain, 3), [alive(8, 0)], "the newest, without it");
+    assert_eq!(told(&mut plain, 3), [alive(8, 0)], "without the buddy system, the newest update goes first");
     assert_eq!(told(&mut plain, 4), [failed(4, 0)], "a failed member is always notified");
     // A failed member is also notified after an ack, which normally gets no reply.
     let effects = peer.message(PeerId(4), plain_message(Body::Ack { number: 99, of: PeerId(4) }));

@@ -135,7 +135,10 @@ fn nodes_measure_bandwidth_and_choose_the_widest_paths() {
         for peer in 1..=12_u32 {
             for &(to, kbits) in &simulation.state(peer).unwrap().states().get(PeerId(peer.into())).unwrap().links {
                 let truth = if wide(peer.into()) && wide(to.0) { 20_000 } else { 2_000 };
-                assert!(kbits.abs_diff(truth) < truth / 20, "{peer} says {kbits} kbit/s to {to}, and it is {truth}");
+                assert!(
+                    kbits.abs_diff(truth) < truth / 20,
+                    "{peer} announces {kbits} kbit/s to {to}, but the link has {truth}"
+                );
                 links.extend((truth == 20_000).then_some((u64::from(peer), to.0)));
             }
         }

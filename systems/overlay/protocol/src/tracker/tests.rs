@@ -84,7 +84,7 @@ fn live_nodes_stay_and_crashed_nodes_are_removed_despite_false_reports() {
                 let silent = now - last[&number];
                 assert!(
                     is_there || crash.get(&number).is_some_and(|crash| now >= *crash),
-                    "seed {seed}: {number} lives"
+                    "seed {seed}: {number} is alive"
                 );
                 assert!(!is_there || silent <= 240, "seed {seed}: {number} is silent for {silent} s");
             }

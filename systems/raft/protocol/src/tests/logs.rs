@@ -146,7 +146,7 @@ fn read_index_waits_for_a_round_that_starts_after_the_request() {
     group.in_flight.extend(round);
     group.deliver();
     let confirmed = [1, 2].map(|id| Indication::Confirmed { id, index: 3 });
-    assert_eq!(group.reports(1), confirmed, "the second after a round of its own");
+    assert_eq!(group.reports(1), confirmed, "the second read needs its own heartbeat round");
     group.request(2, Request::Confirm { id: 3 });
     assert_eq!(group.reports(2), [Indication::Unconfirmed { id: 3, leader: Some(PeerId(1)) }]);
 }

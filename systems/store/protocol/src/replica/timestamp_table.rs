@@ -190,7 +190,7 @@ mod tests {
         members.change(PeerId(1), Replicas { version: 1, members: vec![PeerId(1), PeerId(3)] });
         assert_eq!((members.known(slot(1)), members.others().as_slice()), (9, [PeerId(3)].as_slice()));
         members.change(PeerId(1), Replicas { version: 2, members: vec![PeerId(1)] });
-        assert_eq!(members.known(slot(1)), u64::MAX, "alone, everything is known everywhere");
+        assert_eq!(members.known(slot(1)), u64::MAX, "a single member knows every update");
     }
 
     #[test]

@@ -242,7 +242,7 @@ mod tests {
             (22, 2, 1, "gossip", None),
             (2_000, 1, 2, "gossip", None),
         ]);
-        assert_eq!((tally.updates, tally.replies, tally.queries), (1, 1, 0), "the first came before the count");
+        assert_eq!((tally.updates, tally.replies, tally.queries), (1, 1, 0), "the first call preceded the measurement");
         assert_eq!((tally.gossip_messages, tally.carried, tally.periodic), (1, 2, 2));
         let [first, second] = [1, 2].map(|peer| tally.work[&PeerId(peer)]);
         assert_eq!([(first.messages, first.told), (second.messages, second.told)], [(3, 0), (1, 2)]);

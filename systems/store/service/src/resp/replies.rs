@@ -214,7 +214,7 @@ mod tests {
 
         let replies = Replies::new();
         answer(&replies, replies.open(V2, Format::Plain, 20), 1 << 20, &mut client);
-        assert!((5..=8).contains(&fill(&replies).len()), "each may be as long as the last");
+        assert!((5..=8).contains(&fill(&replies).len()), "each pending reply is estimated from the last one");
     }
 
     #[test]
@@ -235,11 +235,11 @@ mod tests {
         replies.ready(V2, Reply::OK);
         assert!(!answer(&replies, numbers[2], 3, &mut client) && !answer(&replies, numbers[1], 2, &mut client));
         assert!(replies.write(&mut out, 1_000) && out.is_empty(), "the first is still pending");
-        assert!(answer(&replies, numbers[0], 1, &mut client), "now all can go out");
+        assert!(answer(&replies, numbers[0], 1, &mut client), "all replies are now ready");
         assert!(replies.write(&mut out, 1_000) && replies.is_empty());
         assert_eq!(&out[..], b"$1\r\nx\r\n$2\r\nxx\r\n$3\r\nxxx\r\n:2\r\n+OK\r\n");
         replies.turn(V2, newest, &mut client);
-        assert!(replies.write(&mut out, 1_000) && out.ends_with(b"+OK\r\n:2\r\n"), "nothing was before it");
+        assert!(replies.write(&mut out, 1_000) && out.ends_with(b"+OK\r\n:2\r\n"), "no earlier reply is pending");
         assert!(!answer(&replies, numbers[1], 9, &mut client), "it was answered before");
         let last = replies.open(V2, Format::Plain, 20);
         assert_eq!((last, answer(&replies, last, 0, &mut client)), (6, true));

@@ -238,7 +238,7 @@ impl Circle {
             let one = &self.members[node];
             let right = &others[..WANTED.min(others.len())];
             if one.successors() != right || one.predecessor() != others.last().copied() {
-                return Err(format!("in the end {one:?}, but after it come {others:?}"));
+                return Err(format!("the final state is {one:?}, but the actual successors are {others:?}"));
             }
         }
         Ok(())

@@ -198,7 +198,7 @@ mod tests {
                 Next::Failed => panic!("the lookup failed"),
             }
         }
-        panic!("it does not end");
+        panic!("the lookup does not terminate");
     }
 
     #[test]

@@ -231,7 +231,7 @@ fn a_movie_without_ratings_has_no_average() {
     assert_eq!(state.query(&Query::Average(MovieId(1))), Answer::UnknownMovie);
     assert_eq!(at(&mut state, 1, &rate(1, 1, 3.0)), Answer::UnknownMovie);
     at(&mut state, 2, &import(vec![movie(1, "Heat", 1995)]));
-    assert_eq!(state.query(&Query::Average(MovieId(1))), average(0, 0), "what was refused stays refused");
+    assert_eq!(state.query(&Query::Average(MovieId(1))), average(0, 0), "a refused rating must not apply later");
     assert_eq!(at(&mut state, 3, &rate(1, 1, 3.0)), Answer::Rated { before: None });
     assert_eq!(at(&mut state, 4, &rate(1, 1, 4.5)), Answer::Rated { before: Some(score(3.0)) });
     assert_eq!(state.query(&Query::Average(MovieId(1))), average(450, 1));

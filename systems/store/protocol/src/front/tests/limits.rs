@@ -83,7 +83,7 @@ fn malformed_replies_are_reported() {
     replies.replies[0].label = 9;
     assert!(harness.reply(1, replies.clone()).misbehaved());
     (replies.replies[0].label, replies.replies[0].result) = (0, Ok(None));
-    assert!(harness.reply(1, replies.clone()).misbehaved(), "a query is answered with something");
+    assert!(harness.reply(1, replies.clone()).misbehaved(), "a query's reply must have a result");
     replies.replies[0].id.session = SessionId(12);
     assert!(harness.reply(1, replies).answered().is_empty(), "a reply for an unknown session is ignored");
     assert_eq!(harness.answer(1, &calls, &Timestamp::new()).answered(), [(1, old())]);

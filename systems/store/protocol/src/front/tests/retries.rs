@@ -68,7 +68,7 @@ fn an_offline_replica_is_avoided_for_a_while() {
     harness.answer(2, &calls, &label(&[(2, 1)]));
     assert_eq!(harness.submit(vec![set(2, 8)]).to(), 2);
     harness.wait(Duration::from_secs(11));
-    assert_eq!(harness.submit(vec![set(3, 9)]).to(), 1, "perhaps it is back");
+    assert_eq!(harness.submit(vec![set(3, 9)]).to(), 1, "the replica may have recovered");
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_call_that_all_replicas_refuse_is_retried_with_backoff_until_its_timeout() {
         }
     };
     assert_eq!(output.answered(), [(1, Err(Failure::Busy))], "no replica accepted it");
-    assert!((5..40).contains(&sent), "{sent} rounds: pauses grow, up to the time of a retry");
+    assert!((5..40).contains(&sent), "{sent} rounds: the backoff grows up to the retry interval");
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn redirects_to_the_primary_do_not_loop() {
 fn a_late_update_has_an_unknown_outcome_and_a_late_query_gets_a_new_time() {
     let mut harness = Harness::new();
     let calls = harness.submit(vec![set(1, 7), get(2, 7)]).only().1.calls.clone();
-    assert_eq!(harness.refuse(1, &calls, Refusal::Late).to(), 2, "another clock may be right");
+    assert_eq!(harness.refuse(1, &calls, Refusal::Late).to(), 2, "the next replica's clock may accept the call");
     harness.refuse(2, &calls, Refusal::Late);
     assert_eq!(harness.refuse(3, &calls, Refusal::Late).answered(), [(1, Err(Failure::Unknown))]);
     let output = harness.wait(millis(10));
@@ -266,7 +266,7 @@ fn a_failure_names_the_unresponsive_replica() {
         let mut harness = Harness::new();
         let calls = harness.submit(vec![immediate(client_call)]).only().1.calls.clone();
         harness.refuse(1, &calls, missing);
-        assert_eq!(harness.wait(millis(100)).to(), 1, "it may be back");
+        assert_eq!(harness.wait(millis(100)).to(), 1, "the replica may have recovered");
         assert_eq!(harness.wait(millis(900)).answered(), [(1, Err(end))], "the second try was not answered in time");
     }
     // If the call times out during a backoff, no replica can be processing it.

@@ -7,7 +7,7 @@ fn calls_submitted_together_share_one_message_and_one_indication() {
     let mut harness = Harness::new();
     let output = harness.submit((1..=50).map(|session| set(100 + session as u64, session)).collect());
     let (to, calls) = output.only();
-    assert_eq!((to, calls.calls.len(), calls.labels.len()), (1, 50, 1), "all sessions have seen the same: nothing");
+    assert_eq!((to, calls.calls.len(), calls.labels.len()), (1, 50, 1), "all sessions share the empty label");
     let output = harness.answer(1, &calls.calls.clone(), &label(&[(1, 50)]));
     let tickets: Vec<u64> = output.answered().iter().map(|(ticket, _)| *ticket).collect();
     assert!(tickets.into_iter().eq(101..=150), "in one indication");
@@ -74,7 +74,7 @@ fn a_token_carries_dependencies_from_another_front_end() {
     let output = harness.submit(vec![ClientCall { seen: seen.clone().into_seen(), ..set(1, 7) }]);
     let (_, calls) = output.only();
     assert_eq!(calls.labels, [label(&[(3, 9)])]);
-    assert!(calls.calls[0].time > 5_000, "later than all that the token knows of");
+    assert!(calls.calls[0].time > 5_000, "the timestamp must exceed the token's");
     let output = harness.answer(1, &calls.calls.clone(), &label(&[(1, 1), (3, 9)]));
     let token = output.answers()[0].token.clone();
     assert_eq!(token.label, label(&[(1, 1), (3, 9)]));

@@ -123,7 +123,7 @@ fn an_update_timestamped_before_an_immediate_call_needs_a_new_timestamp() {
     let Err(Refusal::Past(fence)) = late[0].0.result else { panic!("{late:?}") };
     assert!(fence >= 105 * SECOND);
     let again = ask(&mut replicas, 2, calls(&Timestamp::new(), vec![update(id(2, 1), 106)]));
-    assert_eq!(again[0].1.get(Slot::FORCED), 1, "everybody executes the immediate one before it");
+    assert_eq!(again[0].1.get(Slot::FORCED), 1, "the update must follow the immediate one");
 }
 
 #[test]
@@ -181,14 +181,14 @@ fn an_unresponsive_replica_is_evicted_and_notified_when_it_returns() {
         Effect::Send { to: PeerId(1), message: message @ Message::Gossip(_) } => Some(message),
         _ => None,
     }) else {
-        panic!("it thinks that it is a member")
+        panic!("the replica still considers itself a member")
     };
     let answer = first.message(PeerId(3), gossip);
     let Some(Effect::Send { message, .. }) = answer
         .into_iter()
         .find(|effect| matches!(effect, Effect::Send { to: PeerId(3), message: Message::Dismissed { .. } }))
     else {
-        panic!("it is told that it was removed")
+        panic!("the replica is notified of its removal")
     };
     third.message(PeerId(1), message);
     assert!(!inner(third).is_member() && inner(third).value().len() == 0);

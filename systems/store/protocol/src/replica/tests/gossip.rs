@@ -127,7 +127,7 @@ fn an_offline_replica_refuses_calls_but_keeps_gossiping() {
         let effects = replicas[0].message(FRONT, calls(&Timestamp::new(), vec![query(id(1, number))]));
         answers(&effects)[0].0.result == Err(Refusal::Overloaded)
     });
-    assert!((400..600).contains(&refused.count()), "drawn anew for each call");
+    assert!((400..600).contains(&refused.count()), "overload is drawn independently for each call");
 }
 
 #[test]
@@ -141,6 +141,6 @@ fn unacknowledged_records_are_resent_after_two_gossip_rounds() {
         said.iter().map(|(_, gossip)| gossip.records.len()).sum::<usize>()
     };
     assert_eq!(sent(Duration::ZERO), 2, "to both others");
-    assert_eq!(sent(Duration::from_millis(1_900)), 0, "the answers may be on their way");
+    assert_eq!(sent(Duration::from_millis(1_900)), 0, "the acknowledgements may be in flight");
     assert_eq!(sent(Duration::from_millis(200)), 2);
 }

@@ -44,7 +44,7 @@ fn updates_and_queries_wait_for_their_dependencies() {
     assert!(effects.iter().any(is_pull), "it asks for what is missing");
     let asked = replica.message(FRONT, calls(&clock(&[(2, 1), (3, 1)]), vec![query(id(1, 1))]));
     assert!(answers(&asked).is_empty(), "the read waits");
-    assert!(!asked.iter().any(is_pull), "it has asked a moment ago");
+    assert!(!asked.iter().any(is_pull), "a pull was sent too recently to repeat");
     let effects = replica.message(PeerId(3), gossip(3, &Timestamp::new(), vec![early]));
     assert_eq!(shown(&effects), 2);
 }
@@ -102,7 +102,7 @@ fn calls_leave_the_call_table_only_after_the_deduplication_window() {
     for replica in &mut replicas {
         let copy = answers(&replica.message(FRONT, call.clone()));
         assert_eq!(copy[0].0.result, Err(Refusal::Late));
-        assert!(inner(replica).value().floor > 100 * SECOND, "the application is told, too");
+        assert!(inner(replica).value().floor > 100 * SECOND, "the application also gets the low watermark");
     }
 }
 

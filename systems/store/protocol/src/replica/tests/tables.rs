@@ -71,7 +71,7 @@ fn a_call_is_remembered_until_no_duplicate_can_arrive() {
         "an acknowledgement is gossiped once"
     );
     table.compact(20 * SECOND);
-    assert_eq!(table.len(), 1, "an update of that very time may come");
+    assert_eq!(table.len(), 1, "an update with exactly that timestamp may still arrive");
     table.compact(20 * SECOND + 1);
     assert_eq!(table.len(), 0);
 }
@@ -108,7 +108,10 @@ fn call_table_rows_round_trip_and_invalid_ones_are_rejected() {
     assert!(other.restore(session(7), &[1, 9, 3, 0, 0, 0, 0]).is_err(), "numbers from 9 to 3");
     table.compact(11 * SECOND);
     let gone: Vec<_> = std::iter::from_fn(|| table.pop_changed()).collect();
-    assert!(gone.len() == 2 && gone.iter().all(|(_, row)| row.is_none()), "they leave the disk, too: {gone:?}");
+    assert!(
+        gone.len() == 2 && gone.iter().all(|(_, row)| row.is_none()),
+        "the rows are also deleted from disk: {gone:?}"
+    );
 }
 
 #[test]
@@ -120,7 +123,7 @@ fn a_session_has_one_parked_chain_and_an_answer_is_deferred_once() {
     };
     let first = parked.park(chain(1));
     let second = parked.park(chain(1));
-    assert!(parked.take(first).is_none(), "the newer one has taken its place");
+    assert!(parked.take(first).is_none(), "the newer chain has replaced it");
     parked.follow(second, Timestamp::new(), query(id(1, 2)));
     assert_eq!(parked.len(), 2);
     assert_eq!(parked.older_than(101 * SECOND), [second]);

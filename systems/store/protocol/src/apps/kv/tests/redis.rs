@@ -100,7 +100,7 @@ fn a_counter_with_many_out_of_order_increments_stays_fast_and_compacts() {
     }
     assert_eq!(state.query(&Query::Get("n".into())), Answer::Value(Some((2 * count as i64 - 1).into())));
     let longest = changed.take().iter().filter_map(|key| state.part(key)).map(|part| part.len()).max();
-    assert!(longest < Some(1 << 20), "333,000 a second make no part longer than a message: {longest:?}");
+    assert!(longest < Some(1 << 20), "at 333,000 updates a second, every part must fit in a message: {longest:?}");
     let before = seen(&state);
     let mut calls = 0;
     while !state.due.is_empty() {
