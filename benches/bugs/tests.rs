@@ -94,7 +94,7 @@ fn all_other_bugs_are_found() {
 }
 
 #[test]
-fn correct_versions_raise_no_alarm() {
+fn correct_versions_have_no_violation() {
     for system in systems() {
         let summary = system.search("none", Strategy::Guided, 1..=scaled(4, 1000)).check();
         assert!(summary.is_ok(), "{}: {summary:?}", system.name);
@@ -103,6 +103,6 @@ fn correct_versions_raise_no_alarm() {
 
 /// A front end crashes between writing a call's end and its client's token.
 #[test]
-fn a_torn_write_of_a_synthetic_client_is_no_violation() {
+fn a_torn_write_of_a_synthetic_client_is_not_a_violation() {
     system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();
 }

@@ -21,7 +21,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     write("exchange", &rumormill_fuzz::exchange::samples())?;
     write("snapshot", &rumormill_fuzz::snapshot::samples())?;
     write("chart", &rumormill_fuzz::chart::samples())?;
-    write("parcel", &texts(&BATCHES))?;
+    write("batch", &texts(&BATCHES))?;
     write("overlay", &rumormill_fuzz::overlay::samples())?;
     write("tracker", &texts(&rumormill_fuzz::overlay::LINES))?;
     write("parts", &rumormill_fuzz::parts::samples())?;

@@ -50,7 +50,7 @@ pub const TARGETS: [Target; 32] = [
     Target { name: "snapshot", run: snapshot::snapshot },
     Target { name: "chart", run: chart::chart },
     Target { name: "pickle", run: rumormill_mesh::fuzz },
-    Target { name: "parcel", run: rumormill_mesh::fuzz_batch },
+    Target { name: "batch", run: rumormill_mesh::fuzz_batch },
     Target { name: "cluster", run: rumormill_store_service::fuzz_cluster },
     Target { name: "announcement", run: rumormill_lab_server::server::fuzz_announcement },
     Target { name: "answer", run: rumormill_store_service::fuzz_answer },

@@ -103,22 +103,22 @@ mod bug_searches {
     }
 
     #[test]
-    fn raft() {
+    fn raft_examples_find_their_bugs() {
         find_their_bugs(|experiment| experiment == SLOWEST[0]);
     }
 
     #[test]
-    fn dht() {
+    fn dht_examples_find_their_bugs() {
         find_their_bugs(|experiment| experiment == SLOWEST[1]);
     }
 
     #[test]
-    fn python() {
+    fn python_examples_find_their_bugs() {
         find_their_bugs(|experiment| experiment == SLOWEST[2]);
     }
 
     #[test]
-    fn others() {
+    fn other_examples_find_their_bugs() {
         find_their_bugs(|experiment| !SLOWEST.contains(&experiment));
     }
 }

@@ -38,7 +38,7 @@ fn a_search_in_which_no_run_ended_is_inconclusive() {
 }
 
 #[test]
-fn latest_is_the_last_run_even_within_one_second() {
+fn latest_selects_the_last_of_runs_started_in_the_same_second() {
     let folder = folder();
     for seed in ["30", "2", "1"] {
         run(folder.path(), ["run", "flood", "--peers", "2", "--seed", seed]).expect(0);

@@ -128,36 +128,36 @@ fn check(name: &str) {
 }
 
 #[test]
-fn runs() {
+fn run_output_keeps_its_fields() {
     check("runs");
 }
 
 #[test]
-fn searches_and_histories() {
+fn search_and_history_output_keeps_its_fields() {
     check("searches");
 }
 
 #[test]
-fn lab() {
+fn the_lab_keeps_its_fields() {
     check("lab");
 }
 
 #[test]
-fn store() {
+fn the_store_keeps_its_fields() {
     check("store");
 }
 
 #[test]
-fn ring() {
+fn the_ring_keeps_its_fields() {
     check("ring");
 }
 
 #[test]
-fn overlay() {
+fn the_overlay_keeps_its_fields() {
     check("overlay");
 }
 
 #[test]
-fn community() {
+fn the_community_keeps_its_fields() {
     check("community");
 }

@@ -36,31 +36,31 @@ fn check(name: &str, command_line: &str) {
 }
 
 #[test]
-fn lab() {
+fn the_lab_keeps_its_routes() {
     check("lab", "lab --no-open --listen 127.0.0.1:0");
 }
 
 #[test]
-fn store_front_end() {
+fn a_store_front_end_keeps_its_routes() {
     check("store", "store up --replicas 1 --json");
 }
 
 #[test]
-fn ring_node() {
+fn a_ring_node_keeps_its_routes() {
     check("ring", "ring node --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn overlay_node() {
+fn an_overlay_node_keeps_its_routes() {
     check("overlay", "overlay node --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn tracker() {
+fn the_tracker_keeps_its_routes() {
     check("tracker", "tracker --listen 127.0.0.1:0 --json");
 }
 
 #[test]
-fn community_node() {
+fn a_community_node_keeps_its_routes() {
     check("community", "community create --listen 127.0.0.1:0 --json");
 }

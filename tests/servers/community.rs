@@ -70,7 +70,7 @@ impl<'a> Node<'a> {
 }
 
 #[test]
-fn a_revoke_catches_up_first() {
+fn a_revoke_waits_for_the_node_to_catch_up() {
     let folder = folder();
     let folder = folder.path();
     let alice = Node::start(folder, "create --dir alice");

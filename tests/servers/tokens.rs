@@ -47,7 +47,7 @@ fn a_store_requires_its_token_on_both_protocols_and_after_a_restart() {
 }
 
 #[test]
-fn an_unusable_token_is_an_error_that_does_not_repeat_it() {
+fn an_invalid_token_is_rejected_without_being_printed() {
     let folder = folder();
     fs::write(folder.path().join("empty"), "\n").unwrap();
     run(folder.path(), ["store", "up", "--token-file", "empty"]).expect(2).complains(&["empty: a token must be"]);

@@ -24,7 +24,7 @@ const SLOW = [
   "time",
   "protocol",
   "graph",
-  "break",
+  "manual-faults",
   "tracker",
   "spacetime",
 ];

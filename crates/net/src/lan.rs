@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn nodes_find_each_other_on_loopback_and_elsewhere_the_error_is_clear() {
+    async fn discovery_works_on_loopback_and_otherwise_fails_with_a_clear_error() {
         let here = IpAddr::from([127, 0, 0, 1]);
         let contact: Contact = format!("{}@{here}:7", "ab".repeat(32)).parse().unwrap();
         let service = "_rumormill-test._udp.local.";

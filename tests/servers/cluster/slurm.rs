@@ -123,7 +123,7 @@ fn a_python_protocol_travels_without_a_shared_file_system() {
 }
 
 #[test]
-fn what_slurm_cannot_run_is_refused() {
+fn jobs_that_slurm_cannot_run_are_refused() {
     let Some(cluster) = Cluster::new() else { return };
     let peers = "rumormill run flood --peers 9 --as cluster --on slurm";
     for (command, cause) in [

@@ -93,7 +93,7 @@ fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
 }
 
 #[test]
-fn nodes_that_leave_together_hand_everything_to_the_last_whose_backup_restores() {
+fn leaving_nodes_hand_all_keys_to_the_last_one_and_its_backup_restores() {
     let folder = folder();
     let mut nodes = filled(folder.path(), 4);
     let leave =

@@ -70,7 +70,7 @@ fn a_refused_join_gets_its_reason() {
 }
 
 #[test]
-fn a_key_that_is_not_on_the_allow_list_is_told_so() {
+fn a_node_outside_the_allow_list_gets_the_reason() {
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("allowed"), Identity::from_seed(&[7; 32]).key().to_string()).unwrap();

@@ -16,7 +16,7 @@ fn parsed(text: &str, unit: Option<Unit>) -> (Vec<u32>, Vec<String>, Vec<String>
 }
 
 #[test]
-fn ordinary_variants_give_the_plain_matrix() {
+fn common_file_layouts_parse_to_the_same_matrix() {
     for text in [
         PLAIN,
         &format!("\u{feff}{PLAIN}"),
@@ -69,7 +69,7 @@ fn an_asymmetric_matrix_of_three_sites_is_not_a_list() {
 }
 
 #[test]
-fn a_site_may_be_called_na() {
+fn a_site_named_na_is_not_a_missing_value() {
     for text in [",NA,EU\nNA,0,80\nEU,80,0\n", "NA,EU,80\nEU,NA,80\n"] {
         let (times, names, _) = parsed(text, None);
         assert_eq!((times, names), (vec![0, 80_000, 80_000, 0], vec!["NA".into(), "EU".into()]), "{text}");
@@ -113,7 +113,7 @@ proptest! {
     }
 
     #[test]
-    fn no_text_panics(text in "([0-3]|a|,|,|,|;|\"|-| |\n|\n){0,40}") {
+    fn arbitrary_text_does_not_panic(text in "([0-3]|a|,|,|,|;|\"|-| |\n|\n){0,40}") {
         let _ = read(text.as_bytes(), None);
     }
 }

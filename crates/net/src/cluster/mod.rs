@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_cannot_be_an_option_or_a_command() {
+    fn host_names_cannot_inject_ssh_options_or_commands() {
         let hosts = ["me@a:22", "b_1", "[::1]:22"].map(String::from).into();
         assert_eq!("ssh://me@a:22, ssh://b_1/,[::1]:22".parse(), Ok(Engine::Ssh(hosts)));
         for wrong in ["", "a,b", "ssh://", "ssh://a,", "ssh://a,a", "ssh://-oProxyCommand", "ssh://a;b", "ssh://a b"] {

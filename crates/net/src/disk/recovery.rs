@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_last_commit_is_no_loss() {
+    fn a_torn_last_commit_is_not_reported_as_data_loss() {
         let (folder, journal, mut bytes) = written();
         // Power failed before the last commit was durable, so the mark does not count it.
         Mark::create(folder.path(), u64::from(COMMITS) - 1).unwrap();
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_reported_once() {
+    fn a_copied_folder_is_reported_as_rolled_back_once() {
         let (folder, ..) = written();
         let copy = folder.path().with_extension("copy");
         assert!(std::process::Command::new("cp").arg("-Rp").args([folder.path(), &copy]).status().unwrap().success());
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn deleting_the_mark_accepts_the_loss() {
+    fn deleting_the_commit_mark_lets_a_truncated_database_open() {
         let (folder, journal, bytes) = written();
         fs::write(&journal, &bytes[..bytes.len() / 2]).unwrap();
         let refusal = open(folder.path(), 1 << 20, false).unwrap_err().to_string();

@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_have_nearly_equal_blocks() {
+    fn peers_are_divided_evenly_among_hosts() {
         assert_eq!([0, 1, 2].map(|host| of_host(10, host, 3)), [1..=4, 5..=7, 8..=10]);
     }
 

@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn on_seq_kv_only_an_update_that_changes_nothing_runs_on_an_old_state() {
+    fn seq_kv_runs_only_no_op_updates_on_stale_states() {
         let is_ever_stale = |update: Value| {
             (0..50).any(|seed| {
                 let services = &mut Services::default();

@@ -4,15 +4,15 @@
 //! along the way. Any time is a short replay from the nearest checkpoint.
 
 mod cache;
-mod seen;
+mod peer_view;
 
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId};
 use rumormill_sim::Body;
 
 pub use cache::Rewinder;
+pub use peer_view::Seen;
 pub use rumormill_sim::tree::Tree;
-pub use seen::Seen;
 
 /// A point in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -76,7 +76,7 @@ mod tests {
     use crate::{Cause, Line, Network, Stamp, TraceAdapter};
 
     /// Returns a trace line stamped at `seconds`, with an optional cause as (sender, second, signal).
-    fn told(seconds: u64, text: &str, cause: Option<(&str, u64, &str)>) -> (Line, Option<Stamp>) {
+    fn traced_line(seconds: u64, text: &str, cause: Option<(&str, u64, &str)>) -> (Line, Option<Stamp>) {
         let line = Line::read(Network::Trace, text);
         let cause =
             cause.map(|(by, time, signal)| Cause { by: by.into(), time: time * 1_000_000, signal: signal.into() });
@@ -91,10 +91,10 @@ mod tests {
         let python = Line::read(Network::Trace, "[now] [a;b] e->WAKE() up->top");
         let lines = [
             // Lines of different charts can arrive in any order.
-            told(5, "[now] [east] e->GO() red->green", Some(("north", 4, "GO"))),
-            told(1, "[now] [north] e->start_at() top->green", None),
-            told(3, "[now] [north] e->TIME() green->red", None),
-            told(5, "[now] [east] e->MORE() green->flashing", Some(("north", 4, "GO"))),
+            traced_line(5, "[now] [east] e->GO() red->green", Some(("north", 4, "GO"))),
+            traced_line(1, "[now] [north] e->start_at() top->green", None),
+            traced_line(3, "[now] [north] e->TIME() green->red", None),
+            traced_line(5, "[now] [east] e->MORE() green->flashing", Some(("north", 4, "GO"))),
             (python, None),
         ];
         for (line, stamp) in &lines {

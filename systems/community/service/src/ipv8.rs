@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_survive_the_wire() {
+    fn messages_round_trip() {
         let walker = at("192.0.2.3:3");
         let records = Message::Records(vec!["one".into(), "two".into()]);
         for message in

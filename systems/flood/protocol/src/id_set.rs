@@ -150,7 +150,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn held_is_a_set(ids in proptest::collection::vec((1_u64..5, 1_u32..40), 0..200)) {
+        fn the_id_set_behaves_like_a_btree_set(ids in proptest::collection::vec((1_u64..5, 1_u32..40), 0..200)) {
             let (mut held, mut model) = (Held::default(), BTreeSet::new());
             for (author, number) in ids {
                 let id = ItemId { author: PeerId(author), number };

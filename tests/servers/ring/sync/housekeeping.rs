@@ -34,7 +34,7 @@ impl Setup {
 }
 
 #[test]
-fn what_vanished_while_it_was_ignored_or_skipped_is_downloaded_again() {
+fn files_removed_while_ignored_or_skipped_are_downloaded_again() {
     let setup = Setup::new();
     ["videos/1", "videos/2", "linked/3", "text"].iter().for_each(|path| setup.write(format!("a/{path}"), path));
     setup.sync("a b");
@@ -138,7 +138,7 @@ fn a_full_disk_empties_the_trash_and_still_applies_deletions() {
 }
 
 #[test]
-fn what_either_ignore_file_excludes_is_not_uploaded() {
+fn paths_excluded_by_either_ignore_file_are_not_uploaded() {
     let setup = Setup::new();
     setup.shell("echo of-a >a/.ringignore; echo of-b >b/.ringignore; mkdir c; echo secret | tee a/of-a b/of-a b/of-b");
     setup.sync("a b a b c c");

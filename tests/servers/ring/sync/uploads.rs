@@ -80,7 +80,7 @@ impl Setup {
 }
 
 #[test]
-fn put_and_sync_upload_again_what_was_collected() {
+fn put_and_sync_reupload_garbage_collected_blocks() {
     let setup = Setup::with_files();
     setup.through(&proxy(&setup.node, Fault::Collects, 0), "put a --key folder").expect(0);
     setup.ring(&["get", "folder", "--output", "copy"]).expect(0);

@@ -31,7 +31,7 @@ fn the_traffic_example_prints_both_traces_with_its_own_name_in_blue() {
 }
 
 #[test]
-fn three_programs_keep_rooms_warm() {
+fn the_thermostat_example_runs_as_three_programs() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = example("thermostat");
     let mut child = command.env("TMPDIR", folder.path()).stdout(Stdio::piped()).spawn().unwrap();

@@ -42,7 +42,7 @@ async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str
 }
 
 #[tokio::test]
-async fn clients_recover_from_an_operators_changes_or_say_what_is_wrong() {
+async fn clients_recover_from_broker_reconfiguration_or_report_the_cause() {
     let (folder, tls) = (tempfile::tempdir().unwrap(), free_port());
     let at = folder.path().display();
     let config = format!(

@@ -95,7 +95,7 @@ fn act<T>(peer: &mut Peer, action: impl FnOnce(&mut Member<'_, '_>) -> T) -> (T,
 }
 
 /// Delivers the messages that follow from one peer's effects, and returns them.
-fn talk(peers: &mut [Peer], from: usize, effects: Vec<EffectOf<CommunityPeer<Log>>>) -> Vec<Message> {
+fn deliver_all(peers: &mut [Peer], from: usize, effects: Vec<EffectOf<CommunityPeer<Log>>>) -> Vec<Message> {
     let (mut queue, mut seen) = (std::collections::VecDeque::from([(peers[from].me, effects)]), Vec::new());
     while let Some((from, effects)) = queue.pop_front() {
         for effect in effects {
@@ -111,7 +111,7 @@ fn talk(peers: &mut [Peer], from: usize, effects: Vec<EffectOf<CommunityPeer<Log
 fn pair() -> [Peer; 2] {
     let mut peers = [peer(1), peer(2)];
     let effects = peers[1].timer(());
-    talk(&mut peers, 1, effects);
+    deliver_all(&mut peers, 1, effects);
     peers
 }
 
@@ -127,13 +127,13 @@ fn a_late_revoke_undoes_and_a_late_authorize_redoes() {
 }
 
 #[test]
-fn a_setting_holds_after_its_global_time() {
+fn a_setting_takes_effect_after_its_global_time() {
     let close = numbered(1, 5, record::SETTINGS, 0, &[DYNAMIC.id, 0]);
     assert_eq!(receive(&mut peer(9), [signed(2, 5, DYNAMIC), signed(2, 6, DYNAMIC), close]), "+5 +6 +5 -6");
 }
 
 #[test]
-fn an_undo_needs_permission_and_may_come_first() {
+fn an_undo_needs_permission_and_may_arrive_before_its_target() {
     let mut peer = peer(9);
     assert_eq!(receive(&mut peer, [undo(2, 3, 2, OPEN, 1), signed(2, 1, OPEN), undo(2, 4, 2, OPEN, 1)]), "+3");
     assert_eq!(receive(&mut peer, [signed(2, 2, OPEN), undo(3, 6, 2, OPEN, 2)]), "+2");
@@ -160,7 +160,7 @@ fn permitted(mut history: Vec<Record>) -> Vec<crate::sync::Key> {
 }
 
 #[test]
-fn every_order_of_arrival_gives_the_decisions_of_one_pass_in_global_time() {
+fn any_arrival_order_matches_evaluation_in_global_time_order() {
     let mut refused = 0;
     for seed in 0..60 {
         let (rng, mut history) = (&mut Rng::new(seed), Vec::new());
@@ -209,7 +209,7 @@ fn missing_dependencies_are_requested_from_the_sender() {
     peers[0].message(PeerId(3), Message::Records(vec![signed(3, 6, SHORT).into()]));
     peers[0].message(PeerId(3), Message::Member(key(3)));
     let pushed = peers[1].message(PeerId(1), Message::Records(vec![post(5, 2).into(), signed(3, 6, SHORT).into()]));
-    let messages = talk(&mut peers, 1, pushed);
+    let messages = deliver_all(&mut peers, 1, pushed);
     let asks =
         |is: fn(&Missing) -> bool| messages.iter().any(|it| matches!(it, Message::Missing { what, .. } if is(what)));
     assert!(asks(|it| matches!(it, Missing::Proof(_))) && asks(|it| matches!(it, Missing::Member(_))));
@@ -226,7 +226,7 @@ fn double_signing_blacklists_the_author_everywhere() {
         assert_eq!(receive(peer, history.clone()), "+1 +2 +3 +5");
     }
     let effects = peers[0].message(PeerId(3), Message::Records(vec![numbered(3, 5, OPEN, 0, b"other").into()]));
-    talk(&mut peers, 0, effects);
+    deliver_all(&mut peers, 0, effects);
     for peer in &mut peers {
         assert_eq!(receive(peer, [signed(3, 9, OPEN)]), "+0 -2 -5 -3");
         assert!(peer.state.community.database.blacklist().eq([key(3)]));
@@ -235,7 +235,7 @@ fn double_signing_blacklists_the_author_everywhere() {
 }
 
 #[test]
-fn a_crash_after_the_proof_is_written_does_not_revive_the_author() {
+fn a_blacklisting_survives_a_crash_right_after_its_proof_is_written() {
     let mut peer = peer(9);
     receive(&mut peer, [signed(3, 4, OPEN), signed(3, 5, OPEN)]);
     let before = peer.host.disk.borrow().clone();
@@ -264,10 +264,10 @@ fn two_members_sign_one_record() {
     let mut peers = pair();
     let (half, effects) = act(&mut peers[0], |it| it.request_signature(DOUBLE.id, b"deal", PeerId(2), key(2)).unwrap());
     assert_eq!(receive(&mut peer(9), [half.bytes().into()]), "");
-    talk(&mut peers, 0, effects);
+    deliver_all(&mut peers, 0, effects);
     let (_, effects) =
         act(&mut peers[1], |it| it.request_signature(DOUBLE.id, b"new deal", PeerId(1), key(1)).unwrap());
-    talk(&mut peers, 1, effects);
+    deliver_all(&mut peers, 1, effects);
     assert_eq!(peers.each_mut().map(|peer| receive(peer, [])), ["+1 +2 -1"; 2]);
 }
 
@@ -327,7 +327,7 @@ fn a_newcomer_downloads_a_long_history_with_gaps_in_its_time() {
     let mut sent = Vec::new();
     for _ in 0..40 {
         let effects = peers[1].timer(());
-        sent.extend(talk(&mut peers, 1, effects));
+        sent.extend(deliver_all(&mut peers, 1, effects));
     }
     let records: usize = sent.iter().map(|it| if let Message::Records(records) = it { records.len() } else { 0 }).sum();
     assert!(times(&peers[1]) == times(&peers[0]) && records < 610, "{records} sent");

@@ -19,7 +19,7 @@ fn index(numbers: impl Iterator<Item = u64>) -> Index {
 }
 
 #[test]
-fn an_index_is_an_ordered_set_whatever_its_history() {
+fn an_index_behaves_like_an_ordered_set() {
     let (mut rng, mut changed, mut set) = (Rng::new(1), Index::default(), BTreeSet::new());
     for _ in 0..20_000 {
         let number = rng.below(5_000);

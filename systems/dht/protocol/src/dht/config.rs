@@ -99,7 +99,7 @@ impl Config {
             answer_within: span(parameters, "response_timeout", Duration::from_millis(300))?,
             patience: span(parameters, "request_timeout", Duration::from_secs(10))?,
             sync_every: span(parameters, "sync_every", Duration::from_secs(2))?,
-            remember_deleted: match flaw(parameters)? {
+            remember_deleted: match injected_bug(parameters)? {
                 Some(InjectedBug::ForgetsTombstones) => Duration::from_millis(100),
                 _ => span(parameters, "tombstone_ttl", Duration::from_secs(24 * 60 * 60))?,
             },
@@ -110,13 +110,13 @@ impl Config {
             quota: None,
             attack: attack(parameters)?,
             attackers: ring::share_from(parameters, "attackers")?,
-            flaw: flaw(parameters)?,
+            flaw: injected_bug(parameters)?,
         })
     }
 }
 
 /// Parses the parameter `bug`.
-fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
+fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let bugs = [
         ("answers-alone", InjectedBug::AnswersAlone),
         ("leaving-nodes-store", InjectedBug::LeavingNodesStore),

@@ -127,7 +127,7 @@ fn any_node_reads_what_any_node_wrote() {
 }
 
 #[test]
-fn a_blind_write_waits_for_a_node_that_would_know_the_key() {
+fn a_blind_write_waits_for_a_replica_with_complete_data() {
     let put = || Dht::request("put key value").unwrap();
     assert_eq!(Table::new(5).ask(1, put()), []);
     assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));

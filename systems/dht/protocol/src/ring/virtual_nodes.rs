@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn before_returns_the_virtual_node_that_precedes_a_key() {
+    fn the_virtual_node_that_precedes_a_key_is_found() {
         let mut nodes: Vec<Node> = (0..5).map(|place| Node::new(PeerId(1), place)).collect();
         let mut places = VirtualNodes::new(Neighbors::alone(nodes[0], 3));
         nodes[1..].iter().for_each(|&node| places.add(Neighbors::alone(node, 3)));

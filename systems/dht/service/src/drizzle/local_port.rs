@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_fit_and_are_cut_between_characters() {
+    fn chunks_fit_the_limit_and_end_at_character_boundaries() {
         let text = "日本語é|".repeat(1_000);
         let all: Vec<&str> = pieces(&text).collect();
         assert!(all.len() > 5 && all.iter().all(|piece| (1..=PIECE_BYTES_MAX).contains(&piece.len())));

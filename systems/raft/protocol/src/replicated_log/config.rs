@@ -65,7 +65,7 @@ impl Config {
             return Err(range("timeout", "must be at least 1ms".into()));
         }
         Ok(Self {
-            raft: raft::Config { batch_bytes, flaw: flaw(parameters)?, ..raft::Config::new(timeout) },
+            raft: raft::Config { batch_bytes, flaw: injected_bug(parameters)?, ..raft::Config::new(timeout) },
             founders: founders as u32,
             total: shares.iter().sum(),
             shares,
@@ -81,7 +81,7 @@ impl Config {
     }
 }
 
-fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
+fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let parameter = declared_name(parameters, "bug");
     let name = optional(parameters, parameter, |parameters, name| parameters.text(name).map(str::to_owned))?;
     let Some(name) = name.filter(|name| name != "none") else { return Ok(None) };

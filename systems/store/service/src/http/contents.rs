@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_same_updates_with_different_data_are_divergence() {
+    fn replicas_diverge_only_if_equal_updates_give_different_data() {
         let of = |count: Option<u64>, digest| Contents {
             held: Timestamp::new(),
             executed: count.map(|count| [(Slot::FORCED, count)].into_iter().collect()),

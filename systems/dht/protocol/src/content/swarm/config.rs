@@ -71,7 +71,7 @@ impl Config {
             round: span(parameters, "rechoke_every", usual.round)?,
             chance: span(parameters, "optimistic_unchoke_every", usual.chance)?,
             upload_limit: NonZeroU64::new(count(parameters, "upload_limit", 0, 0..=u64::MAX)?),
-            flaw: flaw(parameters)?,
+            flaw: injected_bug(parameters)?,
             example: Some(Example::new(kib << 10, [holders, selfish, liars].map(|count| count as u32))),
         })
     }
@@ -86,7 +86,7 @@ impl Config {
 }
 
 /// Parses the parameter `bug`.
-fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
+fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let name = declared_name(parameters, "bug");
     match if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" } {
         "none" => Ok(None),

@@ -76,7 +76,7 @@ fn a_sweep_keeps_new_blocks_and_repair_restores_none_until_the_collection_ends()
 }
 
 #[test]
-fn roots_are_complete_only_with_every_node() {
+fn gc_roots_are_complete_only_when_every_node_contributes() {
     let mut table = Table::new(3).synchronized();
     let (key, root) = (Id::of(b"key"), Id::of(b"root"));
     table.ask(1, Request::Put { call: 0, key, value: Value::Content { root, length: 9 }, options: Options::default() });

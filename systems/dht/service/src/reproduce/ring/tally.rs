@@ -118,7 +118,7 @@ mod tests {
 
     use super::*;
 
-    fn told(tally: &mut Tally, peer: u64, kind: Kind, name: &'static str, value: u64, text: &str) {
+    fn record(tally: &mut Tally, peer: u64, kind: Kind, name: &'static str, value: u64, text: &str) {
         let mut event = Event::new(EventId::new(peer as u32, 1), Instant::ZERO, PeerId(peer), kind);
         (event.name, event.value, event.text) = (name.into(), value, text.into());
         tally.event(&event);
@@ -127,24 +127,24 @@ mod tests {
     #[test]
     fn a_lookup_is_correct_if_it_finds_the_first_live_successor() {
         let mut tally = Tally::new(false, 9, false);
-        (1..=9).for_each(|peer| told(&mut tally, peer, Kind::Indicated, "Joined", 0, ""));
+        (1..=9).for_each(|peer| record(&mut tally, peer, Kind::Indicated, "Joined", 0, ""));
         let mut order: Vec<Node> = (1..=9).map(|peer| Node::new(PeerId(peer), 0)).collect();
         order.sort();
         let is_of_fourth = |key: &Id| key.is_between(order[2].id(), order[3].id());
         let key = (0..=u8::MAX).map(|byte| Id::of(&[byte])).find(is_of_fourth).unwrap();
         let found = |owner: Node| format!("Found {{ key: {key:?}, owners: [{owner:?}], hops: 2 }}");
         let look = |tally: &mut Tally, owner| {
-            told(tally, 1, Kind::Measured, "hops", 2, "");
-            told(tally, 1, Kind::Measured, "timeouts", 1, "");
-            told(tally, 1, Kind::Measured, "lookup_us", 1_500, "");
-            told(tally, 1, Kind::Indicated, "Found", 0, &found(owner));
+            record(tally, 1, Kind::Measured, "hops", 2, "");
+            record(tally, 1, Kind::Measured, "timeouts", 1, "");
+            record(tally, 1, Kind::Measured, "lookup_us", 1_500, "");
+            record(tally, 1, Kind::Indicated, "Found", 0, &found(owner));
             *tally.lookups.last().unwrap()
         };
         assert_eq!(look(&mut tally, order[3]), Lookup { hops: 2, timeouts: 1, took: 1.5, is_right: true });
         assert!(!look(&mut tally, order[4]).is_right);
-        told(&mut tally, order[3].peer().0, Kind::Crashed, "", 0, "");
+        record(&mut tally, order[3].peer().0, Kind::Crashed, "", 0, "");
         assert!(look(&mut tally, order[4]).is_right, "the next one has taken over");
-        told(&mut tally, 2, Kind::Indicated, "NotFound", 0, "");
+        record(&mut tally, 2, Kind::Indicated, "NotFound", 0, "");
         assert_eq!((tally.over(), tally.missed), (4, 1));
     }
 }

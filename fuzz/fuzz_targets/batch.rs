@@ -1,4 +1,4 @@
-//! `cargo +nightly fuzz run parcel --features libfuzzer`
+//! `cargo +nightly fuzz run batch --features libfuzzer`
 #![no_main]
 #![allow(unsafe_code, reason = "libFuzzer calls the target by an unmangled name")]
 
