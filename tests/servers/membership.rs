@@ -84,7 +84,7 @@ fn replicas_join_and_leave_under_load() {
     let back = eventually(Duration::from_secs(30), || Some(row(&store, 2)).filter(|row| row["fenced"] == true));
     assert!(back.is_some(), "{}", row(&store, 2));
     assert_eq!(members(&store), [3, 6]);
-    // It can then be added again.
+    // The evicted replica can then be added again.
     store.ask_only(3, &[3]);
     store.ask_only(6, &[6]);
     manage(folder.path(), &store, &["add", "2"]).expect(0);

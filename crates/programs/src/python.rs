@@ -61,7 +61,7 @@ fn interpreter() -> String {
 /// A Python interpreter, described so that another host can find its equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interpreter {
-    /// The implementation and the minor version, which decide hashes and so the order of sets.
+    /// The implementation and minor version, which determine hashes and hence the iteration order of sets.
     version: String,
     /// Its path, if it belongs to a virtual environment.
     environment: Option<String>,

@@ -19,8 +19,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
 
 impl Coordinator {
-    /// Tells all processes to stop, and kills those that are left when none has ended for longer than each may take.
-    /// The peers of a process that did not exit cleanly are traced as crashed, because their last events may be lost.
+    /// Stops all processes, and kills the remaining ones once none has exited for a whole exit timeout. The peers of a
+    /// process that did not exit cleanly are traced as crashed, because their last events may be lost.
     pub(super) async fn finish(&mut self) {
         let mut unclean = Vec::new();
         for index in 0..self.units.len() {
@@ -44,7 +44,7 @@ impl Coordinator {
         self.drain(if is_cluster { KILL_TIMEOUT_CLUSTER } else { KILL_TIMEOUT }, &mut unclean).await;
         let left = self.units.iter().enumerate().filter(|(_, unit)| unit.running.is_some() && unit.ready);
         unclean.extend(left.map(|(index, _)| (index, "killed at the end of the run".into())));
-        // Only now, so that a crash follows all events of its process.
+        // Trace the crashes last, so that each follows all events of its process.
         for (index, how) in unclean {
             for peerid in self.units[index].peers.clone() {
                 if matches!(self.peer(peerid).condition, Condition::Up | Condition::Dying) {

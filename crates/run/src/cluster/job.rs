@@ -93,8 +93,8 @@ impl Workbench {
         Ok(job)
     }
 
-    /// The job's order for this machine. Its experiment is the first unchanged one among the name that the user gave,
-    /// the original file, and the copy in the unpacked bundle `copy`.
+    /// Builds the job's order for this machine. It takes the first unchanged copy of the experiment: by the name that
+    /// the user gave, the original file, or the one in the unpacked bundle `copy`.
     pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         if job.build != ours {

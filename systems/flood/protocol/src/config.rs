@@ -15,7 +15,7 @@ pub struct Config {
     pub shares: Arc<[u64]>,
     /// The total number of messages.
     pub total: u64,
-    /// The largest share.
+    /// The largest of `shares`.
     pub share_max: u32,
     /// Maximum number of neighbors to which a message is pushed on first receipt.
     pub fanout: usize,

@@ -45,7 +45,7 @@ fn files_removed_while_ignored_or_skipped_are_downloaded_again() {
     setup.sync("a b b a");
     setup.assert_equal("a", "b");
     assert_eq!(setup.texts("a"), ["", "linked/3", "text", "unrelated", "videos/1", "videos/2"]);
-    // From now on they are watched again.
+    // From now on, scans see these files again.
     fs::remove_file(setup.at("b/videos/1")).unwrap();
     setup.sync("b a");
     assert!(!setup.at("a/videos/1").exists());

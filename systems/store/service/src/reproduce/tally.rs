@@ -61,7 +61,7 @@ enum Message {
 pub(super) struct Work {
     /// Messages sent or received, excluding periodic ones.
     pub(super) messages: u64,
-    /// Replies among them.
+    /// The number of replies among `messages`.
     pub(super) answered: u64,
     /// Updates received by gossip, which it also executes.
     pub(super) told: u64,

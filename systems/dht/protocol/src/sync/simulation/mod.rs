@@ -27,7 +27,7 @@ const TIMESTAMP_NANOS: u64 = 250_000_000;
 /// The rounds in which a device can stop, after its user's last edit.
 const ROUNDS_WITH_STOPS: u64 = 10;
 const RING_HOST: u32 = 1;
-/// The time on its host's clock after which the ring loses nothing, so that the folders can converge.
+/// The time on the ring host's clock after which the ring loses no content, so that the folders can converge.
 const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 
 const COLLECTED: &str = "an upload is collected before it is published";

@@ -22,7 +22,7 @@ pub(super) struct Trash {
 
 /// A file in the trash.
 pub(super) struct Trashed {
-    /// The name of its directory: the time of its round.
+    /// The name of the file's batch directory: the time of the round that trashed it.
     pub batch: String,
     pub time: SystemTime,
     /// Its former path, relative to the folder.

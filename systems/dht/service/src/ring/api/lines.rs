@@ -16,7 +16,7 @@ use crate::ring::{Id, Node, RingError, key_of};
 
 /// Maximum size of a set in bytes.
 const BYTES_MAX: usize = 64 << 10;
-/// How often a write is tried while the key has too many concurrent values.
+/// The maximum number of attempts at a write while the key has too many concurrent values.
 const ATTEMPTS: usize = 20;
 
 /// Add lines to a value of up to 64 KiB, which is kept sorted and without duplicates.
