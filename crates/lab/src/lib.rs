@@ -7,6 +7,7 @@
 //! ([`networks`]). Programs in other languages send their events through the [`reporter`] protocol.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod blocking;
 pub mod compare;
 mod external_run;
 mod jobs;

@@ -108,7 +108,7 @@ impl Shared {
             return Ok(Arc::clone(live_session));
         }
         let shared = Arc::clone(self);
-        let begun = tokio::task::spawn_blocking(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
+        let begun = crate::blocking::run(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
         let live_session = begun.map_err(io::Error::other)?.map_err(io::Error::other);
         let live_session = live_session.inspect_err(|error| tracing::warn!("refused a reporting program: {error}"))?;
         *current = Some(Arc::clone(&live_session));

@@ -199,7 +199,7 @@ impl Page {
                 return None;
             }
         };
-        let done = tokio::task::spawn_blocking(move || (work(&mut player), player)).await;
+        let done = crate::blocking::run(move || (work(&mut player), player)).await;
         let (done, player) = done.ok()?;
         self.source = Source::Playback(player);
         Some(done)

@@ -147,7 +147,7 @@ impl Lab {
     ) -> Result<T, error::ApiError> {
         let lab = Arc::clone(self);
         let _permit = self.workers.acquire().await;
-        let done = tokio::task::spawn_blocking(move || work(&lab)).await;
+        let done = crate::blocking::run(move || work(&lab)).await;
         done.map_err(|panic| error::ApiError::internal(format!("internal error: {panic}")))
     }
 }
@@ -251,7 +251,7 @@ impl Serving {
     /// Fails if the run request is invalid or too many runs are active.
     pub async fn start(&self, order: Order) -> Result<String, LabStartError> {
         let lab = Arc::clone(&self.lab);
-        let started = tokio::task::spawn_blocking(move || start::start(&lab, order)).await;
+        let started = crate::blocking::run(move || start::start(&lab, order)).await;
         started.unwrap_or_else(|panic| Err(LabStartError::Panicked(panic.to_string())))
     }
 
@@ -261,7 +261,7 @@ impl Serving {
     /// Fails if too many runs are active or the run cannot be recorded.
     pub async fn join(&self, network: Box<dyn Network>) -> Result<String, JoinError> {
         let lab = Arc::clone(&self.lab);
-        let joined = tokio::task::spawn_blocking(move || crate::networks::join(&lab.manager, network)).await;
+        let joined = crate::blocking::run(move || crate::networks::join(&lab.manager, network)).await;
         joined.unwrap_or_else(|panic| Err(JoinError::Run(panic.to_string())))
     }
 

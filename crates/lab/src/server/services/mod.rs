@@ -127,7 +127,7 @@ impl From<NamedService> for ServiceEntry {
 
 /// `GET /api/services`: all known services.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
-    let known = tokio::task::spawn_blocking(move || lab.services.known()).await;
+    let known = crate::blocking::run(move || lab.services.known()).await;
     let known = known.map_err(|panic| ApiError::internal(format!("internal error: {panic}")))?;
     Ok(Json(json!({ "services": known })))
 }
