@@ -19,7 +19,7 @@ const WORKBENCH: [(&str, &[&str]); 13] = [
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "table", "trace"]),
-    ("programs", &["core", "check", "sim"]),
+    ("programs", &["core", "check", "sim", "fs"]),
     ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs"]),
     ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
     ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run", "lab"]),

@@ -1,8 +1,10 @@
-//! Atomic, durable replacement of files: write a hidden temporary file, fsync it, rename it, and fsync its directory.
+//! What must hold when this process crashes: files are replaced atomically, and [child processes](process) end with it.
 //!
-//! A reader, and a crash at any moment, sees the old content or the new. A failed write leaves no temporary file.
+//! Replacing writes a hidden temporary file, fsyncs it, renames it, and fsyncs its directory. A reader, and a crash at
+//! any moment, sees the old content or the new. A failed write leaves no temporary file.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod process;
 pub mod token;
 
 use std::fs::File;

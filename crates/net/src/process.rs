@@ -13,6 +13,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use rumormill_core::dynamic::{Config, Dynamic, Local};
 use rumormill_core::{Launch, ParameterError, Parameters};
+use rumormill_fs::process::tie_to_parent;
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::{Semaphore, mpsc};
@@ -102,19 +103,12 @@ type Configure<'a> = &'a dyn Fn(&Parameters) -> Result<Config<Local>, ParameterE
 /// Not generic and out of line, so that the runtime is compiled once for all protocols.
 #[inline(never)]
 fn run_process(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
-    tie_to_parent(assignment.parent)?;
+    tie_to_parent(assignment.parent)
+        .map_err(|error| if error.raw_os_error().is_some() { error.into() } else { PeerError::Orphaned })?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(8).build()?;
     let result = LocalSet::new().block_on(&runtime, Process::run(assignment, configure));
     runtime.shutdown_timeout(Duration::from_millis(200));
     result
-}
-
-/// Has the kernel kill this process, even if stopped, when its parent dies. Fails if the parent is already dead.
-fn tie_to_parent(parent: u32) -> Result<(), PeerError> {
-    #[cfg(target_os = "linux")]
-    rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL)).map_err(io::Error::from)?;
-    let now = rustix::process::getppid().map(|pid| pid.as_raw_nonzero().get());
-    if now == i32::try_from(parent).ok() { Ok(()) } else { Err(PeerError::Orphaned) }
 }
 
 struct Process {

@@ -1,23 +1,17 @@
-//! A child process that cannot outlive this one, and the end of its output.
+//! The command that starts a program, and the handling of its output.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::fd::BorrowedFd;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, poll};
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
 /// How much of a program's output an error shows.
 pub(crate) const TAIL_BYTES: usize = 8 << 10;
 const TAIL_LINES: usize = 32;
-
-/// Kills its process group when its standard input closes, which happens however this process ends. Unlike a
-/// parent-death signal, that also reaches the program's own children, and needs neither its help nor unsafe code.
-const WATCHDOG: &str = "trap '' HUP INT TERM; read _; kill -KILL 0";
 
 /// A program, its arguments, and where it runs.
 #[derive(Clone, Debug, Default)]
@@ -81,70 +75,6 @@ impl Invocation {
         // Otherwise a killed Python program loses its last lines.
         command.env("PYTHONUNBUFFERED", "1").envs(self.environment.iter().cloned());
         command
-    }
-}
-
-/// A running program with its descendants. Dropping it kills them all.
-pub(crate) struct Process {
-    pub(crate) child: Child,
-    /// Leads the process group, so the group's id stays reserved until it is reaped.
-    watchdog: Child,
-}
-
-impl Process {
-    pub(crate) fn spawn(mut command: Command) -> Result<Self, String> {
-        let mut watchdog = Command::new("/bin/sh");
-        watchdog.args(["-c", WATCHDOG]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let mut watchdog =
-            watchdog.process_group(0).spawn().map_err(|error| format!("cannot start /bin/sh: {error}"))?;
-        match command.process_group(Pid::from_child(&watchdog).as_raw_pid()).spawn() {
-            Ok(child) => Ok(Self { child, watchdog }),
-            Err(error) => {
-                _ = watchdog.wait();
-                let advice = match error.kind() {
-                    io::ErrorKind::NotFound => "; install it or its interpreter, or correct its path",
-                    io::ErrorKind::PermissionDenied => "; make it executable with chmod +x, outside of a noexec mount",
-                    _ => "; a script needs a first line such as #!/usr/bin/env python3",
-                };
-                Err(format!("cannot start {}: {error}{advice}", command.get_program().display()))
-            }
-        }
-    }
-
-    /// Stops or continues the whole group.
-    pub(crate) fn set_paused(&self, is_paused: bool) {
-        let watchdog = Pid::from_child(&self.watchdog);
-        _ = kill_process_group(watchdog, if is_paused { Signal::STOP } else { Signal::CONT });
-        _ = kill_process(watchdog, Signal::CONT);
-    }
-
-    /// Signals the program alone.
-    pub(crate) fn signal(&mut self, signal: Signal) {
-        if self.exited().is_none() {
-            _ = kill_process(Pid::from_child(&self.child), signal);
-        }
-    }
-
-    pub(crate) fn exited(&mut self) -> Option<ExitStatus> {
-        self.child.try_wait().ok().flatten()
-    }
-
-    /// Waits for the program's exit, at most this long.
-    pub(crate) fn wait(&mut self, timeout: Duration) -> Option<ExitStatus> {
-        let deadline = std::time::Instant::now() + timeout;
-        while self.exited().is_none() && std::time::Instant::now() < deadline {
-            std::thread::sleep(Duration::from_millis(2));
-        }
-        self.exited()
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        _ = kill_process_group(Pid::from_child(&self.watchdog), Signal::KILL);
-        // It may have left the group.
-        _ = self.child.kill();
-        _ = (self.child.wait(), self.watchdog.wait());
     }
 }
 

@@ -6,16 +6,16 @@
 
 use std::io;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rumormill_fs::process::{GRACE_PERIOD, Process, Signal};
 use tokio::io::{AsyncWriteExt as _, BufReader};
 use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::{ClusterError, Watchdog};
+use super::ClusterError;
 use crate::supervisor::child::{read_line, tail_with};
 
 /// Begins the lines of the script and the agent. Others, such as those of a login script, are skipped.
@@ -35,9 +35,6 @@ const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumor
 
 /// How long a host may take for each step, once it runs the script.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
-
-/// How long a launcher has to exit, first by itself and then after SIGTERM.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Adds the cause and the remedy to a host's output, if that shows why an executable of this machine cannot start there.
 #[must_use]
@@ -80,42 +77,9 @@ pub struct Launchers {
 impl Launchers {
     /// Gives the agents, whose channels must have been dropped, time to clean up and exit.
     pub async fn finish(mut self) {
-        let deadline = Instant::now() + EXIT_TIMEOUT;
+        let deadline = Instant::now() + GRACE_PERIOD;
         while Instant::now() < deadline && self.processes.iter_mut().any(Process::is_running) {
             tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    }
-}
-
-/// A local child that does not outlive this process.
-#[derive(Debug)]
-pub(super) struct Process {
-    child: Child,
-    watchdog: Option<Watchdog>,
-}
-
-impl Process {
-    fn is_running(&mut self) -> bool {
-        let is_running = matches!(self.child.try_wait(), Ok(None));
-        if let Some(watchdog) = self.watchdog.take_if(|_| !is_running) {
-            watchdog.disarm();
-        }
-        is_running
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // After SIGKILL, srun would leave its allocation behind.
-        if self.is_running() {
-            let _ = kill_process(Pid::from_child(&self.child), Signal::TERM);
-        }
-        let deadline = Instant::now() + EXIT_TIMEOUT;
-        while self.is_running() {
-            if Instant::now() > deadline {
-                let _ = self.child.kill();
-            }
-            std::thread::sleep(Duration::from_millis(5));
         }
     }
 }
@@ -133,10 +97,10 @@ pub(super) struct Launcher {
 impl Launcher {
     /// Starts it. `on_line` sees each line of its standard error.
     pub fn spawn(mut command: Command, name: &str, on_line: impl FnMut(&str) + Send + 'static) -> io::Result<Self> {
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-        let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
-        let mut process = Process { child, watchdog: None };
-        process.watchdog = Some(Watchdog::new(&["kill", &process.child.id().to_string()])?);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        // After SIGKILL, srun would leave its allocation behind.
+        let mut process = Process::spawn_graceful(command)?;
+        let pipes = process.child.stdin.take().zip(process.child.stdout.take()).zip(process.child.stderr.take());
         let ((stdin, stdout), stderr) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
         let (stdin, stdout) = (ChildStdin::from_std(stdin)?, BufReader::new(ChildStdout::from_std(stdout)?));
         let stderr = tokio::spawn(tail_with(ChildStderr::from_std(stderr)?, on_line));
@@ -218,8 +182,8 @@ impl Launcher {
     pub async fn failure(&mut self, host: Option<String>, why: &str) -> ClusterError {
         let mut output = timeout(Duration::from_millis(500), &mut self.stderr).await;
         if output.is_err() && self.process.is_running() {
-            let _ = kill_process(Pid::from_child(&self.process.child), Signal::TERM);
-            output = timeout(EXIT_TIMEOUT, &mut self.stderr).await;
+            self.process.signal(Signal::TERM);
+            output = timeout(GRACE_PERIOD, &mut self.stderr).await;
         }
         let output = output.ok().and_then(Result::ok).filter(|output| !output.trim().is_empty());
         let why = output.map_or_else(|| why.into(), |output| with_advice(output.trim()));

@@ -11,7 +11,6 @@ mod launcher;
 pub mod slurm;
 mod srun;
 mod ssh;
-mod watchdog;
 
 use std::io;
 use std::net::IpAddr;
@@ -24,7 +23,7 @@ use serde::{Deserialize, Serialize};
 pub use attach::attach;
 pub use channel::{Channel, Receiver, Sender};
 pub use launcher::{Launchers, with_advice};
-pub use watchdog::Watchdog;
+pub use rumormill_fs::process::Watchdog;
 
 /// The maximum number of hosts in a run.
 pub const MAX_HOSTS: u32 = 256;

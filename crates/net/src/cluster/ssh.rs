@@ -4,8 +4,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use rumormill_fs::process::Process;
 
-use super::launcher::{Launcher, Launchers, Process, Program};
+use super::launcher::{Launcher, Launchers, Program};
 use super::{Channel, ClusterError, Hello};
 
 /// How long a login may take, including a prompt for a passphrase.

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rumormill_fs::process::{Signal, send_signal};
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, oneshot};
@@ -114,9 +114,8 @@ async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
         tokio::select! {
             status = child.wait() => break status,
             Some(signal) = wanted.recv() => {
-                let pid = child.id().and_then(|pid| Pid::from_raw(i32::try_from(pid).ok()?));
-                if let Some(pid) = pid {
-                    let _ = kill_process(pid, signal);
+                if let Some(pid) = child.id() {
+                    send_signal(pid, signal);
                 }
             }
         }

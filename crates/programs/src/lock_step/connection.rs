@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
+use rumormill_fs::process::{Process, Signal};
 use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
 use rustix::event::PollFlags;
-use rustix::process::Signal;
 use serde::de::DeserializeOwned;
 
 use super::lock;
 use crate::Invocation;
-use crate::process::{Process, TAIL_BYTES, excerpt, ready, tail};
+use crate::process::{TAIL_BYTES, excerpt, ready, tail};
 
 /// The time for the first line. Cargo may have to compile the program first.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -54,7 +54,7 @@ impl Connection {
         let (mut reader, writer) = std::io::pipe().map_err(failed)?;
         let mut command = invocation.to_command();
         command.stdin(OwnedFd::from(theirs)).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
-        let process = Some(Process::spawn(command)?);
+        let process = Some(Process::spawn(command).map_err(|error| error.to_string())?);
         let (output, (open, closed)) = (Arc::new(Mutex::new(Vec::new())), mpsc::channel());
         let kept = Arc::clone(&output);
         let drain = move || {

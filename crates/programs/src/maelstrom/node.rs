@@ -6,10 +6,11 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::path::PathBuf;
 use std::process::{ChildStdin, ChildStdout, Stdio};
 
+use rumormill_fs::process::Process;
 use rustix::event::PollFlags;
 
 use crate::Invocation;
-use crate::process::{Process, log_file, tail_of};
+use crate::process::{log_file, tail_of};
 
 /// The limit on a node's line length and on its queued input. Beyond either, the test fails.
 const LINE_BYTES_MAX: usize = 16 << 20;
@@ -36,7 +37,7 @@ impl Node {
         let mut follower = File::open(&log).ok().map(BufReader::new);
         follower.iter_mut().for_each(|follower| _ = std::io::Seek::seek(follower, std::io::SeekFrom::End(0)));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr);
-        let mut process = Process::spawn(command)?;
+        let mut process = Process::spawn(command).map_err(|error| error.to_string())?;
         let (stdin, stdout) = process.child.stdin.take().zip(process.child.stdout.take()).ok_or("it has no pipes")?;
         for pipe in [stdin.as_fd(), stdout.as_fd()] {
             rustix::io::ioctl_fionbio(pipe, true).map_err(|error| error.to_string())?;

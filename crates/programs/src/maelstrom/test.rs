@@ -8,6 +8,7 @@ use rumormill_check::jepsen::{Analysis, Datum};
 use rumormill_core::plan::{Fault, Peers, Timed};
 use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, Rng};
+use rumormill_fs::process::Signal;
 use serde_json::{Value, json};
 
 use super::analysis::{Observed, analyze};
@@ -365,7 +366,7 @@ impl Test<'_> {
         self.clients.expire(&mut self.network);
         for index in 0..self.nodes.len() {
             let Some(node) = &mut self.nodes[index] else { continue };
-            let exited = node.process.exited();
+            let exited = node.process.exit_status();
             if self.options.log_stderr {
                 let name = &self.options.nodes[index];
                 node.new_log_lines().for_each(|line| log(format_args!("{name}: {}", String::from_utf8_lossy(&line))));
@@ -411,7 +412,8 @@ impl Test<'_> {
             }
             Fault::Pause { peers } | Fault::Resume { peers } => {
                 let nodes = indexes(peers).filter_map(|index| self.nodes[index].as_ref());
-                nodes.for_each(|node| node.process.set_paused(matches!(fault, Fault::Pause { .. })));
+                let signal = if matches!(fault, Fault::Pause { .. }) { Signal::STOP } else { Signal::CONT };
+                nodes.for_each(|node| node.process.signal_group(signal));
             }
             _ => self.network.cut.clear(),
         }

@@ -13,13 +13,13 @@ use std::process::Stdio;
 use rumormill_core::plan::Fault;
 use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, PeerId};
+use rumormill_fs::process::{Process, Signal};
 use rustix::event::PollFlags;
-use rustix::process::Signal;
 
 use super::parser::{Parser, Record};
 use crate::Invocation;
 use crate::emitter::Emitter;
-use crate::process::{Process, log_file, ready, tail_of};
+use crate::process::{log_file, ready, tail_of};
 
 /// Limits on a peer's connections, a run's ids, notes about bad records, and messages to ids that are not known yet.
 const CONNECTIONS_MAX: usize = 16;
@@ -134,7 +134,7 @@ impl<'a> Launcher<'a> {
         let mut command = self.invocation.to_command();
         command.args([number.into(), peers, peer.messages, total, port.into()].map(|value: u64| value.to_string()));
         command.stdin(Stdio::null()).stdout(log_file(&peer.log)?).stderr(log_file(&peer.log)?);
-        peer.process = Some(Process::spawn(command)?);
+        peer.process = Some(Process::spawn(command).map_err(|error| error.to_string())?);
         let kind = if std::mem::replace(&mut peer.has_started, true) { Kind::Restarted } else { Kind::Started };
         self.emitter.tick();
         self.emitter.note(number, kind, "");
@@ -158,8 +158,8 @@ impl<'a> Launcher<'a> {
                     process.signal(Signal::TERM);
                     peer.deadline = Some(self.emitter.now + EXIT_TIMEOUT);
                 }
-                (Fault::Pause { .. }, Some(process)) => process.set_paused(true),
-                (Fault::Resume { .. }, Some(process)) => process.set_paused(false),
+                (Fault::Pause { .. }, Some(process)) => process.signal_group(Signal::STOP),
+                (Fault::Resume { .. }, Some(process)) => process.signal_group(Signal::CONT),
                 _ => {}
             }
         }
@@ -190,7 +190,7 @@ impl<'a> Launcher<'a> {
         numbers.into_iter().for_each(|number| self.receive(number));
         for number in 1..=self.peers.len() as u32 {
             let peer = &mut self.peers[number as usize - 1];
-            match (peer.process.as_mut().and_then(Process::exited), peer.deadline) {
+            match (peer.process.as_mut().and_then(Process::exit_status), peer.deadline) {
                 (status, Some(deadline)) if status.is_some() || deadline <= now => self.kill(number, Kind::Stopped),
                 (Some(status), None) => {
                     self.receive(number);
@@ -313,13 +313,13 @@ impl<'a> Launcher<'a> {
         }
         for peer in &mut self.peers {
             peer.process.take_if(|_| !peer.has_ended);
-            peer.process.iter().for_each(|process| process.set_paused(false));
+            peer.process.iter().for_each(|process| process.signal_group(Signal::CONT));
             for (socket, _) in &mut peer.connections {
                 _ = socket.write_all(b"OK").and_then(|()| socket.shutdown(std::net::Shutdown::Write));
             }
         }
         let deadline = self.now() + EXIT_TIMEOUT;
-        let is_running = |peer: &mut Peer| peer.process.as_mut().is_some_and(|process| process.exited().is_none());
+        let is_running = |peer: &mut Peer| peer.process.as_mut().is_some_and(Process::is_running);
         while self.peers.iter_mut().any(is_running) && self.now() < deadline {
             self.step(Duration::from_millis(10))?;
         }
