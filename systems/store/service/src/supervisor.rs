@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rumormill_fs::process::{Signal, send_signal};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
@@ -325,8 +325,8 @@ async fn describe_exit(child: &mut Child) -> String {
 
 /// Sends a process SIGTERM, and kills it if it does not exit in time.
 async fn end(mut child: Child) {
-    if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(i32::try_from(pid).ok()?)) {
-        let _ = kill_process(pid, Signal::TERM);
+    if let Some(pid) = child.id() {
+        send_signal(pid, Signal::TERM);
     }
     if timeout(EXIT_WITHIN, child.wait()).await.is_err() {
         let _ = child.kill().await;
