@@ -1,7 +1,6 @@
 //! Child processes that do not outlive this process, however it ends.
 //!
-//! A [`Process`] is guarded by a [`Watchdog`], so it can be any program. A child that runs our own code can instead
-//! call [`tie_to_parent`], which costs no second process.
+//! A [`Watchdog`] can guard any program. Our own can call [`tie_to_parent`], which costs no process and no pipe.
 
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
@@ -84,6 +83,14 @@ impl Process {
         Ok(process)
     }
 
+    /// Starts a program that calls [`tie_to_parent`], in a new process group and without a watchdog.
+    ///
+    /// # Errors
+    /// When it cannot be started.
+    pub fn spawn_tied(mut command: Command) -> io::Result<Self> {
+        Ok(Self { child: command.process_group(0).spawn()?, leader: None, terminator: None })
+    }
+
     /// Whether the program has not exited yet.
     pub fn is_running(&mut self) -> bool {
         let is_running = matches!(self.child.try_wait(), Ok(None));
@@ -125,12 +132,12 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        if self.leader.is_none() {
+        if self.terminator.is_some() {
             self.signal(Signal::TERM);
             self.wait(GRACE_PERIOD);
         }
         self.signal_group(Signal::KILL);
-        // The program may have left the group.
+        // The program may have left the group, or have no leader.
         self.signal(Signal::KILL);
         self.terminator.take().into_iter().for_each(Watchdog::disarm);
         _ = self.child.wait();

@@ -1,16 +1,15 @@
 //! The prompt's nodes: child processes that exit with it.
 
 use std::io::{BufRead as _, BufReader, Read as _};
-use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::ring::Contact;
 use anyhow::{Context as _, bail};
-use rustix::process::{Pid, Signal, kill_process};
+use rumormill_fs::process::{Process, Signal, send_signal};
 use serde::Deserialize;
 use tempfile::TempDir;
 
@@ -55,14 +54,14 @@ struct Ready {
 
 /// A node process that has joined the ring.
 struct Running {
-    child: Child,
+    process: Process,
     contact: Contact,
     client: Client,
 }
 
 /// A node process that is not ready yet.
 struct Starting {
-    child: Option<Child>,
+    process: Process,
     line: mpsc::Receiver<String>,
 }
 
@@ -77,7 +76,7 @@ impl Nodes {
     pub(super) fn interrupt_handler(&self) -> impl Fn() + Send + 'static {
         let (pids, folder) = (Arc::clone(&self.pids), self.folder.path().to_path_buf());
         move || {
-            pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| signal(pid, Signal::KILL));
+            pids.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|&pid| send_signal(pid, Signal::KILL));
             // A dying process may still be writing.
             for _ in 0..20 {
                 if std::fs::remove_dir_all(&folder).is_ok() {
@@ -90,7 +89,7 @@ impl Nodes {
 
     /// Drops the nodes that have exited, and returns the number left.
     pub(super) fn count(&mut self) -> usize {
-        self.running.retain_mut(|node| matches!(node.child.try_wait(), Ok(None)));
+        self.running.retain_mut(|node| node.process.is_running());
         self.update_pids();
         self.running.len()
     }
@@ -109,7 +108,7 @@ impl Nodes {
     /// Returns each node's contact, its process id, and whether it responds.
     pub(super) fn answers(&mut self) -> Vec<(Contact, u32, bool)> {
         self.count();
-        self.running.iter().map(|node| (node.contact, node.child.id(), node.client.about().is_ok())).collect()
+        self.running.iter().map(|node| (node.contact, node.process.child.id(), node.client.about().is_ok())).collect()
     }
 
     /// Starts nodes until there are `count`, and waits until all are on the ring. The first one joins through `entry`.
@@ -161,19 +160,18 @@ impl Nodes {
         if let Some(join) = join {
             command.args(["--join", &join.to_string()]);
         }
-        // In its own process group, the node does not receive the terminal's Ctrl-C.
-        command.process_group(0);
-        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().context("cannot start a node")?;
-        self.pids.lock().unwrap_or_else(PoisonError::into_inner).push(child.id());
+        command.stdin(Stdio::null()).stdout(Stdio::piped());
+        let mut process = Process::spawn_tied(command).context("cannot start a node")?;
+        self.pids.lock().unwrap_or_else(PoisonError::into_inner).push(process.child.id());
         let (sender, line) = mpsc::channel();
-        if let Some(out) = child.stdout.take() {
+        if let Some(out) = process.child.stdout.take() {
             thread::spawn(move || {
                 let mut line = String::new();
                 let _ = BufReader::new(out.take(LINE_BYTES_MAX)).read_line(&mut line);
                 let _ = sender.send(line);
             });
         }
-        Ok(Starting { child: Some(child), line })
+        Ok(Starting { process, line })
     }
 
     /// Makes the last node hand off its keys and leave the ring.
@@ -181,13 +179,7 @@ impl Nodes {
         self.count();
         let Some(mut node) = self.running.pop() else { bail!("no node of this prompt is on a ring; JN starts one") };
         node.client.leave()?;
-        let until = Instant::now() + LEAVE_TIMEOUT;
-        while matches!(node.child.try_wait(), Ok(None)) {
-            if Instant::now() >= until {
-                bail!("the node did not hand over all its keys, and was killed");
-            }
-            thread::sleep(Duration::from_millis(10));
-        }
+        node.process.wait(LEAVE_TIMEOUT).context("the node did not hand over all its keys, and was killed")?;
         Ok(node.contact)
     }
 
@@ -206,43 +198,18 @@ impl Nodes {
     }
 
     fn update_pids(&self) {
-        let pids = self.running.iter().map(|node| node.child.id()).collect();
+        let pids = self.running.iter().map(|node| node.process.child.id()).collect();
         *self.pids.lock().unwrap_or_else(PoisonError::into_inner) = pids;
     }
 }
 
 impl Starting {
     /// Waits until the node has joined the ring.
-    fn ready(mut self) -> anyhow::Result<Running> {
+    fn ready(self) -> anyhow::Result<Running> {
         let line = self.line.recv_timeout(JOIN_TIMEOUT).context("a node did not join the ring in time")?;
         // A node that fails to start prints the reason itself.
         let ready: Ready = serde_json::from_str(&line).context("a node did not start")?;
         let client = Client::at(&ready.http).map_err(super::why)?;
-        let child = self.child.take().context("a node did not start")?;
-        Ok(Running { child, contact: ready.contact, client })
-    }
-}
-
-impl Drop for Starting {
-    fn drop(&mut self) {
-        self.child.iter_mut().for_each(end);
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        end(&mut self.child);
-    }
-}
-
-/// Kills and reaps a child. Errors are ignored, since it may have exited already.
-fn end(child: &mut Child) {
-    let _ = child.kill();
-    let _ = child.wait();
-}
-
-fn signal(pid: u32, signal: Signal) {
-    if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
-        let _ = kill_process(pid, signal);
+        Ok(Running { process: self.process, contact: ready.contact, client })
     }
 }
