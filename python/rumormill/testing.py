@@ -1,7 +1,8 @@
 """Runs experiments from pytest or unittest.
 
-These functions call the program `$RUMORMILL`, or `rumormill` from `PATH`, which runs the protocol with the interpreter
-of the tests. Keyword arguments are the experiment's parameters or the command's options.
+These functions call the program `$RUMORMILL`, or else the `rumormill` that this package's wheel installed, or else the
+one on `PATH`. It runs the protocol with the interpreter of the tests. Keyword arguments are the experiment's parameters
+or the command's options.
 """
 
 from __future__ import annotations
@@ -61,11 +62,20 @@ def _reason(outcome: str, violations: list[Any], error: str | None) -> str:
     return "\n".join(violated) or error or f"the run ended as {outcome}"
 
 
+def _binary() -> str:
+    """Returns the path of the wheel's binary, which need not be on `PATH`, or else the binary's name."""
+    from importlib import metadata  # It is slow to import, and every protocol's process loads this module.
+
+    wheel = next(iter(metadata.distributions(name="rumormill")), None)
+    paths = (str(file.locate()) for file in (wheel and wheel.files) or () if file.name == "rumormill")
+    return next(filter(os.path.isfile, paths), "rumormill")
+
+
 def _command(
     name: str, experiment: str | os.PathLike[str], options: dict[str, object], *flags: str
 ) -> tuple[dict[str, Any], bool]:
     """Returns a command's JSON document, and whether the command succeeded."""
-    arguments = [os.environ.get("RUMORMILL", "rumormill"), name, os.fspath(experiment), "--json", *flags]
+    arguments = [os.environ.get("RUMORMILL") or _binary(), name, os.fspath(experiment), "--json", *flags]
     for option, value in options.items():
         arguments.append(f"--{option.replace('_', '-')}={json.dumps(value) if isinstance(value, bool) else value}")
     environment = {"RUMORMILL_PYTHON": sys.executable, **os.environ, "CLICOLOR_FORCE": "0"}

@@ -48,9 +48,18 @@ fn configured() -> Option<String> {
     std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
 }
 
+/// The interpreter of the virtual environment that the wheel installed this binary in. An activated environment takes
+/// precedence, because tools such as pipx install the binary in a private one that lacks the user's libraries.
+fn of_own_environment() -> Option<String> {
+    let python = std::env::current_exe().ok()?.with_file_name("python3");
+    let is_installed = python.is_file() && python.parent()?.with_file_name("pyvenv.cfg").is_file();
+    let is_activated = std::env::var_os("VIRTUAL_ENV").is_some_and(|folder| !folder.is_empty());
+    python.to_str().filter(|_| is_installed && !is_activated).map(String::from)
+}
+
 fn interpreter() -> String {
     let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
-    let name = selected.or_else(configured).unwrap_or_else(|| "python3".into());
+    let name = selected.or_else(configured).or_else(of_own_environment).unwrap_or_else(|| "python3".into());
     // A relative path is relative to the user's working directory, not to the experiment.
     match std::path::absolute(&name) {
         Ok(path) if name.contains('/') => path.to_string_lossy().into(),
@@ -110,7 +119,7 @@ impl Interpreter {
 }
 
 /// Returns the lock-step program for `file.py` or `file.py:Class`. The interpreter is the [selected](select) one,
-/// `$RUMORMILL_PYTHON` or `python3`.
+/// `$RUMORMILL_PYTHON`, or the `python3` of the activated virtual environment, of the binary's own, or on `PATH`.
 #[must_use]
 pub fn invocation(target: &str, folder: &Path) -> Invocation {
     let environment = [("PYTHONHASHSEED", "0".into()), ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string())];
