@@ -1,12 +1,14 @@
 //! Development tasks. `cargo xtask test` installs missing test dependencies and runs every test.
 
 mod command;
+mod dist;
 mod failures;
 mod install;
 mod package;
 mod page;
 mod python;
 mod rust;
+mod smoke;
 mod steps;
 mod tally;
 
@@ -22,6 +24,7 @@ Development tasks
 
 Usage: cargo xtask test [OPTIONS]
        cargo xtask deny
+       cargo xtask dist
        cargo xtask package [git | registry]
 
 test   Runs every test, prints the time of each step, and ends with the failing tests, their messages
@@ -29,9 +32,12 @@ test   Runs every test, prints the time of each step, and ends with the failing 
        Missing dependencies (cargo-nextest, Node.js, Chromium, Redis and its clients, RabbitMQ, iproute2, miros,
        npm packages, ruff, mypy, pytest) are installed while Rust compiles.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
+dist   Builds a Python wheel and an archive of the binary into target/dist, and uses both on a PATH without Rust.
+       Installs maturin if it is missing.
 package
-       The check before a release. Installs the last commit outside the checkout, from git and from verified
-       packages, then opens the lab, runs flood and tests a new crate. Takes about an hour on two cores.
+       The check before a release. Installs the binary from this clone (git) and from verified packages (registry),
+       and with each opens the lab, runs flood and tests new projects. The first part includes dist, and shares its
+       release build in target/release. Takes about an hour on two cores.
 
 Options of test:
       --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
@@ -59,10 +65,11 @@ fn main() -> ExitCode {
 fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
     match arguments.next().as_deref() {
         Some("test") => test(arguments),
-        Some("deny") => match arguments.next() {
-            None => deny(),
-            Some(other) => bail!("deny takes no arguments, but got {other:?}; see cargo xtask --help"),
-        },
+        Some(task @ ("deny" | "dist")) if let Some(other) = arguments.next() => {
+            bail!("{task} takes no arguments, but got {other:?}; see cargo xtask --help")
+        }
+        Some("deny") => deny(),
+        Some("dist") => dist::build(&mut Runner::default()).map(|()| true),
         Some("package") => package(&arguments.collect::<Vec<_>>()),
         Some("-h" | "--help" | "help") | None => {
             println!("{HELP}");

@@ -8,7 +8,13 @@ use crate::command::{PROFILE, Runner, root, target};
 use crate::install::virtual_environment;
 use crate::tally::Tally;
 
-const TOOLS: [&str; 4] = ["mypy==2.5.0", "pyipv8==3.2.1", "pytest==9.2.0", "ruff==0.17.8"];
+/// The arguments of a Python interpreter that install packages.
+pub const PIP_INSTALL: [&str; 5] = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
+
+/// The version of pytest, which the check of the wheel also uses.
+pub const PYTEST: &str = "pytest==9.2.0";
+
+const TOOLS: [&str; 4] = ["mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
 
 /// The sources that mypy checks. ruff checks these and the tests.
 const SOURCES: [&str; 7] = [
@@ -24,8 +30,7 @@ const SOURCES: [&str; 7] = [
 /// Installs the tools, pyipv8, and the package as a user would.
 pub fn install(runner: &mut Runner) -> Result<()> {
     let python = virtual_environment(runner, "python")?;
-    let pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
-    runner.run(Command::new(python).args(pip).args(TOOLS).arg(root().join("python")))
+    runner.run(Command::new(python).args(PIP_INSTALL).args(TOOLS).arg(root().join("python")))
 }
 
 pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {

@@ -1,0 +1,102 @@
+//! Builds the files of a release, a Python wheel and an archive, and checks that they work without Rust.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+use crate::command::{Runner, cargo, find, root, target};
+use crate::install::virtual_environment;
+use crate::python::{PIP_INSTALL, PYTEST};
+use crate::smoke;
+
+const MATURIN: &str = "maturin==1.17.1";
+
+/// Shells, and the file names under which they look for completions.
+const COMPLETIONS: [(&str, &str); 3] = [("bash", "rumormill.bash"), ("fish", "rumormill.fish"), ("zsh", "_rumormill")];
+
+/// Builds the files into `target/dist`, and checks them. An existing release build is reused.
+pub fn build(runner: &mut Runner) -> Result<()> {
+    let out = target().join("dist");
+    if out.exists() {
+        fs::remove_dir_all(&out).with_context(|| format!("cannot remove {}", out.display()))?;
+    }
+    let wheel = wheel(runner, &out)?;
+    let archive = archive(runner, &target().join("release/rumormill"), &out)?;
+    smoke::in_scratch("dist", |scratch| check(runner, scratch, &wheel, &archive))?;
+    println!("Built {}\n  and {}", wheel.display(), archive.display());
+    Ok(())
+}
+
+/// maturin warns that it is not the package's build backend. That is intended: installing from source needs no Rust.
+fn wheel(runner: &mut Runner, out: &Path) -> Result<PathBuf> {
+    let python = virtual_environment(runner, "tools/maturin")?;
+    runner.run(Command::new(&python).args(PIP_INSTALL).arg(MATURIN))?;
+    let mut maturin = Command::new(python.with_file_name("maturin"));
+    maturin.args(["build", "--release", "--locked", "--target-dir"]).arg(target()).arg("--out").arg(out);
+    runner.run(maturin.current_dir(root().join("python")))?;
+    Ok(fs::read_dir(out)?.next().context("maturin wrote no wheel")??.path())
+}
+
+fn archive(runner: &mut Runner, binary: &Path, out: &Path) -> Result<PathBuf> {
+    let name = format!("rumormill-{}-{}-{}", env!("CARGO_PKG_VERSION"), std::env::consts::ARCH, std::env::consts::OS);
+    let folder = out.join(&name);
+    fs::create_dir_all(folder.join("completions"))?;
+    fs::copy(binary, folder.join("rumormill"))?;
+    for (shell, file) in COMPLETIONS {
+        fs::write(folder.join("completions").join(file), output(Command::new(binary).args(["completions", shell]))?)?;
+    }
+    for file in ["README.md", "LICENSE-APACHE", "LICENSE-MIT"] {
+        fs::copy(root().join(file), folder.join(file))?;
+    }
+    fs::write(folder.join("DEPENDENCIES.txt"), dependencies()?)?;
+    let archive = out.join(format!("{name}.tar.gz"));
+    runner.run(Command::new("tar").arg("-czf").arg(&archive).arg(name).current_dir(out))?;
+    fs::remove_dir_all(folder)?;
+    Ok(archive)
+}
+
+/// The third-party crates in the binary, each with its licence and its repository. MPL-2.0 requires naming the source.
+fn dependencies() -> Result<String> {
+    let mut tree = cargo();
+    tree.args(["tree", "--locked", "--package=rumormill", "--edges=normal,no-proc-macro", "--prefix=none"]);
+    let tree = output(tree.arg("--format={p}\t{l}\t{r}").current_dir(root()))?;
+    let others = tree.lines().filter(|line| !line.starts_with("rumormill"));
+    let lines: BTreeSet<_> = others.map(|line| format!("{}\n", line.trim_end_matches(" (*)"))).collect();
+    Ok(lines.into_iter().collect())
+}
+
+/// Uses the wheel in a new virtual environment that is not activated, and the archive's binary.
+fn check(runner: &mut Runner, scratch: &Path, wheel: &Path, archive: &Path) -> Result<()> {
+    runner.run(Command::new("python3").args(["-m", "venv"]).arg(scratch.join("venv")))?;
+    // Shadow these programs with `false`, so that using the system's copy fails the check.
+    let (blocked, fails) = (scratch.join("blocked"), find("false").context("`false` is not on PATH")?);
+    fs::create_dir(&blocked)?;
+    for program in ["cargo", "rustc", "python3", "rumormill"] {
+        symlink(&fails, blocked.join(program))?;
+    }
+    let installed = |program: &str| {
+        let mut command = Command::new(scratch.join("venv/bin").join(program));
+        for name in ["CARGO", "PYTHONPATH", "RUMORMILL", "RUMORMILL_PYTHON", "VIRTUAL_ENV"] {
+            command.env_remove(name);
+        }
+        command.env("PATH", format!("{}:/usr/bin:/bin", blocked.display())).current_dir(scratch);
+        command
+    };
+    runner.run(installed("python").args(PIP_INSTALL).arg(wheel).arg(PYTEST))?;
+    smoke::workbench(runner, scratch, || installed("rumormill"))?;
+    runner.run(installed("pytest").current_dir(scratch.join("snake")))?;
+
+    runner.run(Command::new("tar").args(["--strip-components=1", "-xzf"]).arg(archive).current_dir(scratch))?;
+    runner.run(Command::new(scratch.join("rumormill")).args(["run", "flood"]).current_dir(scratch))
+}
+
+/// The standard output of a program that must succeed.
+fn output(command: &mut Command) -> Result<String> {
+    let output = command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;
+    ensure!(output.status.success(), "{command:?} failed");
+    Ok(String::from_utf8(output.stdout)?)
+}
