@@ -21,6 +21,15 @@ fn every_package_has_both_licences() {
 }
 
 #[test]
+fn every_package_has_the_metadata_that_a_registry_shows() {
+    for (folder, package) in packages().into_iter().filter(|(_, it)| it["publish"].is_null()) {
+        for field in ["description", "license", "readme", "rust_version", "keywords", "categories"] {
+            assert!(package[field].is_string() || package[field][0].is_string(), "{folder} has no {field}");
+        }
+    }
+}
+
+#[test]
 fn no_package_embeds_a_file_from_outside_its_folder() {
     let mut embedded = 0;
     for folder in published() {
