@@ -9,7 +9,7 @@ fn check(output: &str, expected: &str) {
 }
 
 #[test]
-fn nextest() {
+fn nextest_failures_are_extracted() {
     let output = "
         FAIL [   0.342s] (1/3) demo fails
         PASS [   0.009s] (2/3) demo passes
@@ -43,7 +43,7 @@ FAILED step: demo hangs
 }
 
 #[test]
-fn doctests() {
+fn doctest_failures_are_extracted() {
     let output = "
 failures:
 
@@ -63,7 +63,7 @@ FAILED step: src/lib.rs - a (line 1)
 }
 
 #[test]
-fn pytest() {
+fn pytest_failures_are_extracted() {
     let output = "
 ======== ERRORS ========
 ___ ERROR at setup of test_setup ___
@@ -83,7 +83,7 @@ FAILED step: test_sum
 }
 
 #[test]
-fn vitest() {
+fn vitest_failures_are_extracted() {
     let output = "
 ⎯⎯⎯⎯⎯⎯⎯ Failed Tests 1 ⎯⎯⎯⎯⎯⎯⎯
 
@@ -96,7 +96,7 @@ AssertionError: expected 2 to be 3
 }
 
 #[test]
-fn browser() {
+fn browser_failures_are_extracted() {
     let output = "
 page.e2e.mjs
 FAILED  page.e2e.mjs: the console has no error: not true after 0 ms
@@ -112,7 +112,7 @@ FAILED step: page.e2e.mjs: the console has no error: not true after 0 ms
 }
 
 #[test]
-fn compiler() {
+fn compiler_errors_are_extracted() {
     let output = "
    Compiling demo v0.1.0
 \x1b[91merror[E0308]\x1b[0m: mismatched types

@@ -64,7 +64,7 @@ impl<C: Command> Raft<C> {
         self.heard_at = cx.now;
         // A learner still times out and requests to join: the leader may be addressing its old incarnation.
         if self.role() != Role::Learner {
-            self.deadline = cx.now + self.patience;
+            self.deadline = cx.now + self.election_timeout;
         }
         let compacted = self.log.snapshot_metadata().index;
         // The consistency check that maintains Log Matching. Compacted entries are committed, so they match.

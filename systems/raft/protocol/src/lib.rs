@@ -80,7 +80,7 @@ pub struct Raft<C> {
     /// When this peer last heard from the leader, or started. It refuses to vote for one minimum timeout afterwards.
     heard_at: Instant,
     /// The current randomized election timeout.
-    patience: Duration,
+    election_timeout: Duration,
     /// When the election timeout expires.
     deadline: Instant,
     /// The state of the rollback guard, from a start until this member has caught up.
@@ -178,7 +178,7 @@ impl<C> Default for Raft<C> {
             state: State::Learner,
             leader: None,
             heard_at: Instant::ZERO,
-            patience: Duration::ZERO,
+            election_timeout: Duration::ZERO,
             deadline: Instant::ZERO,
             guard: None,
             readmits: false,
@@ -404,7 +404,7 @@ impl<C: Command> Raft<C> {
         cx.enter(self.role().name());
         self.heard_at = cx.now;
         self.reset_election_timeout(cx);
-        cx.set_timer(self.patience, Timer::Patience);
+        cx.set_timer(self.election_timeout, Timer::Patience);
     }
 
     /// Begins an incarnation, at the peer's first boot or its first with an empty disk.
@@ -430,8 +430,8 @@ impl<C: Command> Raft<C> {
 
     /// Restarts the election timeout. It is randomized each time to avoid repeated split votes.
     fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
-        self.patience = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
-        self.deadline = cx.now + self.patience;
+        self.election_timeout = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
+        self.deadline = cx.now + self.election_timeout;
     }
 
     /// Enters a state and returns the previous one.

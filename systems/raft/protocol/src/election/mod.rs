@@ -36,9 +36,9 @@ pub struct Election {
     /// The leader of the current term, if known.
     leader: Option<PeerId>,
     /// The generation of the current election timeout. Timers of earlier generations are ignored.
-    patience: u32,
+    timeout_generation: u32,
     /// The number of leader changes, which identifies the current leader-stability timer.
-    calm: u32,
+    leader_changes: u32,
 }
 
 /// A voter's role.
@@ -203,11 +203,11 @@ impl Protocol for Election {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
-            Timer::Patience(generation) if generation == self.patience && self.role != Role::Leader => {
+            Timer::Patience(generation) if generation == self.timeout_generation && self.role != Role::Leader => {
                 self.campaign(cx);
             }
             Timer::Beat(term) if term == self.vote.term && self.role == Role::Leader => self.heartbeat(cx),
-            Timer::Calm(calm) if calm == self.calm => cx.done(),
+            Timer::Calm(changes) if changes == self.leader_changes => cx.done(),
             _ => {}
         }
     }
@@ -245,9 +245,9 @@ impl Election {
 
     /// Restarts the election timeout. It is randomized each time to avoid repeated split votes.
     fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
-        self.patience = self.patience.wrapping_add(1);
+        self.timeout_generation = self.timeout_generation.wrapping_add(1);
         let timeout = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
-        cx.set_timer(timeout, Timer::Patience(self.patience));
+        cx.set_timer(timeout, Timer::Patience(self.timeout_generation));
     }
 
     /// Starts an election in a new term.
@@ -337,10 +337,10 @@ impl Election {
         }
         self.leader = leader;
         self.show(cx);
-        self.calm = self.calm.wrapping_add(1);
+        self.leader_changes = self.leader_changes.wrapping_add(1);
         cx.progress(TARGET, u64::from(leader.is_some()), 1);
         if leader.is_some() {
-            cx.set_timer(cx.config.settle, Timer::Calm(self.calm));
+            cx.set_timer(cx.config.settle, Timer::Calm(self.leader_changes));
         }
     }
 

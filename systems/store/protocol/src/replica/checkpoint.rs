@@ -55,10 +55,10 @@ impl<A: Application> Replica<A> {
     /// incarnations have retired, or if the membership has changed, so that a restart does not rely on former members.
     pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.remove_obsolete_batches(cx);
-        let commands = self.council.cursor.index.saturating_sub(self.disk.decree);
+        let commands = self.consensus.cursor.index.saturating_sub(self.disk.decree);
         let log = self.disk.bytes + commands * LOG_COMMAND_BYTES;
         let is_long = log >= cx.config.checkpoint_after.max(self.disk.state.bytes);
-        let is_changed = self.disk.members != self.council.cursor.replicas.version;
+        let is_changed = self.disk.members != self.consensus.cursor.replicas.version;
         let has_retired = self.members.ended.count() >= self.disk.retired + RETIRED_MAX;
         if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed || has_retired) {
             self.disk.begin_checkpoint();

@@ -210,7 +210,7 @@ impl<A: Application> Replica<A> {
             return self.refuse(cx, front, &call, refusal);
         }
         // An update that is accepted after a barrier must follow that barrier's immediate updates at every replica.
-        prev.raise(Slot::FORCED, self.council.cursor.fenced);
+        prev.raise(Slot::FORCED, self.consensus.cursor.fenced);
         let Call { id, time, order, wait, op: Op::Update(update), .. } = call else { return ChainProgress::Seen(prev) };
         let (slot, number) = (self.line, self.log.held().get(self.line) + 1);
         debug_assert!(prev.get(slot) < number, "an update does not depend on itself or its successors");
@@ -245,7 +245,7 @@ impl<A: Application> Replica<A> {
         let is_update = matches!(call.op, Op::Update(_));
         let capacity_refusal =
             || self.capacity_refusal(call.id.session).or((!self.has_room_to_order()).then_some(Refusal::Overloaded));
-        let refusal = match self.council.check_primary() {
+        let refusal = match self.consensus.check_primary() {
             Err(primary) => Some(Refusal::NotPrimary(primary)),
             Ok(()) if is_update => self.time_refusal(cx, call.time).or_else(capacity_refusal),
             Ok(()) => None,
@@ -357,7 +357,7 @@ impl<A: Application> Replica<A> {
     /// Refuses an update whose time is not after the last barrier's, because it would appear to precede immediate calls
     /// that it follows.
     fn fence_refusal(&self, time: u64) -> Option<Refusal> {
-        let fence = self.council.cursor.fence;
+        let fence = self.consensus.cursor.fence;
         (time <= fence).then_some(Refusal::Past(fence))
     }
 

@@ -83,7 +83,7 @@ pub struct Replica<A: Application> {
     is_tainted: bool,
     recovery: Option<snapshot_install::Recovery<A>>,
     giving: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
-    council: consensus::ConsensusGroup<A>,
+    consensus: consensus::ConsensusGroup<A>,
     /// The value of `counts.taken` at the last gossip to the other members.
     told_of: u64,
     /// The execution history, for the checkers.
@@ -152,7 +152,7 @@ impl<A: Application> Replica<A> {
             is_tainted: false,
             recovery: None,
             giving: None,
-            council: consensus::ConsensusGroup::default(),
+            consensus: consensus::ConsensusGroup::default(),
             told_of: 0,
             trail: ExecutionHistory::default(),
             counts: status::Counts::default(),

@@ -25,7 +25,7 @@ impl<A: Application> Replica<A> {
         let was_removed = cx.stored(disk::DISMISSED).is_some();
         let is_founder = founders.contains(&cx.me) && cx.now < cx.config.founding && !was_removed;
         let mut mode = BootMode::Restart;
-        self.council.cursor.replicas.members.clone_from(&founders);
+        self.consensus.cursor.replicas.members.clone_from(&founders);
         if founders.contains(&cx.me) && !was_removed {
             self.members = Members::founders(cx.me, founders.clone());
         }
@@ -124,7 +124,7 @@ impl<A: Application> Replica<A> {
             trail: ExecutionHistory::of(cx.config.load.is_some(), Vec::new()),
             ..Self::new(cx.config, self.seat)
         };
-        self.council.cursor.replicas.members = numbers(cx, self.seat, cx.config.replicas);
+        self.consensus.cursor.replicas.members = numbers(cx, self.seat, cx.config.replicas);
         self.begin_incarnation(cx);
         self.recover(cx);
     }
@@ -146,8 +146,8 @@ impl<A: Application> Replica<A> {
         if stored.fenced {
             self.stay_fenced();
         }
-        self.council.cursor = meta.cursor;
-        self.adopt_members(cx, self.council.cursor.replicas.clone());
+        self.consensus.cursor = meta.cursor;
+        self.adopt_members(cx, self.consensus.cursor.replicas.clone());
         meta.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
         self.floors = LowWatermarks::restored(floor, meta.settled);
         self.heard = meta.heard;
@@ -196,7 +196,7 @@ impl<A: Application> Replica<A> {
             collected: self.log.collected().clone(),
             heard: self.heard,
             settled: self.floors.store(),
-            cursor: self.council.cursor.clone(),
+            cursor: self.consensus.cursor.clone(),
             ended: self.members.ended.iter().collect(),
             slices: self.disk.state,
         }

@@ -84,7 +84,7 @@ impl<A: Application> Replica<A> {
             fenced: self.is_fenced(),
             out_of_touch: false,
             stopped: self.is_stopped(),
-            primary: self.council.primary(),
+            primary: self.consensus.primary(),
         }
     }
 

@@ -36,20 +36,20 @@ impl<A: Application> Replica<A> {
         command: LogCommand<A>,
     ) {
         // After a restart, Raft replays commands that the checkpoint already includes.
-        if index <= self.council.cursor.index {
+        if index <= self.consensus.cursor.index {
             return;
         }
-        self.council.cursor.index = index;
+        self.consensus.cursor.index = index;
         match command {
             LogCommand::Forced(ordered) => self.order(cx, *ordered, Order::Forced, None),
             LogCommand::Round(result) => self.apply_barrier(cx, *result),
             LogCommand::Over(round) => {
-                let last = &mut self.council.cursor.round;
+                let last = &mut self.consensus.cursor.round;
                 *last = round.max(*last);
                 self.release_barriers(round);
             }
             LogCommand::Admit(peer) => {
-                let mut members = self.council.cursor.replicas.members.clone();
+                let mut members = self.consensus.cursor.replicas.members.clone();
                 if !members.contains(&peer) {
                     members.push(peer);
                     self.set_members(cx, members);
@@ -62,36 +62,36 @@ impl<A: Application> Replica<A> {
     /// Applies the result of a barrier.
     fn apply_barrier(&mut self, cx: &mut Context<'_, Store<A>>, result: BarrierResult<A>) {
         let BarrierResult { round, mut held, time, updates, ended, dismissed } = result;
-        if round <= self.council.cursor.round {
+        if round <= self.consensus.cursor.round {
             return;
         }
-        self.council.cursor.round = round;
+        self.consensus.cursor.round = round;
         for slot in ended {
             self.retire_incarnation(cx, slot, held.get(slot));
         }
         for update in updates {
             self.order(cx, update, Order::Immediate, Some((&held, time)));
         }
-        let cursor = &mut self.council.cursor;
+        let cursor = &mut self.consensus.cursor;
         cursor.time = cursor.time.max(time);
         cursor.fence = cursor.time;
         cursor.fenced = cursor.forced;
-        self.heard = self.heard.max(self.council.cursor.fence);
-        held.raise(Slot::FORCED, self.council.cursor.forced);
-        self.council.cursor.found = held;
+        self.heard = self.heard.max(self.consensus.cursor.fence);
+        held.raise(Slot::FORCED, self.consensus.cursor.forced);
+        self.consensus.cursor.found = held;
         self.on_barrier_decided();
         // The removal may have been requested twice.
-        if let Some(peer) = dismissed.filter(|peer| self.council.cursor.replicas.members.contains(peer)) {
-            let mut members = self.council.cursor.replicas.members.clone();
+        if let Some(peer) = dismissed.filter(|peer| self.consensus.cursor.replicas.members.contains(peer)) {
+            let mut members = self.consensus.cursor.replicas.members.clone();
             members.retain(|&member| member != peer);
             self.set_members(cx, members);
-            self.council.leaving |= peer == cx.me && self.council.counts;
+            self.consensus.leaving |= peer == cx.me && self.consensus.counts;
         }
     }
 
     fn set_members(&mut self, cx: &mut Context<'_, Store<A>>, members: Vec<rumormill_core::PeerId>) {
-        let replicas = Replicas { version: self.council.cursor.replicas.version + 1, members };
-        self.council.cursor.replicas = replicas.clone();
+        let replicas = Replicas { version: self.consensus.cursor.replicas.version + 1, members };
+        self.consensus.cursor.replicas = replicas.clone();
         self.adopt_members(cx, replicas);
     }
 

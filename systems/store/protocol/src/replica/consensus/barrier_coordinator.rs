@@ -170,7 +170,7 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         term: Option<u64>,
     ) -> Option<raft::Request<LogCommand<A>>> {
-        let before = self.council.chair.take();
+        let before = self.consensus.chair.take();
         let asked =
             before.map(|coordinator| (coordinator.agenda, coordinator.present.filter(|active| !active.is_proposed)));
         if let Some((next, present)) = asked {
@@ -178,9 +178,9 @@ impl<A: Application> Replica<A> {
             let present = present.map(|active| active.agenda);
             present.into_iter().chain([next]).for_each(|agenda| self.fail(cx, agenda, Refusal::NotPrimary(None)));
         }
-        self.council.chair = term.map(|term| Box::new(Coordinator::of(term, cx.now)));
+        self.consensus.chair = term.map(|term| Box::new(Coordinator::of(term, cx.now)));
         // Front ends with pending calls retry at the next primary and learn the outcome there.
-        self.council.owed.clear();
+        self.consensus.owed.clear();
         // Abort the barriers of earlier terms, whose primaries can no longer decide them.
         term.map(|term| raft::Request::Propose(LogCommand::Over(BarrierId { term, number: 0 })))
     }
@@ -192,8 +192,8 @@ impl<A: Application> Replica<A> {
         call: &Call<A>,
         prev: &Timestamp,
     ) -> Result<(), Refusal> {
-        let primary = self.council.primary();
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
+        let primary = self.consensus.primary();
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
         let is_update = matches!(call.op, Op::Update(_));
         let known = |agenda: &BarrierWork<A>| agenda.has(call.id, is_update);
         if known(&coordinator.agenda) || coordinator.present.as_ref().is_some_and(|active| known(&active.agenda)) {
@@ -221,8 +221,8 @@ impl<A: Application> Replica<A> {
 
     /// Queues the removal of a member: either with all that it holds, or without the updates that only it holds.
     pub(super) fn enqueue_removal(&mut self, peer: PeerId, is_lost: bool) -> Result<(), Refusal> {
-        let primary = self.council.primary();
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
+        let primary = self.consensus.primary();
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
         let going = Removal { peer, is_lost };
         match coordinator.agenda.going {
             // A repeated request for the removal in progress needs no second barrier.
@@ -236,7 +236,7 @@ impl<A: Application> Replica<A> {
     /// Makes all possible progress: begins a barrier if there is work, and proposes the result of one for which all
     /// members have stopped. Returns whether it did anything.
     pub(in crate::replica) fn advance_barriers(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        let Some(coordinator) = self.council.chair.as_deref() else { return false };
+        let Some(coordinator) = self.consensus.chair.as_deref() else { return false };
         match &coordinator.present {
             None => self.begin_barrier(cx),
             Some(active) if active.missing.is_empty() && !active.is_proposed => self.propose_barrier_result(cx),
@@ -248,10 +248,10 @@ impl<A: Application> Replica<A> {
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         // Until this member has executed the last barrier's updates, it starts another only to retire incarnations,
         // which may establish that some of those updates are lost.
-        let is_idle = self.council.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
+        let is_idle = self.consensus.stop.as_ref().is_none_or(barrier_participant::Stop::is_decided);
         let (is_waiting, is_fenced) = (self.is_stopped(), self.is_fenced());
         let Some(coordinator) = self
-            .council
+            .consensus
             .chair
             .as_deref_mut()
             .filter(|coordinator| !is_waiting || coordinator.agenda.retires_incarnations())
@@ -262,7 +262,7 @@ impl<A: Application> Replica<A> {
             return false;
         }
         // The primary's state is complete only once it has applied all commands of earlier terms.
-        let is_open = self.council.cursor.round >= BarrierId { term: coordinator.term, number: 0 };
+        let is_open = self.consensus.cursor.round >= BarrierId { term: coordinator.term, number: 0 };
         let is_free = is_open && coordinator.joining.as_ref().is_none_or(|joining| !joining.is_proposed);
         if !is_free || coordinator.agenda.is_empty() {
             return false;
@@ -273,7 +273,7 @@ impl<A: Application> Replica<A> {
         let lost = agenda.going.filter(|going| going.is_lost).map(|going| going.peer);
         let others = self.members.others().into_iter().filter(|&peer| Some(peer) != lost);
         let missing: BTreeSet<PeerId> = others.collect();
-        if let Some(&absent) = missing.iter().find(|&&peer| !self.council.is_responsive(peer, cx)) {
+        if let Some(&absent) = missing.iter().find(|&&peer| !self.consensus.is_responsive(peer, cx)) {
             // The barrier cannot succeed, so fail it without stopping any member.
             self.fail(cx, agenda, Refusal::Missing(absent));
             return true;
@@ -282,7 +282,7 @@ impl<A: Application> Replica<A> {
             cx.send(peer, Message::Stop(round));
         }
         let (standings, began_at, known) = (BTreeMap::new(), cx.now, self.known_streams());
-        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
             coordinator.present =
                 Some(ActiveBarrier { round, began_at, agenda, missing, standings, known, is_proposed: false });
         }
@@ -293,7 +293,7 @@ impl<A: Application> Replica<A> {
     /// Proposes the result of the barrier, once this member holds every update that the members reported.
     fn propose_barrier_result(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         let (held, lines) = (self.log.held().clone(), self.known_streams());
-        let Some(active) = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut())
+        let Some(active) = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut())
         else {
             return false;
         };
@@ -328,7 +328,7 @@ impl<A: Application> Replica<A> {
 
     /// Answers the queries of this member's barrier, once it is decided and its updates are executed.
     pub(super) fn answer_barrier_queries(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
         let Some(active) = coordinator.present.take_if(|active| active.round == round) else { return };
         for (front, call) in active.agenda.queries {
             let Op::Query(query) = &call.op else { continue };
@@ -346,7 +346,7 @@ impl<A: Application> Replica<A> {
         for (front, call) in agenda.queries {
             self.reply(cx, front, (call.id, false), Seen::Nothing, Err(refusal));
         }
-        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
             coordinator.ended_at = Some(cx.now);
         }
     }
@@ -359,7 +359,7 @@ impl<A: Application> Replica<A> {
         refusal: Refusal,
     ) -> Option<raft::Request<LogCommand<A>>> {
         let BarrierResult { round, updates, .. } = result;
-        let coordinator = self.council.chair.as_deref_mut()?;
+        let coordinator = self.consensus.chair.as_deref_mut()?;
         let active = coordinator.present.take_if(|active| active.round == round)?;
         self.fail(cx, BarrierWork { updates, ..active.agenda }, refusal);
         Some(raft::Request::Propose(LogCommand::Over(round)))
@@ -368,7 +368,7 @@ impl<A: Application> Replica<A> {
     /// Handles Raft refusing the abort too. It is proposed again at the next tick, because members stay stopped until
     /// then.
     pub(super) fn on_abort_refused(&mut self, round: BarrierId) {
-        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
             coordinator.over = coordinator.over.max(Some(round));
         }
     }
@@ -376,7 +376,7 @@ impl<A: Application> Replica<A> {
     /// Makes a member that has forgotten that it stopped stop again. If the result is already proposed, the member
     /// instead learns the decision before it rejoins the consensus group.
     pub(super) fn require_stop_again(&mut self, peer: PeerId) {
-        let active = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut());
+        let active = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut());
         if let Some(active) = active.filter(|active| !active.is_proposed && active.standings.contains_key(&peer)) {
             active.standings.remove(&peer);
             active.missing.insert(peer);
@@ -386,7 +386,7 @@ impl<A: Application> Replica<A> {
     /// Resends the stop request to members that have not stopped, and aborts a barrier that takes too long.
     pub(super) fn coordinator_tick(&mut self, cx: &mut Context<'_, Store<A>>) {
         let timeout = cx.config.council.timeout * 2;
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
         let absent = match &coordinator.present {
             Some(active) if !active.is_proposed => {
                 for &peer in &active.missing {
@@ -427,7 +427,7 @@ impl<A: Application> Replica<A> {
             None => false,
         };
         let has_ended = self.known_streams().into_iter().any(is_over);
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
         if has_ended && coordinator.ended_at.is_none_or(|at| cx.now.since(at) >= pause) {
             coordinator.ended_at = Some(cx.now);
             coordinator.agenda.lines = true;

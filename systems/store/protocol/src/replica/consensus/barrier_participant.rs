@@ -83,24 +83,24 @@ impl<A: Application> Delayed<A> {
 impl<A: Application> Replica<A> {
     /// Returns whether this member is stopped for a barrier.
     pub(in crate::replica) fn is_stopped(&self) -> bool {
-        self.council.stop.is_some()
+        self.consensus.stop.is_some()
     }
 
     /// Returns whether this member accepts gossiped updates. During an undecided barrier only the primary does, while
     /// it collects them.
     pub(in crate::replica) fn takes_records(&self) -> bool {
-        let is_open = self.council.stop.as_ref().is_none_or(|stop| stop.until.is_some());
-        is_open || self.council.chair.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
+        let is_open = self.consensus.stop.as_ref().is_none_or(|stop| stop.until.is_some());
+        is_open || self.consensus.chair.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
     }
 
     /// Returns the number of calls that wait for the end of the barrier.
     pub(in crate::replica) fn delayed(&self) -> usize {
-        self.council.delayed.len()
+        self.consensus.delayed.len()
     }
 
     /// Queues calls until the barrier is over. Returns them if the queue is full.
     pub(in crate::replica) fn delay(&mut self, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
-        let delayed = &mut self.council.delayed;
+        let delayed = &mut self.consensus.delayed;
         if delayed.calls + calls.calls.len() > MAX_DELAYED || delayed.messages.len() >= MAX_MESSAGES {
             return Some(calls);
         }
@@ -114,22 +114,22 @@ impl<A: Application> Replica<A> {
         self.on_barrier_decided();
         let stored = cx.stored(disk::BARRIER).and_then(|bytes| postcard::from_bytes::<PersistedBarrier>(&bytes).ok());
         let Some(noted) = stored else { return };
-        let cursor = &mut self.council.cursor;
+        let cursor = &mut self.consensus.cursor;
         cursor.fence = cursor.fence.max(noted.fence);
         cursor.fenced = cursor.fenced.max(noted.fenced);
         if !noted.is_over && noted.round > cursor.round {
-            self.council.stop = Some(Stop { round: noted.round, until: None });
+            self.consensus.stop = Some(Stop { round: noted.round, until: None });
         }
     }
 
     /// Handles the primary's request to stop for a barrier.
     pub(crate) fn on_stop(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, round: BarrierId) {
-        let is_over = round <= self.council.cursor.round || round.term < self.council.raft.term();
+        let is_over = round <= self.consensus.cursor.round || round.term < self.consensus.raft.term();
         if is_over || !self.members.replicas.members.contains(&from) || !self.is_member() {
             return;
         }
         self.stop(cx, round);
-        if self.council.stop.as_ref().is_some_and(|stop| stop.round == round && stop.until.is_none()) {
+        if self.consensus.stop.as_ref().is_some_and(|stop| stop.round == round && stop.until.is_none()) {
             self.send_all_to_primary(cx, from);
             let (held, time) = (self.log.held().clone(), self.heard);
             cx.send(from, Message::Stopped { round, line: self.line, held, time });
@@ -139,15 +139,15 @@ impl<A: Application> Replica<A> {
 
     /// Stops accepting calls until the barrier is over.
     pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
-        if self.council.stop.as_ref().is_none_or(|stop| stop.round < round) {
+        if self.consensus.stop.as_ref().is_none_or(|stop| stop.round < round) {
             self.persist_barrier(cx, round, false);
-            self.council.stop = Some(Stop { round, until: None });
+            self.consensus.stop = Some(Stop { round, until: None });
         }
     }
 
     /// Persists the barrier state that must survive a crash even though the checkpoint is older.
     fn persist_barrier(&self, cx: &mut Context<'_, Store<A>>, round: BarrierId, is_over: bool) {
-        let AppliedState { fence, fenced, .. } = self.council.cursor;
+        let AppliedState { fence, fenced, .. } = self.consensus.cursor;
         cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { round, is_over, fence, fenced }));
     }
 
@@ -165,7 +165,7 @@ impl<A: Application> Replica<A> {
                 why: "a barrier acknowledgement on behalf of another replica",
             });
         }
-        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
             coordinator.record_stop_report(from, round, report);
         }
         self.finish(cx);
@@ -174,37 +174,37 @@ impl<A: Application> Replica<A> {
     /// Handles a decided barrier. A member resumes once it has executed all of the barrier's updates, even if it did
     /// not know of the barrier.
     pub(super) fn on_barrier_decided(&mut self) {
-        let AppliedState { round, found, .. } = &self.council.cursor;
-        if self.council.stop.as_ref().is_none_or(|stop| stop.round <= *round) {
-            self.council.stop = Some(Stop { round: *round, until: Some(found.clone()) });
+        let AppliedState { round, found, .. } = &self.consensus.cursor;
+        if self.consensus.stop.as_ref().is_none_or(|stop| stop.round <= *round) {
+            self.consensus.stop = Some(Stop { round: *round, until: Some(found.clone()) });
         }
     }
 
     /// Releases this barrier and all earlier ones, once the updates of the last decided one are executed. That may be
     /// an earlier barrier than the one that this member stopped for.
     pub(super) fn release_barriers(&mut self, round: BarrierId) {
-        if let Some(stop) = self.council.stop.as_mut().filter(|stop| stop.round <= round) {
-            stop.until.get_or_insert_with(|| self.council.cursor.found.clone());
+        if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.round <= round) {
+            stop.until.get_or_insert_with(|| self.consensus.cursor.found.clone());
         }
     }
 
     /// The updates that a stopped member must execute before it resumes.
     pub(in crate::replica) fn needed_to_resume(&self) -> Option<(Slot, u64)> {
-        let until = self.council.stop.as_ref()?.until.as_ref()?;
+        let until = self.consensus.stop.as_ref()?.until.as_ref()?;
         shortfall(until, &self.value_timestamp)?;
         self.lacks(until)
     }
 
     /// Resumes accepting calls if the barrier is over and its updates are executed. Returns whether it did.
     pub(in crate::replica) fn try_resume(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        let is_decided = self.council.stop.as_ref().is_some_and(|stop| stop.until.is_some());
+        let is_decided = self.consensus.stop.as_ref().is_some_and(|stop| stop.until.is_some());
         if !is_decided || self.needed_to_resume().is_some() {
             return false;
         }
-        let Some(stop) = self.council.stop.take() else { return false };
+        let Some(stop) = self.consensus.stop.take() else { return false };
         self.persist_barrier(cx, stop.round, true);
         self.answer_barrier_queries(cx, stop.round);
-        let delayed = std::mem::take(&mut self.council.delayed);
+        let delayed = std::mem::take(&mut self.consensus.delayed);
         for (front, calls) in delayed.messages {
             self.take_calls(cx, front, calls);
         }
@@ -214,21 +214,21 @@ impl<A: Application> Replica<A> {
     /// Handles a notice that this replica has been removed.
     pub(crate) fn on_dismissed(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, version: u64) {
         let known = &self.members.replicas;
-        self.council.leaving |= self.is_member() && known.members.contains(&from) && version > known.version;
+        self.consensus.leaving |= self.is_member() && known.members.contains(&from) && version > known.version;
         self.finish(cx);
     }
 
     /// Discards all state and becomes a spare if this replica has been removed. Returns whether it did.
     pub(in crate::replica) fn leave(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        if !self.council.leaving {
+        if !self.consensus.leaving {
             return false;
         }
         cx.note("is no longer a member, and discards its data");
         cx.persist(disk::DISMISSED, &[]);
-        let raft = std::mem::take(&mut self.council.raft);
+        let raft = std::mem::take(&mut self.consensus.raft);
         self.members = super::super::timestamp_table::Members::default();
         self.start_over(cx);
-        self.council.raft = raft;
+        self.consensus.raft = raft;
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, rumormill_raft_protocol::Request::StartOver));
         true
     }

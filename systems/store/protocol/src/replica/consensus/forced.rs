@@ -25,13 +25,13 @@ const MAX_UNORDERED: usize = 1 << 14;
 
 impl<A: Application> Replica<A> {
     pub(in crate::replica) fn has_room_to_order(&self) -> bool {
-        self.council.owed.len() < MAX_UNORDERED
+        self.consensus.owed.len() < MAX_UNORDERED
     }
 
     /// Defers an answer until its call is ordered. Returns whether the call was already pending.
     pub(super) fn defer_until_ordered(&mut self, owed: Owed) -> bool {
-        let is_known = self.council.owed.contains_key(&owed.id);
-        let waiting = self.council.owed.entry(owed.id).or_default();
+        let is_known = self.consensus.owed.contains_key(&owed.id);
+        let waiting = self.consensus.owed.entry(owed.id).or_default();
         if !waiting.contains(&owed) {
             waiting.push(owed);
         }
@@ -65,7 +65,7 @@ impl<A: Application> Replica<A> {
 
     /// Sends a refusal to every front end that waits for this update to be ordered.
     pub(super) fn refuse_deferred(&mut self, cx: &mut Context<'_, Store<A>>, call: CallId, refusal: Refusal) {
-        for owed in self.council.owed.remove(&call).unwrap_or_default() {
+        for owed in self.consensus.owed.remove(&call).unwrap_or_default() {
             self.reply(cx, owed.front, (owed.id, true), Seen::Nothing, Err(refusal));
         }
     }
@@ -80,7 +80,7 @@ impl<A: Application> Replica<A> {
         after: Option<(&Timestamp, u64)>,
     ) {
         let Ordered { call, mut prev, time, update } = ordered;
-        let cursor = &mut self.council.cursor;
+        let cursor = &mut self.consensus.cursor;
         cursor.forced += 1;
         // Timestamps resolve conflicting writes, so they must increase along the total order.
         cursor.time = time.max(cursor.time.saturating_add(1));
@@ -92,7 +92,7 @@ impl<A: Application> Replica<A> {
         let stamped = if cx.config.flaw == Some(InjectedBug::CallersTime) { time } else { cursor.time };
         let (slot, number, stamp) = (Slot::FORCED, cursor.forced, HlcTimestamp { time: stamped, call });
         prev.set(slot, number - 1);
-        let owed = self.council.owed.remove(&call).unwrap_or_default();
+        let owed = self.consensus.owed.remove(&call).unwrap_or_default();
         let record = Arc::new(Packed::new(Record { prev, slot, number, stamp, order, update }));
         let ts = self.without_lost(record.ts());
         let taken = self.take(cx, record);

@@ -15,16 +15,16 @@ impl<A: Application> Replica<A> {
     /// Returns whether this member's lease has expired, so that it may have been evicted.
     pub(in crate::replica) fn is_lease_expired(&self, cx: &Context<'_, Store<A>>) -> bool {
         let Some(lease) = cx.config.lease else { return false };
-        let since = match self.council.chair {
-            Some(_) => self.council.raft.majority_heard_at(),
-            None => self.council.leased_at,
+        let since = match self.consensus.chair {
+            Some(_) => self.consensus.raft.majority_heard_at(),
+            None => self.consensus.leased_at,
         };
         since.is_none_or(|since| cx.now.since(since) >= lease)
     }
 
     /// Requests a lease from the primary. Called on every tick.
     pub(super) fn ask_for_lease(&self, cx: &mut Context<'_, Store<A>>) {
-        let primary = self.council.primary().filter(|&primary| primary != cx.me);
+        let primary = self.consensus.primary().filter(|&primary| primary != cx.me);
         if let (Some(primary), Some(_)) = (primary, cx.config.lease) {
             cx.send(primary, Message::Alive { at: cx.now, is_answer: false });
         }
@@ -33,16 +33,16 @@ impl<A: Application> Replica<A> {
     /// Handles a lease request or a grant.
     pub(crate) fn on_alive(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, at: Instant, is_answer: bool) {
         if is_answer {
-            if self.council.primary() == Some(from) && at <= cx.now {
-                self.council.leased_at = self.council.leased_at.max(Some(at));
+            if self.consensus.primary() == Some(from) && at <= cx.now {
+                self.consensus.leased_at = self.consensus.leased_at.max(Some(at));
             }
             return;
         }
         // Grant only while no other primary can have been elected: a successor must know all leases or wait them out.
-        let heard_at = self.council.raft.majority_heard_at().filter(|_| self.council.chair.is_some());
+        let heard_at = self.consensus.raft.majority_heard_at().filter(|_| self.consensus.chair.is_some());
         let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.council.timeout);
-        if leads && self.council.cursor.replicas.members.contains(&from) {
-            self.council.heard.insert(from, cx.now);
+        if leads && self.consensus.cursor.replicas.members.contains(&from) {
+            self.consensus.heard.insert(from, cx.now);
             cx.send(from, Message::Alive { at, is_answer: true });
         }
     }
@@ -51,7 +51,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn may_have_lease(&self, cx: &Context<'_, Store<A>>, peer: PeerId) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let is_recent = |at: Instant| cx.now.since(at) < lease + lease / 4;
-        let is_new = self.council.chair.as_ref().is_none_or(|coordinator| is_recent(coordinator.since));
-        is_new || self.council.heard.get(&peer).is_some_and(|&at| is_recent(at))
+        let is_new = self.consensus.chair.as_ref().is_none_or(|coordinator| is_recent(coordinator.since));
+        is_new || self.consensus.heard.get(&peer).is_some_and(|&at| is_recent(at))
     }
 }

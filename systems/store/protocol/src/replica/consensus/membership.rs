@@ -33,11 +33,11 @@ impl<A: Application> Replica<A> {
         if self.is_fenced() {
             return Err(Refusal::Fenced);
         }
-        let primary = self.council.primary();
-        if self.council.chair.is_none() {
+        let primary = self.consensus.primary();
+        if self.consensus.chair.is_none() {
             return Err(Refusal::NotPrimary(primary));
         }
-        let members = &self.council.cursor.replicas.members;
+        let members = &self.consensus.cursor.replicas.members;
         match command {
             AdminCommand::Add(peer) if members.contains(&peer) => Ok(()),
             AdminCommand::Add(peer) => self.admit(cx, peer),
@@ -50,7 +50,7 @@ impl<A: Application> Replica<A> {
             }
             AdminCommand::Remove(peer) => self.enqueue_removal(peer, false),
             // A responsive member would keep serving calls after an eviction, so it is removed gracefully.
-            AdminCommand::Evict(peer) if self.council.is_responsive(peer, cx) => self.enqueue_removal(peer, false),
+            AdminCommand::Evict(peer) if self.consensus.is_responsive(peer, cx) => self.enqueue_removal(peer, false),
             AdminCommand::Evict(peer) if self.may_have_lease(cx, peer) => Err(Refusal::Overloaded),
             AdminCommand::Evict(peer) => self.enqueue_removal(peer, true),
             AdminCommand::Status | AdminCommand::Switch(_) | AdminCommand::Gossip => Ok(()),
@@ -60,16 +60,16 @@ impl<A: Application> Replica<A> {
     /// Transfers leadership of the consensus group to another member, and returns that member.
     pub(in crate::replica) fn transfer_leadership(&mut self, cx: &mut Context<'_, Store<A>>) -> Option<PeerId> {
         let others = self.members.others();
-        let to = others.into_iter().find(|&peer| self.council.is_responsive(peer, cx))?;
+        let to = others.into_iter().find(|&peer| self.consensus.is_responsive(peer, cx))?;
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::HandOver { to }));
         Some(to)
     }
 
     /// Starts adding a peer, which must have sent a join request.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) -> Result<(), Refusal> {
-        let member = self.council.raft.members().iter().copied().find(|member| member.peer == peer);
-        let join_request = self.council.knocking.get(&peer).copied();
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(None)) };
+        let member = self.consensus.raft.members().iter().copied().find(|member| member.peer == peer);
+        let join_request = self.consensus.knocking.get(&peer).copied();
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(None)) };
         match &coordinator.joining {
             Some(joining) if joining.peer == peer => return Ok(()),
             Some(_) => return Err(Refusal::Overloaded),
@@ -88,11 +88,11 @@ impl<A: Application> Replica<A> {
 
     /// Handles a change of the consensus group's members.
     pub(super) fn on_raft_members(&mut self, cx: &mut Context<'_, Store<A>>, members: &[Member]) {
-        self.council.counts |= members.contains(&self.as_member(cx));
+        self.consensus.counts |= members.contains(&self.as_member(cx));
         // A replica that rejoins as a new incarnation may accept calls once the group includes it.
         self.lift_fence(cx);
-        self.council.knocking.retain(|_, knocking| !members.contains(knocking));
-        let joining = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
+        self.consensus.knocking.retain(|_, knocking| !members.contains(knocking));
+        let joining = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining {
             joining.is_heard = members.iter().any(|member| member.peer == joining.peer);
         }
@@ -100,20 +100,20 @@ impl<A: Application> Replica<A> {
 
     /// Handles a request to join the consensus group. A store member that has lost its disk is admitted.
     pub(super) fn on_join_request(&mut self, member: Member) -> Option<raft::Request<LogCommand<A>>> {
-        if self.council.cursor.replicas.members.contains(&member.peer) {
+        if self.consensus.cursor.replicas.members.contains(&member.peer) {
             // The member has lost its state, including any barrier that it stopped for.
             self.require_stop_again(member.peer);
             return Some(raft::Request::Change(Change::Add(member)));
         }
-        if self.council.knocking.len() < MAX_JOIN_REQUESTS || self.council.knocking.contains_key(&member.peer) {
-            self.council.knocking.insert(member.peer, member);
+        if self.consensus.knocking.len() < MAX_JOIN_REQUESTS || self.consensus.knocking.contains_key(&member.peer) {
+            self.consensus.knocking.insert(member.peer, member);
         }
         None
     }
 
     /// Handles Raft rejecting a change of its members.
     pub(super) fn on_raft_change_refused(&mut self, change: Change) {
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
         coordinator
             .joining
             .take_if(|joining| Change::Add(change.member()) == change && joining.peer == change.member().peer);
@@ -121,14 +121,14 @@ impl<A: Application> Replica<A> {
 
     /// Completes the addition of a peer.
     pub(super) fn on_admitted(&mut self, peer: PeerId) {
-        if let Some(coordinator) = self.council.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
             coordinator.joining.take_if(|joining| joining.peer == peer);
         }
     }
 
     /// Handles Raft refusing the command that admits this peer, which is then proposed again.
     pub(super) fn on_admission_refused(&mut self, peer: PeerId) {
-        let joining = self.council.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
+        let joining = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining.filter(|joining| joining.peer == peer) {
             joining.is_proposed = false;
         }
@@ -136,7 +136,7 @@ impl<A: Application> Replica<A> {
 
     /// Returns whether this peer is being added, and so may fetch a snapshot before it is a member.
     pub(in crate::replica) fn is_being_added(&self, peer: PeerId) -> bool {
-        self.council
+        self.consensus
             .chair
             .as_ref()
             .and_then(|coordinator| coordinator.joining)
@@ -145,7 +145,7 @@ impl<A: Application> Replica<A> {
 
     /// Advances the addition of a peer, and removes peers that have left the store from the consensus group.
     pub(super) fn reconcile(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(coordinator) = self.council.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
         let is_barrier_active = Coordinator::is_barrier_active(coordinator);
         let joining = coordinator.joining.as_mut();
         if let Some(joining) = joining.filter(|joining| joining.is_heard && !joining.is_proposed && !is_barrier_active)
@@ -156,9 +156,9 @@ impl<A: Application> Replica<A> {
             return;
         }
         let coming = coordinator.joining.map(|joining| joining.peer);
-        let members = &self.council.cursor.replicas.members;
+        let members = &self.consensus.cursor.replicas.members;
         let stays = |member: &&Member| members.contains(&member.peer) || coming == Some(member.peer);
-        let gone = self.council.raft.members().iter().find(|member| !stays(member)).copied();
+        let gone = self.consensus.raft.members().iter().find(|member| !stays(member)).copied();
         if let Some(gone) = gone.filter(|gone| gone.peer != cx.me) {
             let change = raft::Request::Change(Change::Remove(gone));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, change));

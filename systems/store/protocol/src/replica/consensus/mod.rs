@@ -144,7 +144,7 @@ impl<A: Application> Replica<A> {
         let request = match mode {
             BootMode::Restart => {
                 // Raft replays the membership changes in the uncompacted part of its log.
-                self.council.counts = self.council.raft.compacted().members.contains(&self.as_member(cx));
+                self.consensus.counts = self.consensus.raft.compacted().members.contains(&self.as_member(cx));
                 return;
             }
             BootMode::Bootstrap(members) => raft::Request::Found { members },
@@ -170,8 +170,8 @@ impl<A: Application> Replica<A> {
         if self.is_unreadable {
             return;
         }
-        if self.council.cursor.replicas.members.contains(&from) {
-            self.council.heard.insert(from, cx.now);
+        if self.consensus.cursor.replicas.members.contains(&from) {
+            self.consensus.heard.insert(from, cx.now);
         }
         self.drive_raft(cx, |raft, cx| raft.on_message(cx, from, message));
         self.finish(cx);
@@ -188,10 +188,10 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         activate: impl FnOnce(&mut Raft<LogCommand<A>>, &mut Context<'_, Raft<LogCommand<A>>>),
     ) {
-        let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.council.raft, cx)).into();
+        let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.consensus.raft, cx)).into();
         while let Some(indication) = heard.pop_front() {
             if let Some(request) = self.on_raft_indication(cx, indication) {
-                heard.extend(cx.embed(|cx| self.council.raft.on_request(cx, request)));
+                heard.extend(cx.embed(|cx| self.consensus.raft.on_request(cx, request)));
             }
         }
     }
@@ -237,19 +237,19 @@ impl<A: Application> Replica<A> {
     /// Keeps the low watermark from passing the calls in log commands that some member has not applied, so that
     /// duplicates of those calls are still recognized.
     fn limit_low_watermark(&mut self) {
-        let raft = &self.council.raft;
+        let raft = &self.consensus.raft;
         let open = (raft.commit() + 1..=raft.last_index()).filter_map(|index| match &raft.entry(index)?.payload {
             raft::Payload::Command(command) => command.time(),
             _ => None,
         });
-        let asked = self.council.chair.as_ref().and_then(|chair| chair.earliest());
+        let asked = self.consensus.chair.as_ref().and_then(|chair| chair.earliest());
         self.floor_limit = open.chain(asked).min();
     }
 
     /// Compacts the Raft log after a checkpoint of the current state.
     pub(super) fn compact_raft_log(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let index = self.council.cursor.index;
-        if index >= self.council.raft.compacted().index + 2 * RETAINED_ENTRIES {
+        let index = self.consensus.cursor.index;
+        if index >= self.consensus.raft.compacted().index + 2 * RETAINED_ENTRIES {
             let upto = index - RETAINED_ENTRIES;
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Compact { upto }));
         }
@@ -257,21 +257,21 @@ impl<A: Application> Replica<A> {
 
     /// The metadata for a snapshot of the current state.
     pub(super) fn snapshot_metadata(&self) -> SnapshotMetadata {
-        let cursor = self.council.cursor.clone();
-        let mark = self.council.raft.snapshot_metadata_at(cursor.index);
-        let stopped = self.council.stop.as_ref().and_then(barrier_participant::Stop::undecided);
+        let cursor = self.consensus.cursor.clone();
+        let mark = self.consensus.raft.snapshot_metadata_at(cursor.index);
+        let stopped = self.consensus.stop.as_ref().and_then(barrier_participant::Stop::undecided);
         SnapshotMetadata { cursor, mark, stopped }
     }
 
     /// Adopts the metadata of another member's state, which has applied more log commands.
     pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, metadata: &SnapshotMetadata) {
-        if metadata.cursor.index > self.council.cursor.index {
-            self.council.cursor = metadata.cursor.clone();
+        if metadata.cursor.index > self.consensus.cursor.index {
+            self.consensus.cursor = metadata.cursor.clone();
             self.adopt_members(cx, metadata.cursor.replicas.clone());
             self.on_barrier_decided();
         }
         // An earlier incarnation of this member may also have stopped for that barrier.
-        if let Some(round) = metadata.stopped.filter(|&round| round > self.council.cursor.round) {
+        if let Some(round) = metadata.stopped.filter(|&round| round > self.consensus.cursor.round) {
             self.stop(cx, round);
         }
     }
@@ -280,17 +280,17 @@ impl<A: Application> Replica<A> {
     /// that before it accepts calls: it may have forgotten that it stopped, and a barrier could be decided without its
     /// knowledge. With two members, the other one is the rest of the group and has already informed it.
     pub(super) fn is_in_consensus_group(&self) -> bool {
-        self.council.counts || self.members.replicas.members.len() <= 2
+        self.consensus.counts || self.members.replicas.members.len() <= 2
     }
 
     /// Returns this peer's current incarnation as a Raft member.
     pub(super) fn as_member(&self, cx: &Context<'_, Store<A>>) -> Member {
-        Member { peer: cx.me, incarnation: self.council.raft.incarnation() }
+        Member { peer: cx.me, incarnation: self.consensus.raft.incarnation() }
     }
 
     /// Tells Raft that the snapshot is on disk, so that its log continues after it.
     pub(super) fn install_raft_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, metadata: SnapshotMetadata) {
-        let is_further = |mark: &raft::SnapshotMetadata| mark.index > self.council.raft.commit() && mark.is_sound();
+        let is_further = |mark: &raft::SnapshotMetadata| mark.index > self.consensus.raft.commit() && mark.is_sound();
         if let Some(mark) = metadata.mark.filter(is_further) {
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Installed(mark)));
         }
@@ -298,7 +298,7 @@ impl<A: Application> Replica<A> {
 
     /// Handles a notice that the Raft entries which this member lacks are compacted, by fetching the sender's snapshot.
     pub(crate) fn on_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
-        if self.council.cursor.replicas.members.contains(&from) {
+        if self.consensus.cursor.replicas.members.contains(&from) {
             self.fall_behind(cx, from);
         }
         self.finish(cx);

@@ -205,14 +205,14 @@ fn a_barrier_whose_result_raft_refuses_is_aborted() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
         let mut replicas = three(Ack::Fsync);
         make_primary(&mut replicas, 0);
-        let council = replicas[0].config.council.clone();
+        let original = replicas[0].config.council.clone();
         replicas[0].config.council.uncommitted_max = room;
         replicas[0].config.council.batch_bytes = batch;
         let both = calls(&Timestamp::new(), [update(id(1, 1), 103), query(id(2, 1))].map(immediate).to_vec());
         let refused = ask(&mut replicas, 0, both);
         assert_eq!(refused.len(), 2);
         assert!(refused.iter().all(|(reply, _)| reply.result == Err(Refusal::Overloaded)), "{refused:?}");
-        replicas[0].config.council = council;
+        replicas[0].config.council = original;
         gossip_round(&mut replicas);
         assert!(replicas.iter().all(|replica| !inner(replica).is_stopped()));
         let again = ask(&mut replicas, 0, ordered(Order::Immediate, update(id(1, 1), 103)));

@@ -144,7 +144,7 @@ fn after_disk_loss_a_replica_refuses_calls_until_it_has_a_snapshot() {
     assert_eq!(answers(&write(&mut replicas[0], 10))[0].0.result, Err(Refusal::Fenced));
     deliver(&mut replicas, 0, effects);
     gossip_round(&mut replicas);
-    let is_admitted = inner(&replicas[0]).council.raft.role() == raft::Role::Follower;
+    let is_admitted = inner(&replicas[0]).consensus.raft.role() == raft::Role::Follower;
     assert_eq!(
         inner(&replicas[0]).is_recovering(),
         !is_admitted,
@@ -234,7 +234,7 @@ fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committe
     deliver(&mut replicas, 0, effects);
     advance_time(&mut replicas, Duration::from_secs(3));
     let request_join = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
-    let known = inner(&replicas[1]).council.raft.last_index();
+    let known = inner(&replicas[1]).consensus.raft.last_index();
     // The replica receives the Raft entry but not the news that it is committed.
     let (mut open, mut late) = (VecDeque::from([(0, request_join)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
@@ -253,7 +253,7 @@ fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committe
         }
     }
     gossip_round(&mut replicas);
-    assert_eq!(inner(&replicas[0]).council.raft.role(), raft::Role::Follower);
+    assert_eq!(inner(&replicas[0]).consensus.raft.role(), raft::Role::Follower);
     assert!(inner(&replicas[0]).is_recovering());
     for message in late {
         let effects = replicas[0].message(PeerId(2), message);
