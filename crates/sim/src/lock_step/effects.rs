@@ -30,7 +30,8 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
         let description = Some(Description { text: text_of(&message), bytes, hash });
         self.effects.push(Effect::Send {
             to: vec![to.0],
-            kind: message.kind().into(),
+            // The protocol carries one kind, and the nemesis must choose as it does for a linked protocol.
+            kind: message.former_kind().into(),
             body: raw(&Octets(encoded)),
             description,
         });
