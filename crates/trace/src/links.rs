@@ -61,7 +61,7 @@ impl Links {
         match event.kind {
             Kind::Sent => {
                 link.sent += 1;
-                link.bytes += event.bytes;
+                link.bytes = link.bytes.saturating_add(event.bytes);
             }
             Kind::Delivered => link.delivered += 1,
             _ => link.dropped += 1,

@@ -143,7 +143,7 @@ impl View {
             Kind::Dropped => messages.dropped += 1,
             _ => {
                 messages.sent += 1;
-                messages.bytes += event.bytes;
+                messages.bytes = messages.bytes.saturating_add(event.bytes);
             }
         }
         if self.counts_totals() {

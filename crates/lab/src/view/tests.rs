@@ -240,6 +240,20 @@ proptest! {
 }
 
 #[test]
+fn extreme_numbers_in_events_saturate() {
+    let shared = SharedView::new(View::new(run(2)));
+    let mut watcher = shared.watch();
+    for (time, from, to) in [(0, 1, 2), (1, 2, 1), (u64::MAX, 1, 2)] {
+        for kind in Kind::ALL {
+            let (time, [value, goal, bytes]) = (Instant::from_nanos(time), [u64::MAX - 1; 3]);
+            shared.lock().event(&Event { time, kind, value, goal, bytes, ..message(1, from, to, "push") });
+        }
+        assert!(watcher.frame().is_some());
+    }
+    assert_eq!(shared.lock().totals.bytes, u64::MAX);
+}
+
+#[test]
 fn ten_thousand_peers_fit_into_bounded_frames_and_none_starves() {
     let shared = SharedView::new(View::new(run(10_000)));
     let (mut watcher, mut page) = (shared.watch(), Page::default());

@@ -84,7 +84,7 @@ impl Tally {
         match event.kind {
             Kind::Sent => {
                 count.sent += 1;
-                count.bytes += event.bytes;
+                count.bytes = count.bytes.saturating_add(event.bytes);
             }
             Kind::Delivered => {
                 count.delivered += 1;

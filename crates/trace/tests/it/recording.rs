@@ -13,7 +13,7 @@ use rumormill_trace::{
     DeleteError, Mode, OpenError, RecordError, Recorder, Run, RunFile, State, delete, fuzz_read, list,
 };
 
-fn event(peer: u32, count: u64, time: u64) -> Event {
+pub fn event(peer: u32, count: u64, time: u64) -> Event {
     let mut event = Event::new(EventId::new(peer, count), Instant::from_nanos(time), PeerId(peer.into()), Kind::Sent);
     event.name = Cow::Borrowed("rumor");
     event.other = Some(PeerId(u64::from(peer) + 1));
@@ -24,7 +24,7 @@ fn header(mode: Mode) -> RunFile {
     RunFile { experiment: "flood".into(), seed: 42, peers: 10, mode, ..RunFile::default() }
 }
 
-fn record(runs: &Path, events: &[Event]) -> PathBuf {
+pub fn record(runs: &Path, events: &[Event]) -> PathBuf {
     let mut recorder = Recorder::create(runs, header(Mode::Sim)).unwrap();
     for event in events {
         recorder.event(event);
