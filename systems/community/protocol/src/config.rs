@@ -25,6 +25,7 @@ pub struct Config {
     /// Whether an introduced peer is asked to open its NAT.
     pub has_puncturing: bool,
     /// A bug for a search to find.
+    #[doc(hidden)]
     pub bug: Option<InjectedBug>,
     /// The parameters of the run, for the application.
     pub parameters: Parameters,

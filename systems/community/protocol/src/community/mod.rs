@@ -125,6 +125,7 @@ impl Protocol for Community {
         (self.id, self.key) = (id, MemberKey(cx.public_key()));
         self.cookie_key =
             blake3::derive_key("rumormill community cookie 1", &cx.sign(&[b"cookie", &id.0[..]].concat()).0);
+        cx.refuse_bug_on_server(cx.config.bug);
         self.database = Database::new(master, cx.config.types, cx.config.bug);
         self.load(cx);
         let known = cx.stored(CANDIDATES).unwrap_or_default();
