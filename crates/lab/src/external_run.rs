@@ -11,7 +11,6 @@ use rumormill_trace::{Mode, RecordError, Recorder, RunFile};
 use crate::run_manager::{LiveRun, RunManager, TooManyRuns};
 use crate::view::{RunLine, State};
 
-/// Why an external run could not be started.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ExternalRunError {
     #[error(transparent)]
@@ -93,7 +92,7 @@ impl ExternalRun {
     }
 }
 
-/// Fails the run if it has not ended, which means that its event source panicked.
+/// Marks the run as failed if it has not ended, which happens when its event source panics.
 impl Drop for ExternalRun {
     fn drop(&mut self) {
         if !self.run.has_ended() {

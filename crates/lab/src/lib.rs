@@ -19,7 +19,7 @@ mod run_manager;
 pub mod server;
 pub mod view;
 
-/// An id that counts from 1 in each lab, made unique by the time at which its run or job started.
+/// Appends the start time to a run or job ID. IDs restart from 1 in each lab, so they are not unique on their own.
 fn link_name(id: &str, started: &str) -> String {
     format!("{id}-{}", started.replace(|c: char| !c.is_ascii_digit(), ""))
 }

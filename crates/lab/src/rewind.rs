@@ -23,7 +23,6 @@ struct Open {
     rewind: Arc<Mutex<Box<dyn Rewind>>>,
 }
 
-/// Why a run cannot be rewound.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub(crate) enum RewindStartError {

@@ -43,15 +43,15 @@ pub struct Compared {
 pub struct Difference {
     /// The ID of the run that diverges from the baseline.
     pub with: String,
-    /// Number of matching events before it, in the whole run or at its peer.
+    /// Number of matching events before the difference, in the whole run or at the affected peer.
     pub n: u64,
-    /// The time in seconds: of the baseline's event, or of the other run's if the baseline has none.
+    /// The time of the baseline's event in seconds, or of the other run's event if the baseline has none.
     pub t: f64,
     /// The baseline's event; `null` if its trace has ended.
     pub left: Option<LogLine>,
     /// The other run's event; `null` if its trace has ended.
     pub right: Option<LogLine>,
-    /// The last matching events before it, taken from the baseline.
+    /// The last matching events before the difference, taken from the baseline.
     pub before: Vec<LogLine>,
     /// Number of matching events: up to the divergence, or summed over all peers.
     pub same: u64,

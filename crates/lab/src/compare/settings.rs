@@ -62,7 +62,6 @@ fn entered<'a>(file: &'a RunFile, name: &str) -> Option<&'a Value> {
     file.values.get(name).filter(|value| !value.is_null())
 }
 
-/// Returns the parameter's resolved value.
 fn resolved(file: &RunFile, name: &str) -> Value {
     json!(file.parameters.0.get(name).map(ToString::to_string))
 }

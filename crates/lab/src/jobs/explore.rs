@@ -19,7 +19,6 @@ pub(crate) const SEEDS_MAX: u64 = 10_000;
 /// The status letter of a seed that has not been tried.
 const NOT_YET: u8 = b'.';
 
-/// The state of an exploration job.
 pub(crate) struct ExploreJob {
     values: Values,
     seeds: (u64, u64),
@@ -42,7 +41,6 @@ struct Shrink {
     is_over: bool,
 }
 
-/// The output directories of an exploration.
 pub(crate) struct OutputDirs {
     pub(crate) experiments: PathBuf,
     pub(crate) runs: PathBuf,

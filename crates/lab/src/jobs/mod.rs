@@ -154,7 +154,7 @@ impl JobTable {
 }
 
 impl Job {
-    /// The name for links, which never names another job after the lab restarts.
+    /// Returns the job's name in permalinks. Unlike the ID, it stays unique across restarts of the lab.
     pub(crate) fn link(&self) -> String {
         crate::link_name(&self.id, &self.started)
     }
@@ -192,7 +192,6 @@ impl Job {
         self.cancel.store(true, Ordering::SeqCst);
     }
 
-    /// Returns the cancellation flag.
     pub(crate) fn cancel(&self) -> &AtomicBool {
         &self.cancel
     }

@@ -13,7 +13,7 @@ pub(crate) const POINTS_MAX: usize = 200;
 /// The state of a sweep job.
 pub(crate) struct SweepJob {
     sweep: Sweep,
-    /// Runs done, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).
+    /// The completed runs, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).
     runs: Mutex<Vec<RunOfSweep>>,
 }
 

@@ -43,13 +43,14 @@ pub const RECORDED_MAX: u64 = 1_000_000_000;
 /// The user-visible description of a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NetworkInfo {
-    /// The name of such runs in URLs.
+    /// The name that identifies this kind of network in URLs.
     pub name: &'static str,
-    /// The display name of such runs.
+    /// The display name of this kind of network.
     pub title: &'static str,
     /// Named details, such as the network's address.
     pub facts: Vec<(&'static str, String)>,
-    /// The recording's size limit in bytes. A network may be watched indefinitely, so the oldest part is then dropped.
+    /// The recording's size limit in bytes. A network may be watched indefinitely, so the oldest events are dropped at
+    /// the limit.
     pub recorded_max: u64,
 }
 
@@ -73,7 +74,7 @@ pub struct JoinRequest {
     pub key: Secret,
 }
 
-/// Which snoop networks of statecharts to listen to.
+/// Which of the statecharts' snoop (debugging) networks to listen to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SnoopMode {

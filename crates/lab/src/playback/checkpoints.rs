@@ -22,7 +22,7 @@ const SPACING: u64 = 4_000;
 pub(super) struct Checkpoint {
     /// The position at which reading resumes.
     pub place: EventPosition,
-    /// The time of the last event before it.
+    /// The time of the last event that the snapshot includes.
     pub time: Instant,
     pub view: View,
 }

@@ -20,20 +20,18 @@ const TICK_MAX: Duration = Duration::from_millis(40);
 /// Number of events read between deadline checks.
 const EVENTS_PER_DEADLINE_CHECK: u64 = 64;
 
-/// The target of a seek.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Target {
-    /// After all events up to this time.
+    /// The position after all events up to this time.
     Time(Instant),
-    /// After this number of events.
+    /// The position after this number of events.
     Count(u64),
-    /// This number of events forward, or back if negative.
+    /// An offset in events from the current position; negative to step back.
     Step(i64),
-    /// Immediately after this event.
+    /// The position immediately after this event.
     Event(EventId),
 }
 
-/// The result of one playback tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TickResult {
     /// Playback continues, or is paused.
@@ -164,7 +162,7 @@ impl Player {
         self.speed > 0.0
     }
 
-    /// Advances playback by `passed` of wall-clock time.
+    /// Advances playback by the elapsed wall-clock time.
     pub fn tick(&mut self, passed: Duration) -> TickResult {
         if !self.is_playing() {
             return TickResult::Continue;

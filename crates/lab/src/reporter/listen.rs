@@ -41,7 +41,6 @@ pub(crate) struct Reporter {
 struct Shared {
     manager: Arc<RunManager>,
     is_recorded: bool,
-    /// The current session.
     live_session: tokio::sync::Mutex<Option<Arc<LiveSession>>>,
 }
 
@@ -116,7 +115,6 @@ impl Shared {
     }
 }
 
-/// One client's connection.
 struct Connection {
     client: Client,
     shared: Arc<Shared>,

@@ -67,7 +67,6 @@ impl LiveSession {
         Ok(())
     }
 
-    /// Handles a client's disconnection.
     pub fn disconnect(&self, client: Client) {
         let mut inner = self.lock();
         if !inner.is_over {

@@ -10,11 +10,11 @@ use rumormill_trace::{Meter, OpenError, Run, State};
 /// Maximum number of cached meters, each of at most a few megabytes.
 const KEPT_MAX: usize = 8;
 
-/// A recording that another process is still writing is read again no sooner than this multiple of the last read's
-/// duration.
+/// The minimum interval between reads of a recording that another process is still writing, as a multiple of the last
+/// read's duration.
 const REREAD_FACTOR: u32 = 5;
 
-/// A fixed delay added to that interval.
+/// A fixed delay added to the interval between reads.
 const REREAD_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]

@@ -30,7 +30,6 @@ const ENDED_MAX: usize = 8;
 #[error("the limit of {RUNS_MAX} concurrent runs is reached")]
 pub(crate) struct TooManyRuns;
 
-/// Tracks the runs of this lab.
 pub(crate) struct RunManager {
     runs_dir: PathBuf,
     live: Mutex<Live>,
@@ -74,7 +73,6 @@ impl RunManager {
         &self.runs_dir
     }
 
-    /// Returns the cache of the recordings' metrics.
     pub fn meters(&self) -> &Meters {
         &self.meters
     }
@@ -145,7 +143,6 @@ impl RunManager {
         self.lock().runs.values().cloned().collect()
     }
 
-    /// Asks every run to stop.
     pub fn stop_all(&self) {
         let live: Vec<Arc<LiveRun>> = self.lock().runs.values().cloned().collect();
         live.iter().filter(|run| !run.has_ended()).for_each(|run| run.stop());
@@ -197,7 +194,7 @@ impl LiveRun {
         view.run().id == name || view.run().link() == name
     }
 
-    /// The handle of a run that this lab executes, once it has begun.
+    /// Returns the controller of a run that this lab executes, once the run has started.
     pub fn controller(&self) -> Option<&RunController> {
         self.controller.get()
     }

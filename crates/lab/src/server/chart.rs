@@ -16,7 +16,6 @@ use super::history::{given, moment};
 /// Maximum number of peers whose states are listed; the others are only counted.
 const PEERS_MAX: usize = 10_000;
 
-/// The query parameters that select a chart and a time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ChartParams {

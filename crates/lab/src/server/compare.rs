@@ -15,7 +15,6 @@ use crate::compare::{Compared, RUNS_MAX, compare};
 use crate::run_manager::Found;
 use crate::view::RunLine;
 
-/// The query parameters that select the runs to compare.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CompareParams {

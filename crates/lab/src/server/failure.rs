@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::Lab;
 
-/// Only this number of violations is explained, starting with the first.
+/// Maximum number of violations that are explained.
 const EXPLAINED_MAX: usize = 5;
 
 /// `GET /api/runs/{id}/failure`: for each violation, its event, the peers involved and an HTML explanation.

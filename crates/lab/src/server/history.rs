@@ -16,7 +16,7 @@ use super::error::ApiError;
 /// Maximum number of open recordings. Each holds only the index from its segments' footers.
 const OPEN_MAX: usize = 8;
 
-/// The size limits of the response cache: in total, and per response.
+/// The total size limit of the response cache.
 const CACHE_BYTES_MAX: usize = 32 << 20;
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
@@ -64,7 +64,7 @@ impl History {
         Ok(run)
     }
 
-    /// Returns the charts at the end of the recording. Pages poll active runs, so those are read incrementally.
+    /// Returns the charts at the end of the recording. Active runs are read incrementally, because pages poll them.
     pub(super) fn charts(&self, run: &Run) -> Charts {
         let (name, mut followed) = (&run.file().name, lock(&self.followed));
         let known = followed.iter().position(|(known, _)| known == name).and_then(|index| followed.remove(index));

@@ -14,7 +14,6 @@ use super::Lab;
 use super::error::ApiError;
 use super::history::{moment, number};
 
-/// The query parameters that select a link and an end time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LinkParams {

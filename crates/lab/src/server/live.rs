@@ -29,7 +29,7 @@ const FRAME_GAP: Duration = Duration::from_millis(50);
 /// The bandwidth limit per page.
 const BYTES_PER_SECOND: f64 = 1_000_000.0;
 
-/// A page that blocks a send for this long is disconnected.
+/// A page is disconnected if a send to it blocks for longer than this.
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One connected page and its position in the run.
@@ -45,7 +45,6 @@ pub(super) struct Page {
     ticked: Instant,
 }
 
-/// The source of a page's frames.
 enum Source {
     /// The run's latest state.
     Live(Watcher),

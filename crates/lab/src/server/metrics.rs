@@ -16,17 +16,16 @@ use super::error::ApiError;
 use crate::run_manager::Found;
 use crate::view::State as RunState;
 
-/// The allowed range of the number of columns.
+/// The allowed range for the number of time buckets.
 const WIDTHS: std::ops::RangeInclusive<usize> = 1..=2_400;
 
 /// Maximum number of series returned with values if the request selects none; the rest are listed without values.
 const SERIES_MAX: usize = 200;
 
-/// The maximum number of series requested by name, and the maximum length of a name.
+/// Maximum number of series requested by name.
 const NAMED_SERIES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 256;
 
-/// The query parameters that select the metrics to plot.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct MetricsParams {

@@ -92,7 +92,7 @@ pub enum ServeError {
     NotLoopback {
         /// The address.
         address: SocketAddr,
-        /// The command-line option that set it.
+        /// The command-line option that set the address.
         option: &'static str,
     },
     /// The address is already in use.
@@ -104,7 +104,7 @@ pub enum ServeError {
     Taken {
         /// The address.
         address: SocketAddr,
-        /// The command-line option that set it.
+        /// The command-line option that set the address.
         option: &'static str,
     },
     /// Listening failed for another reason.
@@ -112,7 +112,7 @@ pub enum ServeError {
     Listen {
         /// The address.
         address: SocketAddr,
-        /// The command-line option that set it.
+        /// The command-line option that set the address.
         option: &'static str,
         /// The underlying error.
         source: io::Error,

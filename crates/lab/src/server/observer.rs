@@ -11,7 +11,6 @@ use crate::run_manager::LiveRun;
 use crate::view::State;
 use rumormill_run::{Observer, Progress};
 
-/// Feeds a live run into its view.
 pub(super) struct ViewObserver {
     run: Arc<LiveRun>,
 }

@@ -18,7 +18,6 @@ use crate::view::{RunLine, State as RunState};
 static STARTED: LazyLock<f64> =
     LazyLock::new(|| SystemTime::now().duration_since(UNIX_EPOCH).map_or(0.0, |since| since.as_secs_f64()));
 
-/// Records the start time.
 pub(super) fn begin() {
     LazyLock::force(&STARTED);
 }
@@ -44,7 +43,7 @@ impl Samples {
             Gauge::with_opts(opts).inspect(|it| it.set(value)).and_then(|it| self.0.register(Box::new(it)))
         };
         if let Err(error) = added {
-            // Two runs with the same labels: a scrape may hold only one of them.
+            // If two runs have the same labels, a scrape can include only one of them.
             tracing::debug!(%error, name, "skipped a sample");
         }
     }

@@ -99,7 +99,7 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
 
 /// Converts the run to an experiment with the run's plan, including manual faults, and its values as defaults.
 fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError> {
-    // Prefer the recorded source. If it needs a neighboring matrix file, only the gallery's copy can find that.
+    // Prefer the recorded source. If it refers to a matrix file, fall back to the gallery, which can resolve the path.
     let known = Experiment::read(&file.experiment, file.source.as_str(), None);
     let mut experiment = known.or_else(|_| lab.workbench.gallery.find(&file.experiment))?;
     if let Some(title) = new.title.as_deref().map(str::trim).filter(|title| !title.is_empty()) {

@@ -19,7 +19,6 @@ use super::error::ApiError;
 use super::history::{given, moment, number};
 use crate::view::log::LogLine;
 
-/// The query parameters that select a part of the space-time diagram.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SpacetimeParams {
@@ -148,7 +147,6 @@ fn message(message: &Message) -> Value {
     ])
 }
 
-/// The query parameters that select an event.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct EventParams {

@@ -70,7 +70,7 @@ fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabSta
     let waiting = Arc::clone(run);
     let waiter = std::thread::Builder::new().name("waits for a run".into()).spawn(move || {
         let file = handle.wait();
-        // The observer has already done this, unless the run's thread panicked.
+        // The observer has already marked the run as ended, unless the run's thread panicked.
         waiting.view.lock().set_run(|line| line.end(&file));
     });
     if waiter.is_err() {

@@ -20,7 +20,7 @@ use crate::rewind::RewindStartError;
 use crate::run_manager::Found;
 use crate::view::log::LogLine;
 
-/// Maximum number of a message's bytes in a response, which also gives the full length.
+/// Maximum number of message bytes in a response. The response also states the full length.
 const BYTES_SHOWN_MAX: usize = 16 << 10;
 
 /// Number of events at one timestamp that are searched for a message.
@@ -55,7 +55,7 @@ impl InspectedRun {
             None => view.clock(),
         };
         let latest = match view.run().outcome {
-            // The re-execution ends at the same point without a limit.
+            // No time limit is needed: the re-execution stops where the original run did.
             Some(Outcome::Completed | Outcome::TimeLimit) => Instant::MAX,
             _ => end,
         };
@@ -76,7 +76,6 @@ impl InspectedRun {
     }
 }
 
-/// The query parameters that select a peer and a time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct StateParams {
@@ -113,14 +112,14 @@ pub(super) async fn state(
     Ok(Json(seen.await??))
 }
 
-/// An event of a run that this lab did not record. Another build may have emitted other notes, and then the same id
-/// names another event when the run is repeated.
+/// Looks up an event in a run that this lab did not record. The build that recorded it may have emitted different
+/// notes, so the same ID can refer to a different event in the re-execution.
 fn in_other_recording(lab: &Lab, id: &str, event: EventId) -> Option<Event> {
     let Found::Recorded(_) = lab.manager.find(id).ok()? else { return None };
     lab.history.run(lab, id).ok()?.find(&[event]).pop()
 }
 
-/// Finds a recorded message in the repeated run, by its id or else by its time.
+/// Finds a recorded message in the re-execution, by its ID or else by its time.
 fn repeat_message(run: &mut dyn Rewind, old: &Event, latest: Instant) -> Option<(Event, Body)> {
     let peer = old.id.peerid();
     let at = |run: &mut dyn Rewind, id: u64| {
@@ -143,7 +142,6 @@ fn repeat_message(run: &mut dyn Rewind, old: &Event, latest: Instant) -> Option<
     })
 }
 
-/// The query parameters that select a message by its event.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct MessageParams {

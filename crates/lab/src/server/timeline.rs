@@ -17,14 +17,12 @@ use crate::view::timeline::{COLUMNS_MAX, TimelineSnapshot};
 /// Default number of columns.
 const WIDTH: usize = 600;
 
-/// The query parameters that set the timeline's width.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TimelineParams {
     width: Option<usize>,
 }
 
-/// The response of the timeline route.
 #[derive(Serialize)]
 pub(super) struct TimelineResponse {
     from: f64,

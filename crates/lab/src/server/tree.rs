@@ -15,7 +15,6 @@ use super::error::ApiError;
 /// The highest peer number listed in a response; higher peers are only counted.
 const PEERS_MAX: u32 = 100_000;
 
-/// The query parameters that select the messages of the tree.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TreeParams {

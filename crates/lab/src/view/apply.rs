@@ -7,7 +7,7 @@ use super::peers::{Progress, Status};
 use super::{View, number};
 
 impl View {
-    /// Handles a peer's start. The event of a real peer names its process ID.
+    /// Handles a peer's start. For a real peer, the event's text contains the process ID.
     pub(super) fn note_boot(&mut self, event: &Event, peerid: u32) -> bool {
         self.gauges.forget(peerid);
         self.published.reset(peerid);
@@ -77,7 +77,7 @@ impl View {
         false
     }
 
-    /// Records a measurement that a peer took, or that was taken of its process.
+    /// Records a gauge reading reported by a peer or sampled from its process.
     pub(super) fn note_measure(&mut self, event: &Event, peerid: u32) {
         if self.groups.is_some() {
             return;

@@ -8,10 +8,10 @@ use super::relations::Total;
 /// Maximum number of links per frame.
 pub(super) const EDGES_MAX: usize = 2_000;
 
-/// Maximum number of links queued for later frames; the least busy beyond that are not sent.
+/// Maximum number of links queued for later frames. Beyond the limit, the least busy links are dropped.
 pub(super) const EDGES_WAIT_MAX: usize = 100_000;
 
-/// Accumulated changes: either for all pages since the last frame to any page, or for one page.
+/// Accumulated changes. The view collects one set for all pages, and each cursor holds its page's unsent changes.
 #[derive(Debug)]
 pub(super) struct Changes {
     /// The peers, or groups of peers, that have changed.
@@ -58,7 +58,7 @@ pub(super) struct Cursor {
     pub published: u64,
     /// Number of invocations and completions sent.
     pub operations: u64,
-    /// Number of peers of the spread sent.
+    /// The number of peers that dissemination had reached, as last sent.
     pub spread: u32,
     /// The gauges' change counter and their count of untracked values, as last sent.
     pub gauges: (u64, u64),
@@ -101,7 +101,7 @@ impl Cursor {
         cursor
     }
 
-    /// Queues `busiest`, and counts the rest of the `links` links as omitted.
+    /// Queues `busiest` and counts the other links as omitted. `links` is the total number of links.
     pub fn add_links(&mut self, links: usize, busiest: &[(LinkId, Traffic)]) {
         self.left_out += links - busiest.len();
         busiest.iter().for_each(|&(link, traffic)| self.waiting.links.add(link, traffic));

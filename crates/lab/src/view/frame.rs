@@ -40,22 +40,22 @@ pub const FRAME_BYTES_MAX: usize = 100_000;
 /// Maximum number of log lines per frame.
 const LOG_LINES_MAX: usize = 40;
 
-/// The frame size at which the log stops being written; a line has at most a few hundred bytes.
+/// No log lines are added beyond this frame size. A line has at most a few hundred bytes.
 const LOG_BYTES_MAX: usize = 30_000;
 
-/// The frame size at which labels stop being written.
+/// No labels are added beyond this frame size.
 const LABEL_BYTES_MAX: usize = 40_000;
 
-/// The frame size at which positions, owned ranges and published values stop being written.
+/// No positions, owned ranges or published values are added beyond this frame size.
 const POSITION_BYTES_MAX: usize = 50_000;
 
-/// The frame size at which gauges and operations stop being written.
+/// No gauges or operations are added beyond this frame size.
 const GAUGE_BYTES_MAX: usize = 60_000;
 
-/// The frame size at which relations stop being written.
+/// No relations are added beyond this frame size.
 const RELATED_BYTES_MAX: usize = 66_000;
 
-/// The frame size at which links stop being written if peer updates are pending, which get the remainder.
+/// No links are added beyond this frame size if peer updates are pending, which leaves space for the updates.
 const EDGE_BYTES_MAX: usize = 70_000;
 
 /// Bytes reserved for the field names and brackets that close a frame.
@@ -348,7 +348,7 @@ impl PeerRow {
     }
 }
 
-/// Group number; counts of all, up and done peers and of those that met their targets; sums of values and goals.
+/// Group number; numbers of peers (total, up, done, with all targets met); sums of target values and of goals.
 #[derive(Serialize)]
 struct GroupRow(u32, u32, u32, u32, u32, u64, u64);
 

@@ -65,7 +65,7 @@ pub struct LogLine {
     pub id: String,
     /// The run time in seconds.
     pub t: f64,
-    /// The peer at which it occurred; 0 for the network.
+    /// The peer at which the event occurred; 0 for the network.
     pub peer: u64,
     /// The community.
     pub community: String,
@@ -73,7 +73,7 @@ pub struct LogLine {
     pub kind: &'static str,
     /// The peer at the other end.
     pub other: Option<u64>,
-    /// Name of the message's kind, target, state or fault.
+    /// The name of the message kind, target, state or fault.
     pub name: String,
     /// Value of a target.
     pub value: u64,

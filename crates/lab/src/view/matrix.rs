@@ -9,7 +9,7 @@ use super::chunks::Chunks;
 use super::groups::Groups;
 use super::links::{LINKS_MAX, LinkId, Links, Traffic};
 
-/// Maximum number of tables. The first pairs of message kind and community each get one; later pairs go to a map.
+/// Maximum number of tables, one per pair of message kind and community. Further pairs are stored in a map.
 const TABLES_MAX: usize = 4;
 
 /// Cells per chunk. It is small because in some runs a group sends only to its neighbors.
@@ -102,7 +102,6 @@ impl Matrix {
         Some(self.traffic(link, cell))
     }
 
-    /// Returns the number of links.
     pub fn len(&self) -> usize {
         self.links + self.others.len()
     }

@@ -228,7 +228,7 @@ impl View {
         }
     }
 
-    /// Whether the run's totals come from the trace. Those of an ended run come from its runtime.
+    /// Whether the run's totals are counted from the trace. An ended run uses the totals that its runtime reported.
     fn counts_totals(&self) -> bool {
         self.is_playback || self.run.state != State::Ended
     }
@@ -238,7 +238,7 @@ impl View {
         self.pauses.set(plan);
     }
 
-    /// Adds a manual fault to the plan.
+    /// Registers a manual pause or resume, so that it can be attributed to individual peers. Other faults are ignored.
     pub fn add_fault(&mut self, timed: &Timed) {
         self.pauses.add(timed);
     }
@@ -339,7 +339,7 @@ impl View {
             self.changed(peerid);
         }
         if !Self::may_change_peer(event) && self.is_member(event, peerid) {
-            // The fast path for most events. It avoids the peer's state, which is rarely cached with a million peers.
+            // Fast path for most events. It skips the peer's state, a likely CPU cache miss with a million peers.
             match event.kind {
                 Kind::Sent | Kind::Delivered | Kind::Dropped => self.note_message(event, peerid),
                 Kind::Measured => self.note_measure(event, peerid),

@@ -201,7 +201,7 @@ impl Peers {
         self.is_known(peerid) && self.places.set(peerid, text)
     }
 
-    /// Returns the reach of each target, by name index.
+    /// Returns, for each target by name index, how many peers have it and how many have met it.
     #[must_use]
     pub fn reach(&self) -> &[Reach] {
         &self.reach
@@ -290,7 +290,7 @@ impl Peers {
         changed
     }
 
-    /// Records that the peer declared itself done. Returns whether that made it done.
+    /// Records that the peer declared itself done. Returns whether [`is_done`](Self::is_done) changed.
     pub fn set_done(&mut self, peerid: u32) -> bool {
         if let Some(state) = self.state_mut(peerid) {
             *state |= DECLARED;
@@ -298,7 +298,7 @@ impl Peers {
         self.recount(peerid)
     }
 
-    /// Updates whether the peer is done. Returns whether that changed.
+    /// Recomputes the peer's [`DONE`] flag. Returns whether it changed.
     fn recount(&mut self, peerid: u32) -> bool {
         let Some(state) = index(peerid).and_then(|index| self.states.get(index)) else { return false };
         let is_done = state & DECLARED != 0 && self.targets(peerid).iter().all(Progress::met);

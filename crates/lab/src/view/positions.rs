@@ -1,4 +1,4 @@
-//! The layout coordinates that peers report for a protocol-defined picture.
+//! The coordinates that peers report for a protocol-defined layout.
 
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@ const VALUES_MAX: usize = 50_000;
 /// The maximum length of a note. A longer one would not fit into a frame.
 const TEXT_BYTES_MAX: usize = 8 << 10;
 
-/// The maximum number of runs of equal entries that a log keeps.
+/// Maximum number of run-length-encoded segments kept per log.
 const RUNS_MAX: usize = 128;
 
 /// The name of the row that clears a peer's values.
@@ -97,7 +97,7 @@ impl<'a> Log<'a> {
     }
 }
 
-/// Returns the `new` log preceded by the entries of the `old` one, if those are committed and leave no gap.
+/// Prepends the earlier entries of the `old` log to the `new` log, if they are committed and leave no gap.
 fn extend_log(old: &str, new: &str) -> Option<String> {
     let (old, new) = (Log::parse(old)?, Log::parse(new)?);
     let mut missing = new.first.checked_sub(old.first).filter(|_| old.committed.saturating_add(1) >= new.first)?;

@@ -40,7 +40,7 @@ pub struct RunLine {
     pub peers: u32,
     /// The lifecycle state.
     pub state: State,
-    /// How it ended.
+    /// The outcome, once the run has ended.
     pub outcome: Option<Outcome>,
     /// The start time, as RFC 3339 in UTC.
     pub started: String,
@@ -60,13 +60,13 @@ pub struct RunLine {
     pub folder: Option<String>,
     /// Process ids of real peers.
     pub pids: Vec<u32>,
-    /// Why it failed.
+    /// The error message, if the run failed.
     pub error: Option<String>,
     /// Number of trace events dropped under load before they reached the lab.
     pub trace_dropped: u64,
     /// Whether this lab started the run, rather than opening its recording.
     pub live: bool,
-    /// The run that it branched from, if any.
+    /// The run from which this one branched, if any.
     pub parent: Option<Parent>,
     /// Names of the properties that are checked.
     pub checks: Vec<String>,
@@ -161,8 +161,8 @@ impl RunLine {
         }
     }
 
-    /// The name for links: unlike `r1`, it never names another run after the lab restarts. It is the name of the
-    /// folder if the run is recorded.
+    /// Returns the run's name in permalinks, which is its folder name if it is recorded. Unlike an ID such as `r1`, the
+    /// name stays unique across restarts of the lab.
     #[must_use]
     pub fn link(&self) -> String {
         let folder = self.folder.as_deref().and_then(|folder| std::path::Path::new(folder).file_name()?.to_str());

@@ -15,7 +15,7 @@ pub(super) struct Spread {
     reached: Chunks<u8>,
     hops: Vec<Hop>,
     peers: u32,
-    /// The last delivery and its sender. The events of an activation follow its delivery.
+    /// The last delivery and its sender. The events that a delivery causes directly follow it in the trace.
     delivery: (EventId, u32),
 }
 

@@ -51,7 +51,7 @@ impl View {
         self.note_focus();
     }
 
-    /// Takes over the pages of another view, and resets each of them.
+    /// Moves the subscribed pages of `other` to this view, and resets each of them.
     pub(crate) fn take_pages(&mut self, other: &mut Self) {
         let mut cursors = std::mem::take(&mut other.cursors);
         for page in cursors.iter_mut().flatten() {

@@ -1,4 +1,4 @@
-//! A page that applies every frame converges to the view's state.
+//! Tests that a page that applies every frame converges to the view's state.
 
 use std::collections::BTreeMap;
 

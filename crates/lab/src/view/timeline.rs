@@ -40,8 +40,8 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// The unbounded kinds, and the number of marks kept for each. With the target marks and the done mark, the total
-    /// is at most 500.
+    /// The kinds that can occur any number of times, and the number of marks kept for each. With the target marks and
+    /// the done mark, the total is at most 500.
     const MANY: [(Self, usize); 5] =
         [(Self::Violated, 60), (Self::Fault, 160), (Self::Crash, 80), (Self::Restart, 60), (Self::Note, 100)];
 
@@ -67,7 +67,7 @@ pub struct Mark {
     pub t: f64,
     /// The kind of mark.
     pub kind: MarkKind,
-    /// The peer at which it occurred; 0 for the run as a whole.
+    /// The peer at which the event occurred; 0 for the run as a whole.
     pub peer: u64,
     /// Name of the fault, target, property or note.
     pub name: String,

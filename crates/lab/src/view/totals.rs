@@ -25,7 +25,6 @@ impl Totals {
         }
     }
 
-    /// Returns the number of links.
     pub fn len(&self) -> usize {
         match self {
             Self::Peers(links) => links.len(),
