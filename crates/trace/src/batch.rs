@@ -199,7 +199,7 @@ impl Batch {
         self.text.len() + self.bodies.len() + self.names.bytes
     }
 
-    /// Removes the events. Interned names keep their numbers, unless they have grown too large.
+    /// Removes the events. The interned names are kept unless their total size exceeds [`NAMES_BYTES_MAX`].
     pub(crate) fn clear_for_more(&mut self) {
         self.rows.clear();
         self.text.clear();

@@ -2,7 +2,7 @@
 
 use rumormill_core::trace::Kind;
 
-/// A peer is done if it has declared so since it last started, and all its targets are met.
+/// A peer is done if it has declared itself done since it last started, and all its targets are met.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Done {
     is_declared: bool,

@@ -10,8 +10,8 @@ use crate::batch::{Batch, EventRef};
 use crate::run::Segment;
 use crate::segment::{Projection, ReadError, SegmentReader};
 
-/// Maximum number of segments that are merged at once. Those of a live run overlap by a second; if more than this many
-/// overlap, events come in the order of their segments.
+/// Maximum number of segments merged at once. A live run's segments overlap by a second. If more segments overlap than
+/// the limit allows, their events are returned in segment order.
 const OPEN_MAX: usize = 16;
 
 /// An iterator over a run's events: see [`Run::events`](crate::Run::events). A corrupt segment yields one error, and

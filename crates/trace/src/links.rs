@@ -38,7 +38,7 @@ impl Link {
 pub(crate) struct Links {
     links: FastMap<(PeerId, PeerId), Link>,
     links_max: usize,
-    /// The peers that send on a counted link. In a very large run few do, and this saves the lookup for the others.
+    /// The senders of the tracked links. In a very large run most peers are not among them, and skip the map lookup.
     senders: PeerTable<bool>,
     /// The number of messages sent on links beyond the limit.
     pub(crate) uncounted: u64,

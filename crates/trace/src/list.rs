@@ -45,8 +45,8 @@ pub fn folders(runs: &Path) -> Vec<(String, PathBuf)> {
     folders
 }
 
-/// Orders runs by the second with which their names begin, then by the creation time of their folders, if the file
-/// system records it, and then by the number that sets equal names apart.
+/// Returns a run's sort key: the timestamp in its name, its folder's creation time (if the file system records it), and
+/// the numeric suffix that distinguishes equal names.
 fn by_age(name: &str, folder: &Path) -> (String, Option<SystemTime>, usize, String) {
     let created = folder.metadata().and_then(|about| about.created()).ok();
     (name.get(..20).unwrap_or(name).into(), created, name.len(), name.into())

@@ -16,9 +16,9 @@ const TEXT_MAX: usize = 200;
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Operation {
-    /// The peer that performs it.
+    /// The peer that performs the operation.
     pub peer: u64,
-    /// Its id at that peer.
+    /// The operation's id at that peer.
     pub id: u64,
     /// A description of the request.
     pub text: String,
@@ -26,7 +26,7 @@ pub struct Operation {
     pub key: Option<f32>,
     /// The invocation.
     pub invoked: (EventId, Instant),
-    /// The event from which its messages descend.
+    /// The causal ancestor of the operation's messages.
     pub root: EventId,
     /// The completion, if there was one.
     pub completed: Option<(EventId, Instant)>,
@@ -63,7 +63,7 @@ impl Operations {
         }
     }
 
-    /// Takes the next event, of any kind.
+    /// Processes the next event. Events that neither invoke nor complete an operation are ignored.
     pub fn add(&mut self, event: &Event) {
         let Some(id) = Self::id_of(event) else { return };
         if let Some((peer, _, text)) = call(&event.text).filter(|_| event.kind == Kind::Fault) {

@@ -4,8 +4,9 @@ use rumormill_core::PeerId;
 
 use crate::hash::FastMap;
 
-/// Values by peer number: a vector, because a run's peers are numbered from 1. It grows only in proportion to its use,
-/// and numbers beyond that are hashed, so one huge number in a file allocates nothing.
+/// Values by peer number. Peers are numbered from 1, so most values are stored in a vector. The vector grows only in
+/// proportion to its use and higher numbers go to a hash map, so a huge number in a file cannot force a large
+/// allocation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PeerTable<T> {
     dense: Vec<T>,

@@ -12,7 +12,7 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
-/// Each eviction frees one part in this many of the limit. Evictions should be rare, because live readers must restart.
+/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare, because live readers must restart.
 const PARTS: u64 = 8;
 
 /// Maximum number of active states retained for one peer.
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
     use crate::{Run, RunFile};
 
-    /// Creates an event whose count equals its time.
+    /// Creates an event whose sequence number equals its time.
     fn event(peer: u32, time: u64, kind: Kind, name: &str, text: &str) -> Event {
         let event = Event::new(EventId::new(peer, time), Instant::from_nanos(time), PeerId(peer.into()), kind);
         Event { name: name.to_string().into(), text: text.into(), ..event }

@@ -38,7 +38,6 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    /// Returns the sort key.
     pub(crate) fn key(&self) -> (Instant, u32) {
         (self.info.first, self.number)
     }

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The contents of a run's `run.json`. Written when the run starts and again when it ends.
 ///
-/// The caller fills in its fields over [`RunFile::default`]. The recorder sets the name, the start time, the state, the
-/// build and the machine.
+/// The caller starts from [`RunFile::default`] and fills in the fields. The recorder sets the name, the start time, the
+/// state, the build and the machine.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RunFile {

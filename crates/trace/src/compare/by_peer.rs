@@ -58,7 +58,7 @@ struct Pair {
 }
 
 impl Pair {
-    /// Compares the steps that both runs have reached. Returns how much the lead of one run has shrunk.
+    /// Compares the steps that both runs have reached. Returns the number of steps removed from the buffers.
     fn compare_pending(&mut self) -> usize {
         let mut settled = 0;
         while self.differs.is_none() && !self.left.is_empty() && !self.right.is_empty() {

@@ -29,7 +29,7 @@ pub struct Comparison {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Difference {
-    /// The number of matching events before it, in the run or at its peer.
+    /// The number of matching events before the difference, in the whole run or at the affected peer.
     pub n: u64,
     /// The left run's event, or `None` if that run has no more.
     pub left: Option<Event>,

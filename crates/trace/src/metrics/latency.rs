@@ -10,8 +10,8 @@ use super::Histogram;
 use crate::hash::FastMap;
 use crate::peer_table::PeerTable;
 
-/// The maximum number of tracked in-flight messages: what a table of 2²⁰ slots holds, 18 MB. Beyond it the older half
-/// is dropped, because real processes may never report their delivery.
+/// Maximum number of tracked in-flight messages, which fills a table of 2²⁰ slots (18 MB). At the limit the older half
+/// is evicted, because real processes may never report a delivery.
 const IN_FLIGHT_MAX: usize = 900_000;
 
 /// Maximum number of tracked deliveries that were reported before their send, as happens across processes.
@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn undelivered_messages_are_evicted_at_the_limit() {
         let mut messages = InFlight::default();
-        // The first is a burst.
+        // The first message is stored in `bursts`, so it does not count towards the limit.
         for count in 0..=IN_FLIGHT_MAX as u64 + 1 {
             messages.leave(EventId::new(1, count), Instant::from_nanos(count));
         }

@@ -12,10 +12,10 @@ use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
 use crate::batch::{EventRef, Row};
 
-/// Maximum number of distinct targets, indication names, drop reasons and gauges, each.
+/// Maximum number of distinct names in each category: targets, indications, drop reasons and gauges.
 const NAMES_MAX: usize = 64;
 
-/// The shared name for those beyond the limit.
+/// The name under which all names beyond the limit are counted.
 const OTHERS: &str = "others";
 
 /// Maximum number of processes that are tracked for one gauge.
@@ -250,7 +250,7 @@ impl Meter {
 impl Gauge {
     fn write(&self, tracks: &mut Tracks, column: usize) {
         let values = || self.readings.values().map(|&value| value as f64);
-        // Uses `fold`, because `sum` of no floats is -0.
+        // Uses `fold`, because `sum` returns -0.0 for an empty iterator.
         tracks.set(self.sum, column, values().fold(0.0, |sum, value| sum + value));
         tracks.set(self.most, column, values().fold(0.0, f64::max));
     }

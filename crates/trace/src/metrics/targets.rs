@@ -62,7 +62,7 @@ impl Target {
         is_room: bool,
     ) -> Moved {
         let column = tracks.column(time);
-        // A column's statistics are those at its end.
+        // A column holds the statistics as of the end of its time bucket.
         if let Some(moved) = self.moved
             && tracks.column(moved) < column
         {

@@ -18,7 +18,6 @@ pub(super) enum Fold {
     Last,
 }
 
-/// One time series.
 #[derive(Clone, Debug)]
 pub(super) struct Track {
     fold: Fold,

@@ -8,8 +8,8 @@ use crate::batch::Batch;
 use crate::run::Segment;
 use crate::segment::{Projection, SegmentReader};
 
-/// Maximum number of steps buffered while merging segments. Those of a live run overlap by seconds; if more steps than
-/// this overlap, they come in the order of their segments.
+/// Maximum number of steps buffered while merging segments. A live run's segments overlap by seconds. If the overlap
+/// exceeds the limit, steps are returned in segment order.
 const WAITING_MAX: usize = 4 << 20;
 
 /// An event's time, location, id and cause.

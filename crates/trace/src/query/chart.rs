@@ -119,8 +119,8 @@ impl ChartsSoFar {
 }
 
 impl Charts {
-    /// Merges a published chart whose peers report only innermost states, and marks the ancestors of those as active
-    /// too.
+    /// Merges a published chart whose peers report only their innermost states, and marks those states' ancestors as
+    /// active.
     pub fn complete(&mut self, published: &chart::Chart) {
         let place = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });
@@ -196,7 +196,6 @@ impl Numbers {
     }
 }
 
-/// Builds charts from a stream of events.
 #[derive(Default)]
 struct ChartBuilder {
     numbers: Numbers,
@@ -211,13 +210,12 @@ struct ChartBuilder {
 #[derive(Default)]
 struct Tally {
     entered: u64,
-    /// The number of entries that followed no exit in the same activation.
+    /// The number of times the state was entered as an initial state: with no preceding exit in the same activation.
     begun: u64,
     /// The states that were active at every entry, in order of entry. It is `None` before the first entry.
     ancestors: Option<Vec<u32>>,
 }
 
-/// The tracked state of one peer.
 #[derive(Default)]
 struct PeerStates {
     active: Vec<u32>,

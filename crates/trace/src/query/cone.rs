@@ -26,9 +26,9 @@ const PASSES_MAX: u32 = 8;
 pub struct Cone {
     /// The event.
     pub event: Event,
-    /// The causal past: each peer's events up to a count.
+    /// The causal past: each peer's events up to a sequence number.
     pub past: Frontier,
-    /// The causal future: each peer's events from a count on.
+    /// The causal future: each peer's events starting at a sequence number.
     pub future: Frontier,
     /// The chain of direct causes that ends with the event, oldest first. It has at most [`PATH_MAX`] events.
     pub path: Vec<Event>,
@@ -39,11 +39,12 @@ pub struct Cone {
     pub origin: usize,
 }
 
-/// The boundary of a cone, in terms of event counts. An event's count is the low bits of its id.
+/// The boundary of a causal cone, as per-peer sequence numbers. An event's sequence number is the low bits of its id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Frontier {
-    /// Each peer with events in the cone, and the count at which those end or begin. The event itself is included.
+    /// Each peer with events in the cone, and the sequence number of its last event in the past or its first in the
+    /// future. The cone's own event is included.
     pub peers: Vec<(u32, u64)>,
     /// The number of events in the cone, excluding the event itself.
     pub events: u64,
@@ -84,7 +85,7 @@ fn origin(run: &Run, path: &[Event]) -> usize {
 
 /// Returns the causal past and the chain of direct causes.
 fn past(run: &Run, event: &Event) -> (Frontier, Path) {
-    // Counts are stored plus one, so that 0 means none.
+    // Sequence numbers are stored plus one, so that 0 means none.
     let mut edge = PerPeer::default();
     edge.set(event.id.peerid(), count(event.id) + 1);
     let mut path = Path { next: Some(event.id), ..Path::default() };
@@ -127,7 +128,7 @@ fn future(run: &Run, event: &Event) -> Frontier {
     };
     let mut events = 0;
     for _ in 0..PASSES_MAX {
-        // The highest counts seen so far, as events and as causes of others.
+        // Each peer's highest sequence number seen so far, either as an event or as a cause.
         let mut most = PerPeer::default();
         let mut is_late = false;
         events = 0;

@@ -14,8 +14,8 @@ use crate::segment::{Projection, SegmentReader};
 /// Maximum number of ids in one lookup.
 pub const FIND_MAX: usize = 1000;
 
-/// The range of event counters in a segment, for each bucket of peers. Counters grow with time, so most of them occur
-/// in the range of only one segment.
+/// The range of event sequence numbers in a segment, for each bucket of peers. Sequence numbers grow with time, so most
+/// fall within the range of only one segment.
 #[derive(Debug)]
 pub(crate) struct SegmentIndex([(u64, u64); BUCKETS]);
 

@@ -66,7 +66,7 @@ impl<'a> Messages<'a> {
         }
     }
 
-    /// Processes an event after the time range, where only the ends of open messages matter.
+    /// Processes an event after the time range, where only deliveries and drops of in-flight messages matter.
     pub(super) fn finish(&mut self, event: &EventRef<'_>) {
         if let Some(&place) = event.cause.and_then(|cause| self.places.get(&cause))
             && matches!(event.kind, Kind::Delivered | Kind::Dropped)
@@ -131,12 +131,12 @@ impl<'a> Messages<'a> {
         }
     }
 
-    /// Whether any message has no known end yet.
+    /// Whether any sampled message is still in flight.
     pub(super) fn is_open(&self) -> bool {
         self.open > 0
     }
 
-    /// Returns the messages in flight during a time range in the order of their sends, and whether none was left out.
+    /// Returns the messages in flight during a time range, in send order, and whether the list is complete.
     pub(super) fn between(mut self, from: Instant, to: Instant) -> (Vec<Message>, bool) {
         self.all.retain(|message| {
             let ends_after = message.ended_at.map_or(message.sent_at >= from, |end| end >= from);

@@ -55,7 +55,7 @@ fn each_of(mut events: Events, mut visit: impl FnMut(&EventRef<'_>) -> ControlFl
     }
 }
 
-/// Returns the count in an event's id, which is its sequence number at its peer.
+/// Returns the event's sequence number at its peer.
 const fn count(id: EventId) -> u64 {
     id.0 & ((1 << EventId::COUNT_BITS) - 1)
 }

@@ -22,7 +22,6 @@ pub const PATTERN_BYTES_MAX: usize = 1_000;
 /// Maximum number of quoted strings in one part.
 const TEXTS_MAX: usize = 8;
 
-/// An example for error messages.
 const EXAMPLE: &str = "sent push then delivered digest within 500ms on the same peer";
 
 /// A search pattern: an event, and optionally a second event that does or does not follow it.

@@ -118,11 +118,10 @@ impl Run {
 /// A result: the first event and the second, each with its time.
 type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 
-/// The state of a search in progress.
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
-    /// The current labels for `first` and `follow`, where those name a former one.
+    /// The current labels to match if `first` uses a former label; `follow_renamed` does the same for `follow`.
     first_renamed: Vec<&'static str>,
     follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,

@@ -69,7 +69,7 @@ pub struct Spacetime {
     pub to: Instant,
     /// The number of events of the requested kinds in the range, at the peers shown or run-wide.
     pub total: u64,
-    /// The same number for all peers.
+    /// Like `total`, but including the peers that are not shown.
     pub total_all: u64,
     /// The peer of each row, from top to bottom.
     pub peers: Vec<u32>,

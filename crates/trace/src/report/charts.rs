@@ -17,7 +17,6 @@ const RIGHT: f64 = 12.0;
 /// Maximum number of faults that are marked in a chart.
 const MARKS_MAX: usize = 40;
 
-/// A line in a chart.
 pub(super) struct Line<'a> {
     /// Its CSS class.
     pub class: &'static str,
@@ -82,7 +81,6 @@ impl Chart<'_> {
     }
 }
 
-/// Renders a latency histogram.
 pub(super) fn latencies(histogram: &Histogram) -> String {
     let (from, to) = (histogram.min, histogram.max);
     let tallest = histogram.buckets.iter().map(|bucket| bucket.2).max().unwrap_or(1) as f64;

@@ -20,7 +20,7 @@ use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
 
-/// A longer value gets its own row.
+/// A value longer than this gets its own row.
 const LONG: usize = 40;
 
 /// Number of time buckets in the plots.
@@ -49,7 +49,7 @@ impl Aggregates {
         self.meter.take(event);
     }
 
-    /// Like [`Aggregates::add`] for each event, but faster where the peers do not fit into the cache.
+    /// Like calling [`Aggregates::add`] for each event, but faster when the per-peer state exceeds the CPU cache.
     pub(crate) fn add_all(&mut self, batch: &Batch) {
         for rows in batch.rows.chunks(128) {
             for row in rows {

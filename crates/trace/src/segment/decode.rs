@@ -121,7 +121,6 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// The examples come from Parquet's documentation.
     #[test]
     fn the_examples_of_the_parquet_specification_decode() {
         let mut values = Vec::new();

@@ -16,7 +16,7 @@ use parquet::schema::types::ColumnDescPtr;
 /// Number of rows in a page, small enough that reading a single event is fast.
 const PAGE_ROWS: usize = 20_000;
 
-/// A larger dictionary is left to Parquet's writer, which falls back to plain values.
+/// Maximum size of a dictionary. Beyond it, the column is left to Parquet's writer, which falls back to plain values.
 const BYTES_MAX: usize = 1 << 20;
 
 /// Distinct values in Parquet's plain encoding.

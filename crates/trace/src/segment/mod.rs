@@ -34,7 +34,6 @@ pub(crate) fn number(file_name: &str) -> Option<u32> {
     (digits.len() >= 5 && digits.bytes().all(|digit| digit.is_ascii_digit())).then(|| digits.parse().ok())?
 }
 
-/// A column of the schema.
 struct Column {
     name: &'static str,
     shape: Shape,
@@ -76,7 +75,7 @@ const COLUMNS: [Column; 12] = [
 /// An additional last column in runs of real peers, which record the first bytes of each sent message.
 const BODY: Column = column("body", Shape::Bytes, true);
 
-/// A projection: the set of columns to read. The fields for the others keep their defaults.
+/// A projection: the set of columns to read. The fields of unread columns keep their defaults.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Projection(u16);
 

@@ -36,7 +36,6 @@ pub(super) struct Pages {
     decompressor: Option<Decompressor<'static>>,
 }
 
-/// A page header.
 struct Header {
     is_dictionary: bool,
     uncompressed: usize,

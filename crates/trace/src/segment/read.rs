@@ -23,7 +23,7 @@ use crate::disk::read_bounded;
 /// Maximum size of a segment file: twice the maximum uncompressed size of its events.
 const FILE_BYTES_MAX: u64 = 128 << 20;
 
-/// Maximum size of a footer. Rumormill's own take 3 KiB.
+/// Maximum size of a footer. The footers that Rumormill writes take 3 KiB.
 const FOOTER_BYTES_MAX: u64 = 64 << 10;
 
 /// The size of a file's trailer: the footer's length and Parquet's magic number.
@@ -50,7 +50,6 @@ pub(crate) struct SegmentInfo {
     pub(crate) first: Instant,
     /// The time of the last event.
     pub(crate) last: Instant,
-    /// The number of events.
     pub(crate) events: u64,
 }
 
@@ -193,7 +192,7 @@ impl<R: ChunkReader + 'static> Footer<R> {
     }
 }
 
-/// Finds the trace's columns. The file may have them in any order, and others too.
+/// Finds the trace's columns. The file may have them in any order, and may have additional columns.
 fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<ColumnIndices, String> {
     let schema = file.metadata().file_metadata().schema_descr();
     let place = |Column { name, shape, .. }: &Column| {

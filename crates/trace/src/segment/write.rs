@@ -24,7 +24,7 @@ const STEP: usize = 4096;
 /// The number of values between checks of a page's size. With strings of 8 KiB, a page overshoots by 2 MiB.
 const SIZE_CHECK_INTERVAL: usize = 256;
 
-/// Numbers below this need no lookup in a dictionary.
+/// Numbers below this are their own dictionary indices, so they need no lookup.
 const SMALL: u64 = 128;
 
 static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {

@@ -47,7 +47,7 @@ pub struct Summary {
     pub top_links: Vec<Link>,
     /// The number of links that carried messages.
     pub links: u64,
-    /// Up to ten peers: those that are not done, then those that were done last.
+    /// Up to ten of the slowest peers: first the unfinished ones, then the last to finish.
     pub slowest: Vec<Slow>,
     /// The activity over time.
     pub activity: Activity,

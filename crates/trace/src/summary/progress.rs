@@ -41,7 +41,7 @@ impl PeerTarget {
 }
 
 impl Progress {
-    /// Returns by how much the event changes the number of peers that are done.
+    /// Applies an event, and returns the change in the number of peers that are done.
     #[inline]
     pub(super) fn add(&mut self, event: &EventRef<'_>) -> i64 {
         if event.peer == PeerId(0) {
@@ -70,7 +70,7 @@ impl Progress {
         }
     }
 
-    /// Returns whether the target was unmet, and whether it is.
+    /// Updates a peer's target. Returns whether the target was unmet before the update, and whether it is unmet after.
     fn move_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
         let index = self.targets.iter().position(|(name, _)| name == event.name);
         let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);
@@ -122,7 +122,7 @@ impl Progress {
         self.targets.iter().map(|(name, peers)| (name.clone(), count(peers))).collect()
     }
 
-    /// Returns the peers that are not done, then those that were done last. Returns none if no peer is done.
+    /// Returns the unfinished peers, then the last to finish. The list is empty if no peer is done.
     pub(super) fn slowest(&self, count: usize) -> Vec<Slow> {
         if self.done() == 0 {
             return Vec::new();

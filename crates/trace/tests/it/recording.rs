@@ -1,4 +1,4 @@
-//! A recording reads back unchanged, including after a crash.
+//! Tests that a recording reads back unchanged, including after a crash.
 
 use std::borrow::Cow;
 use std::fs;

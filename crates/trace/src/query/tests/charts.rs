@@ -6,7 +6,6 @@ use rumormill_core::{Instant, PeerId, chart};
 use super::super::*;
 use super::{file_name, recorded};
 
-/// Builds a list of events.
 #[derive(Default)]
 struct EventList(Vec<Event>);
 

@@ -31,7 +31,7 @@ pub struct Explanation {
 }
 
 impl Run {
-    /// Explains one of this run's violations. A violation that names operations as `#ID` gets those as its witness.
+    /// Explains one of this run's violations. Operations that its text mentions as `#ID` form the witness.
     #[must_use]
     pub fn explain(&self, violation: &Violation) -> Explanation {
         let evidence = Evidence::of(self, violation);

@@ -19,7 +19,7 @@ const RECENT_MAX: usize = 12;
 /// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
-/// A longer trace gets only the causal chain of the violation itself, because each chain takes several scans.
+/// In a trace with more events, only the violation's own causal chain is computed, because each takes several scans.
 const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
@@ -32,9 +32,9 @@ pub(super) struct Evidence {
     pub operations: Vec<Operation>,
     /// The messages, keyed by their `Sent` event.
     pub messages: BTreeMap<EventId, Message>,
-    /// Faults, changes of role, and the causal chain of the focus, in order.
+    /// Faults, role changes, and the causal chain of `focus`, in order.
     pub steps: Vec<Event>,
-    /// The crashes and restarts of those peers.
+    /// The crashes and restarts of the peers involved.
     pub lifecycle: Vec<Event>,
     pub earlier_faults: usize,
 }
@@ -126,7 +126,7 @@ impl Evidence {
         }
     }
 
-    /// Adds the messages that descend from each operation while it is in progress, and then the peers.
+    /// Adds the messages that each operation causes while it is in progress, then selects the peers involved.
     fn follow_operations(&mut self, run: &Run, end: Instant, named: BTreeSet<u64>) {
         let mut owners: HashMap<EventId, usize> = self.operations.iter().map(|it| it.root).zip(0..).collect();
         for event in run.events().flatten().take_while(|event| event.time <= end) {
@@ -153,7 +153,7 @@ impl Evidence {
     }
 }
 
-/// The last [`RECENT_MAX`] of some events.
+/// A buffer of the last [`RECENT_MAX`] events added.
 #[derive(Default)]
 struct Recent {
     last: VecDeque<Event>,
