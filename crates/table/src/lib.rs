@@ -22,7 +22,7 @@ use separator::{Separator, Split};
 /// Maximum length of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
 
-/// The separator is detected from at most this many lines.
+/// Maximum number of lines sampled to detect the separator.
 const SAMPLE_LINES: usize = 30;
 
 /// Why a table cannot be read.
@@ -46,7 +46,7 @@ pub enum Error {
 /// A row of cells, without their quotes and surrounding spaces.
 #[derive(Clone, Debug, Default)]
 pub struct Row {
-    /// The number of the line on which it begins, from 1.
+    /// The 1-based number of the line on which the row begins.
     pub line: u64,
     /// Whether the line begins with `#`, other than a spreadsheet error such as `#N/A`. The caller may still treat it
     /// as data.
@@ -106,7 +106,7 @@ impl<'a> Table<'a> {
         Ok(Self { lines, sample, separator, line, row: Row::default() })
     }
 
-    /// Returns the notation of numbers, as far as the separator reveals it. [`Notation::learn`] refines it.
+    /// Returns the number notation implied by the separator. [`Notation::learn`] refines it.
     #[must_use]
     pub fn notation(&self) -> Notation {
         Notation::new(self.separator == Separator::Text(";"))

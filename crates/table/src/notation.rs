@@ -25,7 +25,7 @@ impl Notation {
         Self { has_semicolons, ..Self::default() }
     }
 
-    /// Takes note of the decimal mark in a cell, if the cell is a number that shows it.
+    /// Infers the decimal mark from a cell, if the cell is a valid number with only one of the two marks.
     pub fn learn(&mut self, cell: &str) {
         if cell.contains(['.', ',']) {
             match (parse(cell, '.'), parse(cell, ',')) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::Row;
 
-/// In order of preference: commas also occur inside numbers and titles.
+/// The separators in order of preference. The comma is last because it also occurs inside numbers and titles.
 const CANDIDATES: [&str; 5] = ["::", "\t", ";", "|", ","];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub(crate) fn is_comment(line: &str) -> bool {
     line.strip_prefix('#').is_some_and(|rest| !errors.iter().any(|error| rest.starts_with(error)))
 }
 
-/// Whether a line only decorates a table, as in Markdown.
+/// Whether a line is a horizontal rule, such as the one below a Markdown table's header.
 pub(crate) fn is_rule(line: &str) -> bool {
     line.starts_with("```") || line.chars().all(|c| "-=+|: ".contains(c))
 }
