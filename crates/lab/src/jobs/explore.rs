@@ -38,7 +38,7 @@ struct Shrink {
     tries: u32,
     was: Size,
     now: Size,
-    is_over: bool,
+    is_ended: bool,
 }
 
 pub(crate) struct OutputDirs {
@@ -72,7 +72,7 @@ impl ExploreJob {
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
-            shrink.is_over = true;
+            shrink.is_ended = true;
         }
         if let Some(failure) = found.failure {
             self.record_failure(job, workbench, &failure, dirs);
@@ -94,7 +94,7 @@ impl ExploreJob {
                 }
             }
             Step::Shrinking { tries, was, now, .. } => {
-                status.shrink = Some(Shrink { tries, was, now, is_over: false });
+                status.shrink = Some(Shrink { tries, was, now, is_ended: false });
             }
             _ => {}
         }
@@ -162,11 +162,11 @@ impl ExploreJob {
 
 impl Shrink {
     fn json(&self) -> Value {
-        let Self { tries, was, now, is_over } = self;
+        let Self { tries, was, now, is_ended } = self;
         json!({
             "tries": tries,
             "tries_max": rumormill_run::TRIES_MAX,
-            "state": if *is_over { "ended" } else { "running" },
+            "state": if *is_ended { "ended" } else { "running" },
             "faults": [was.faults, now.faults],
             "peers": [was.peers, now.peers],
             "messages": [was.total, now.total],

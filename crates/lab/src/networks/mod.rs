@@ -24,7 +24,7 @@ pub trait Networks: Send + Sync {
     ///
     /// # Errors
     /// Returns every problem with the request, each with its field.
-    fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems>;
+    fn find(&self, request: &JoinRequest) -> Result<Box<dyn Network>, Problems>;
 }
 
 /// An external network that the lab can listen to.

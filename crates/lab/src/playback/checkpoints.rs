@@ -21,7 +21,7 @@ const SPACING: u64 = 4_000;
 #[derive(Debug)]
 pub(super) struct Checkpoint {
     /// The position at which reading resumes.
-    pub place: EventPosition,
+    pub position: EventPosition,
     /// The time of the last event that the snapshot includes.
     pub time: Instant,
     pub view: View,
@@ -29,9 +29,9 @@ pub(super) struct Checkpoint {
 
 impl Checkpoint {
     /// Snapshots the view; the two share their unchanged parts.
-    pub fn new(place: EventPosition, view: &mut View) -> Self {
+    pub fn new(position: EventPosition, view: &mut View) -> Self {
         view.share();
-        Self { place, time: view.clock(), view: view.snapshot() }
+        Self { position, time: view.clock(), view: view.snapshot() }
     }
 }
 
@@ -63,13 +63,13 @@ impl Checkpoints {
 
     /// Whether a checkpoint is due after `events` events.
     pub fn is_due(&self, events: u64) -> bool {
-        events >= self.entries.last().map_or(0, |last| last.checkpoint.place.count()) + self.spacing
+        events >= self.entries.last().map_or(0, |last| last.checkpoint.position.count()) + self.spacing
     }
 
     /// Appends a checkpoint, which must be later than all others.
     pub fn add(&mut self, checkpoint: Checkpoint) {
         let last = self.entries.last().map(|last| &last.checkpoint);
-        debug_assert!(last.is_none_or(|last| last.place.count() < checkpoint.place.count()));
+        debug_assert!(last.is_none_or(|last| last.position.count() < checkpoint.position.count()));
         let bytes = checkpoint.view.bytes(last.map(|last| &last.view));
         self.entries.push(Entry { checkpoint: Arc::new(checkpoint), bytes });
         while self.entries.len() > COUNT_MAX || self.bytes() > BYTES_MAX {
@@ -97,7 +97,7 @@ impl Checkpoints {
 
     /// Returns the last checkpoint that covers at most `events` events.
     pub fn before_count(&self, events: u64) -> Option<Arc<Checkpoint>> {
-        self.last_of(self.entries.partition_point(|one| one.checkpoint.place.count() <= events))
+        self.last_of(self.entries.partition_point(|one| one.checkpoint.position.count() <= events))
     }
 
     /// Returns the last checkpoint that covers no event after `time`.
@@ -109,7 +109,7 @@ impl Checkpoints {
     /// lies between the two.
     pub fn before_event(&self, id: EventId) -> (Option<Arc<Checkpoint>>, Option<u64>) {
         let index = self.entries.partition_point(|one| !one.checkpoint.view.has_seen(id));
-        (self.last_of(index), self.entries.get(index).map(|next| next.checkpoint.place.count()))
+        (self.last_of(index), self.entries.get(index).map(|next| next.checkpoint.position.count()))
     }
 
     /// Drops the checkpoints at or after `time`, which late events have invalidated.
@@ -124,6 +124,6 @@ impl Checkpoints {
 
     #[cfg(test)]
     pub fn counts(&self) -> Vec<u64> {
-        self.entries.iter().map(|one| one.checkpoint.place.count()).collect()
+        self.entries.iter().map(|one| one.checkpoint.position.count()).collect()
     }
 }

@@ -41,22 +41,22 @@ struct Shared {
 impl Playback {
     /// Opens a recording and reads it on a background thread. Pages can watch while it loads.
     pub fn open(run: Run) -> Arc<Self> {
-        let past = Self::new(run);
+        let playback = Self::new(run);
         let reader = std::thread::Builder::new().name("reads a recording".into());
         let started = reader.spawn({
-            let past = Arc::clone(&past);
-            move || past.read()
+            let playback = Arc::clone(&playback);
+            move || playback.read()
         });
         if let Err(error) = started {
-            past.view
+            playback.view
                 .lock()
                 .set_run(|run| run.error = Some(format!("cannot start a thread to read the recording: {error}")));
         }
-        past
+        playback
     }
 
     fn new(run: Run) -> Arc<Self> {
-        let mut view = beginning(&run);
+        let mut view = initial_view(&run);
         view.begin_loading();
         let checkpoints = Checkpoints::new(run.len());
         Arc::new(Self {
@@ -67,8 +67,8 @@ impl Playback {
     }
 
     /// Returns the run's parameters, plan and input values.
-    pub fn asked(&self) -> Value {
-        asked(self.lock().run.file())
+    pub fn settings(&self) -> Value {
+        settings(self.lock().run.file())
     }
 
     /// Returns the recording as of its last refresh.
@@ -86,8 +86,8 @@ impl Playback {
     }
 
     /// Returns the view before the first event.
-    fn beginning(&self) -> View {
-        beginning(&self.lock().run)
+    fn initial_view(&self) -> View {
+        initial_view(&self.lock().run)
     }
 
     /// Replaces the recording with a refreshed one, and updates the view's run summary.
@@ -110,7 +110,7 @@ impl Playback {
 }
 
 /// Returns a run's parameters, plan and input values for the page.
-pub(crate) fn asked(file: &RunFile) -> Value {
+pub(crate) fn settings(file: &RunFile) -> Value {
     json!({ "parameters": file.parameters, "plan": random_draws::plan(file), "values": file.values })
 }
 
@@ -118,7 +118,7 @@ fn line(run: &Run) -> RunLine {
     RunLine::recorded(run.file(), run.folder().display().to_string())
 }
 
-fn beginning(run: &Run) -> View {
+fn initial_view(run: &Run) -> View {
     let mut view = View::new(line(run));
     view.set_plan(&run.file().plan);
     view

@@ -42,7 +42,7 @@ pub(crate) enum TickResult {
 
 /// One page's playback position in a recording.
 pub(crate) struct Player {
-    past: Arc<Playback>,
+    playback: Arc<Playback>,
     /// The run's summary, under the ID that the page uses.
     line: RunLine,
     view: View,
@@ -64,8 +64,8 @@ pub(crate) struct Player {
 
 impl Player {
     /// Creates a player at the start of the run.
-    pub fn new(past: Arc<Playback>, line: RunLine) -> Self {
-        let (view, run) = (past.beginning(), past.run());
+    pub fn new(playback: Arc<Playback>, line: RunLine) -> Self {
+        let (view, run) = (playback.initial_view(), playback.run());
         let mut player = Self {
             line,
             view,
@@ -78,7 +78,7 @@ impl Player {
             holds_time: true,
             needs_hello: true,
             last_sent: None,
-            past,
+            playback,
         };
         player.begin();
         player
@@ -92,7 +92,7 @@ impl Player {
         match target {
             Target::Time(time) => {
                 let end = self.end();
-                let checkpoint = self.past.lock().checkpoints.before_time(time);
+                let checkpoint = self.playback.lock().checkpoints.before_time(time);
                 self.restore_if_needed(checkpoint, time < self.view.clock());
                 // While the recording loads, its end is not known yet: events may lie beyond `end`.
                 self.read_until_time(if time < end { time } else { Instant::MAX }, None);
@@ -102,7 +102,7 @@ impl Player {
             }
             Target::Count(count) => {
                 self.holds_time = false;
-                let checkpoint = self.past.lock().checkpoints.before_count(count);
+                let checkpoint = self.playback.lock().checkpoints.before_count(count);
                 self.restore_if_needed(checkpoint, count < self.events.passed());
                 while self.events.passed() < count && self.read_one() {}
             }
@@ -117,7 +117,7 @@ impl Player {
         if self.events.passed() > 0 && self.event.id == id {
             return Ok(());
         }
-        let (checkpoint, until) = self.past.lock().checkpoints.before_event(id);
+        let (checkpoint, until) = self.playback.lock().checkpoints.before_event(id);
         self.restore_if_needed(checkpoint, self.view.has_seen(id));
         let until = until.unwrap_or(u64::MAX);
         while self.events.passed() < until && self.read_one() {
@@ -130,14 +130,14 @@ impl Player {
 
     /// Restores the checkpoint if the seek goes backward, or if the checkpoint is ahead of the current position.
     fn restore_if_needed(&mut self, checkpoint: Option<Arc<Checkpoint>>, is_back: bool) {
-        let count = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.place.count());
+        let count = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.position.count());
         if !is_back && count <= self.events.passed() {
             return;
         }
-        let run = self.past.run();
+        let run = self.playback.run();
         (self.view, self.events) = match checkpoint {
-            Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.place)),
-            None => (self.past.beginning(), run.events()),
+            Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.position)),
+            None => (self.playback.initial_view(), run.events()),
         };
         self.known_len = run.len();
         self.view.set_plan(&run.file().plan);
@@ -178,7 +178,7 @@ impl Player {
         if time < end || self.peek().is_some() {
             return TickResult::Continue;
         }
-        if self.past.run().file().state == State::Running {
+        if self.playback.run().file().state == State::Running {
             return TickResult::CaughtUp;
         }
         self.speed = 0.0;
@@ -201,19 +201,19 @@ impl Player {
         if self.holds_time && !self.is_playing() {
             self.read_until_time(self.view.clock(), Some(Wall::now() + TICK_MAX));
         }
-        let place = self.place();
-        let moved = self.last_sent.as_ref() != Some(&place);
-        let frame = self.view.frame(self.page, Some(&place), moved);
-        self.last_sent = Some(place);
+        let position = self.playhead();
+        let moved = self.last_sent.as_ref() != Some(&position);
+        let frame = self.view.frame(self.page, Some(&position), moved);
+        self.last_sent = Some(position);
         frame
     }
 
-    pub fn place(&self) -> Playhead {
+    pub fn playhead(&self) -> Playhead {
         let n = self.events.passed();
         Playhead {
             t: self.view.clock().as_secs_f64(),
             n,
-            of: self.past.lock().run.len().max(n),
+            of: self.playback.lock().run.len().max(n),
             event: (n > 0).then(|| LogLine::from(&self.event)),
             speed: self.speed,
             live: false,
@@ -222,8 +222,8 @@ impl Player {
 
     /// Returns the latest known time of the run.
     fn end(&self) -> Instant {
-        let file_end = Duration::try_from_secs_f64(self.past.lock().run.file().virtual_seconds).unwrap_or_default();
-        self.past.view.lock().clock().max(Instant::ZERO + file_end)
+        let file_end = Duration::try_from_secs_f64(self.playback.lock().run.file().virtual_seconds).unwrap_or_default();
+        self.playback.view.lock().clock().max(Instant::ZERO + file_end)
     }
 
     /// Reads all events up to `time`. Returns `false` if the deadline passes first.
@@ -244,10 +244,10 @@ impl Player {
     /// Returns the time of the next event. At the end of `events`, checks whether the recording has grown.
     fn peek(&mut self) -> Option<Instant> {
         let next = self.events.peek_time();
-        if next.is_some() || self.past.lock().run.len() <= self.known_len {
+        if next.is_some() || self.playback.lock().run.len() <= self.known_len {
             return next;
         }
-        let run = self.past.run();
+        let run = self.playback.run();
         self.known_len = run.len();
         self.events = run.events_from(&self.events.place());
         self.events.peek_time()

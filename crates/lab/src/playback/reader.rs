@@ -31,7 +31,7 @@ struct Batch {
     events: Vec<Event>,
     /// Number of valid events; the rest are kept to reuse their allocations.
     count: usize,
-    place: EventPosition,
+    position: EventPosition,
     damage: Vec<String>,
 }
 
@@ -41,9 +41,9 @@ impl Playback {
         let mut run = self.run();
         let mut damage: Vec<String> =
             run.damage().iter().map(|damage| format!("{}: {}", damage.file, damage.why)).collect();
-        let mut place = EventPosition::default();
+        let mut position = EventPosition::default();
         while !self.is_closed() {
-            place = self.read_from(&run, &place, &mut damage);
+            position = self.read_from(&run, &position, &mut damage);
             if run.file().state != State::Running || self.is_closed() {
                 break;
             }
@@ -52,7 +52,7 @@ impl Playback {
             let Ok(first) = run.refresh() else { break };
             self.set_run(run.clone());
             if let Some(late) = first.filter(|&first| first < self.view.lock().clock()) {
-                place = self.roll_back(late);
+                position = self.roll_back(late);
             }
         }
         let mut view = self.view.lock();
@@ -63,19 +63,19 @@ impl Playback {
         }
     }
 
-    /// Reads all available events after `place`, and returns the new position.
-    pub(super) fn read_from(&self, run: &Run, place: &EventPosition, damage: &mut Vec<String>) -> EventPosition {
+    /// Reads all available events after `position`, and returns the new position.
+    pub(super) fn read_from(&self, run: &Run, position: &EventPosition, damage: &mut Vec<String>) -> EventPosition {
         let total = run.len().max(1) as f64;
-        let mut last = place.clone();
+        let mut last = position.clone();
         std::thread::scope(|scope| {
             let (decoded, batches) = sync_channel(BATCHES_AHEAD);
             let (spent, used) = channel();
-            let (events, closed) = (run.events_from(place), &self.is_closed);
+            let (events, closed) = (run.events_from(position), &self.is_closed);
             scope.spawn(move || decode(events, &decoded, &used, closed));
             for mut batch in batches {
-                self.apply_batch(&mut batch.events[..batch.count], &batch.place, total);
+                self.apply_batch(&mut batch.events[..batch.count], &batch.position, total);
                 damage.append(&mut batch.damage);
-                last.clone_from(&batch.place);
+                last.clone_from(&batch.position);
                 // The send fails once the decoder has finished.
                 let _ = spent.send(batch);
             }
@@ -83,12 +83,12 @@ impl Playback {
         last
     }
 
-    fn apply_batch(&self, events: &mut [Event], place: &EventPosition, total: f64) {
+    fn apply_batch(&self, events: &mut [Event], position: &EventPosition, total: f64) {
         let checkpoint = {
             let mut view = self.view.lock();
             events.iter_mut().for_each(|event| view.apply_by_swap(event));
-            view.set_loading(Some((place.count() as f64 / total).min(1.0)));
-            self.lock().checkpoints.is_due(place.count()).then(|| Checkpoint::new(place.clone(), &mut view))
+            view.set_loading(Some((position.count() as f64 / total).min(1.0)));
+            self.lock().checkpoints.is_due(position.count()).then(|| Checkpoint::new(position.clone(), &mut view))
         };
         if let Some(checkpoint) = checkpoint {
             self.lock().checkpoints.add(checkpoint);
@@ -102,14 +102,14 @@ impl Playback {
         shared.checkpoints.truncate_at(late);
         let checkpoint = shared.checkpoints.before_count(u64::MAX);
         drop(shared);
-        let (mut view, place) = match checkpoint {
-            Some(checkpoint) => (checkpoint.view.snapshot(), checkpoint.place.clone()),
-            None => (self.beginning(), EventPosition::default()),
+        let (mut view, position) = match checkpoint {
+            Some(checkpoint) => (checkpoint.view.snapshot(), checkpoint.position.clone()),
+            None => (self.initial_view(), EventPosition::default()),
         };
         let mut head = self.view.lock();
         view.take_pages(&mut head);
         *head = view;
-        place
+        position
     }
 }
 
@@ -129,7 +129,7 @@ fn decode(mut events: Events, to: &SyncSender<Batch>, used: &Receiver<Batch>, is
             }
         }
         let is_last = batch.count < BATCH_EVENTS;
-        batch.place = events.place();
+        batch.position = events.place();
         if to.send(batch).is_err() || is_last {
             break;
         }

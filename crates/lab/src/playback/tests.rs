@@ -39,22 +39,22 @@ fn checkpoints_are_bounded_and_evenly_spaced() {
     for count in 0..events {
         recorder.event(&event((count % 5 + 1) as u32, count / 5, count, Kind::Sent));
     }
-    let past = Playback::new(Run::at(&finish(recorder)).unwrap());
-    past.read();
-    let shared = past.lock();
+    let playback = Playback::new(Run::at(&finish(recorder)).unwrap());
+    playback.read();
+    let shared = playback.lock();
     let counts = shared.checkpoints.counts();
     assert!((40..=96).contains(&counts.len()), "{counts:?}");
     let gaps: Vec<u64> = counts.windows(2).map(|pair| pair[1] - pair[0]).collect();
     assert!(gaps.iter().all(|gap| (7_000..=10_000).contains(gap)), "{gaps:?}");
-    for place in [0, 3_999, 8_000, 123_456, 449_999] {
-        let time = Instant::from_nanos(place * 1_000);
+    for position in [0, 3_999, 8_000, 123_456, 449_999] {
+        let time = Instant::from_nanos(position * 1_000);
         let before = shared.checkpoints.before_time(time);
-        assert!(before.is_none_or(|before| before.time <= time && before.place.count() + 10_000 > place));
-        let before = shared.checkpoints.before_count(place);
-        assert!(before.is_none_or(|before| before.place.count() <= place));
-        let (before, next) = shared.checkpoints.before_event(EventId::new((place % 5 + 1) as u32, place / 5));
-        let start = before.map_or(0, |before| before.place.count());
-        assert!(start <= place && next.is_none_or(|next| next > place), "{start} {place} {next:?}");
+        assert!(before.is_none_or(|before| before.time <= time && before.position.count() + 10_000 > position));
+        let before = shared.checkpoints.before_count(position);
+        assert!(before.is_none_or(|before| before.position.count() <= position));
+        let (before, next) = shared.checkpoints.before_event(EventId::new((position % 5 + 1) as u32, position / 5));
+        let start = before.map_or(0, |before| before.position.count());
+        assert!(start <= position && next.is_none_or(|next| next > position), "{start} {position} {next:?}");
     }
 }
 
@@ -73,10 +73,10 @@ fn late_events_are_merged_in_time_order() {
         std::thread::sleep(Duration::from_millis(50));
         run.refresh().unwrap();
     }
-    let past = Playback::new(run.clone());
-    let mut watcher = past.view.watch();
-    let place = past.read_from(&run, &EventPosition::default(), &mut Vec::new());
-    assert_eq!(place.count(), 10_000);
+    let playback = Playback::new(run.clone());
+    let mut watcher = playback.view.watch();
+    let position = playback.read_from(&run, &EventPosition::default(), &mut Vec::new());
+    assert_eq!(position.count(), 10_000);
     assert!(watcher.frame().unwrap().contains(r#""sent":10000"#));
 
     // Peer 3 was paused, so its start and crash are reported late.
@@ -85,11 +85,11 @@ fn late_events_are_merged_in_time_order() {
     recorder.event(&event(4, 90_000, 20_000, Kind::Started));
     let folder = finish(recorder);
     let late = run.refresh().unwrap().unwrap();
-    past.set_run(run.clone());
-    let place = past.roll_back(late);
-    assert_eq!(place.count(), 4_000, "the checkpoint before it");
-    assert_eq!(past.read_from(&run, &place, &mut Vec::new()).count(), 10_003);
-    let view = past.view.lock();
+    playback.set_run(run.clone());
+    let position = playback.roll_back(late);
+    assert_eq!(position.count(), 4_000, "the checkpoint before it");
+    assert_eq!(playback.read_from(&run, &position, &mut Vec::new()).count(), 10_003);
+    let view = playback.view.lock();
     let status = |peerid| view.peers().get(peerid).unwrap().status;
     assert_eq!((status(3), status(4), status(5)), (Status::Crashed, Status::Up, Status::Waiting));
     assert!(view.log().newest(0, usize::MAX).is_sorted_by_key(|event| event.time));
@@ -100,7 +100,7 @@ fn late_events_are_merged_in_time_order() {
 
     let again = Playback::new(Run::at(&folder).unwrap());
     again.read();
-    assert_eq!(again.lock().checkpoints.counts(), past.lock().checkpoints.counts());
+    assert_eq!(again.lock().checkpoints.counts(), playback.lock().checkpoints.counts());
 }
 
 /// Returns all frames that a newly connected page receives.
@@ -145,23 +145,23 @@ fn seeking_from_a_checkpoint_equals_replaying_from_the_start() {
     let mut recorder = Recorder::create(runs.path(), file).unwrap();
     record_random_events(&mut recorder, peers, events);
     let run = Run::at(&finish(recorder)).unwrap();
-    let past = Playback::new(run.clone());
-    let mut early = past.view.watch();
+    let playback = Playback::new(run.clone());
+    let mut early = playback.view.watch();
     let mut received: Vec<String> = std::iter::from_fn(|| early.frame()).collect();
-    past.read();
+    playback.read();
     received.extend(std::iter::from_fn(|| early.frame()));
-    assert!(past.lock().checkpoints.counts().len() > 10);
+    assert!(playback.lock().checkpoints.counts().len() > 10);
 
     for moment in (0..rumormill_test_kit::scaled(2, 10)).map(|number| mix(number) % (events + 1)).chain([events]) {
-        let checkpoint = past.lock().checkpoints.before_count(moment);
+        let checkpoint = playback.lock().checkpoints.before_count(moment);
         let (mut view, mut rest) = match checkpoint {
-            Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.place)),
-            None => (past.beginning(), run.events()),
+            Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.position)),
+            None => (playback.initial_view(), run.events()),
         };
         while rest.passed() < moment {
             view.event(&rest.next().unwrap().unwrap());
         }
-        let mut fresh = past.beginning();
+        let mut fresh = playback.initial_view();
         run.events().take(moment as usize).for_each(|event| fresh.event(&event.unwrap()));
         assert_eq!(all_frames(&mut view), all_frames(&mut fresh), "after {moment} events");
         let end = fresh.clock();
@@ -169,7 +169,7 @@ fn seeking_from_a_checkpoint_equals_replaying_from_the_start() {
         let ids = (1..=peers).flat_map(|peer| (0..4).map(move |count| EventId::new(peer, count)));
         assert!(ids.into_iter().all(|id| view.has_seen(id) == fresh.has_seen(id)));
         if moment == events {
-            assert_eq!(all_frames(&mut past.view.lock()), all_frames(&mut fresh), "the view at the end of loading");
+            assert_eq!(all_frames(&mut playback.view.lock()), all_frames(&mut fresh), "the view at the end of loading");
             assert_eq!(edges(&received), edges(&all_frames(&mut fresh)), "a page that connected during loading");
         }
     }

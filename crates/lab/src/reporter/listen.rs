@@ -103,12 +103,12 @@ impl Shared {
     /// Returns the current session, or starts a new one.
     async fn live_session(self: &Arc<Self>) -> io::Result<Arc<LiveSession>> {
         let mut current = self.live_session.lock().await;
-        if let Some(live_session) = current.as_ref().filter(|live_session| !live_session.is_over()) {
+        if let Some(live_session) = current.as_ref().filter(|live_session| !live_session.is_ended()) {
             return Ok(Arc::clone(live_session));
         }
         let shared = Arc::clone(self);
-        let begun = crate::blocking::run(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
-        let live_session = begun.map_err(io::Error::other)?.map_err(io::Error::other);
+        let started = crate::blocking::run(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
+        let live_session = started.map_err(io::Error::other)?.map_err(io::Error::other);
         let live_session = live_session.inspect_err(|error| tracing::warn!("refused a reporting program: {error}"))?;
         *current = Some(Arc::clone(&live_session));
         Ok(live_session)
@@ -129,11 +129,11 @@ impl Connection {
         let mut parser = Parser::default();
         let mut chunk = vec![0; CHUNK_BYTES];
         // A placeholder until the client joins a session. Its sender stays alive so that `end` keeps waiting.
-        let (_placeholder, mut over) = watch::channel(None);
+        let (_placeholder, mut ended) = watch::channel(None);
         loop {
             tokio::select! {
                 biased;
-                () = end(&mut over) => return self.close(socket).await,
+                () = end(&mut ended) => return self.close(socket).await,
                 read = socket.read(&mut chunk) => {
                     let read = read?;
                     if read == 0 {
@@ -143,7 +143,7 @@ impl Connection {
                         self.on_record(&parsed).await?;
                     }
                     if let Some(live_session) = &self.live_session {
-                        over = live_session.over();
+                        ended = live_session.ended();
                     }
                 }
             }
@@ -186,8 +186,8 @@ impl Connection {
 }
 
 /// Waits until the run has ended.
-async fn end(over: &mut watch::Receiver<Option<Outcome>>) {
-    let _ = over.wait_for(Option::is_some).await;
+async fn end(ended: &mut watch::Receiver<Option<Outcome>>) {
+    let _ = ended.wait_for(Option::is_some).await;
 }
 
 impl Drop for Connection {

@@ -20,13 +20,13 @@ pub(super) struct SessionEnded;
 /// A reporter session and the live run that shows it.
 pub(super) struct LiveSession {
     inner: Mutex<Inner>,
-    over: tokio::sync::watch::Sender<Option<Outcome>>,
+    ended: tokio::sync::watch::Sender<Option<Outcome>>,
 }
 
 struct Inner {
     session: Session,
     external: ExternalRun,
-    is_over: bool,
+    is_ended: bool,
 }
 
 impl LiveSession {
@@ -35,8 +35,8 @@ impl LiveSession {
         let file = RunFile { experiment: NAME.into(), title: "Reporting programs".into(), ..RunFile::default() };
         let external = ExternalRun::begin(manager, file, is_recorded)?;
         let run = Arc::clone(external.run());
-        let inner = Mutex::new(Inner { session: Session::default(), external, is_over: false });
-        let live_session = Arc::new(Self { inner, over: tokio::sync::watch::Sender::new(None) });
+        let inner = Mutex::new(Inner { session: Session::default(), external, is_ended: false });
+        let live_session = Arc::new(Self { inner, ended: tokio::sync::watch::Sender::new(None) });
         let stopped = Arc::downgrade(&live_session);
         run.on_stop(move || {
             if let Some(live_session) = stopped.upgrade() {
@@ -47,14 +47,14 @@ impl LiveSession {
     }
 
     /// Subscribes to the run's outcome.
-    pub fn over(&self) -> tokio::sync::watch::Receiver<Option<Outcome>> {
-        self.over.subscribe()
+    pub fn ended(&self) -> tokio::sync::watch::Receiver<Option<Outcome>> {
+        self.ended.subscribe()
     }
 
     /// Handles a record from a client.
     pub fn handle_record(&self, client: Client, parsed: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
         let mut inner = self.lock();
-        if inner.is_over {
+        if inner.is_ended {
             return Err(SessionEnded);
         }
         let Inner { session, external, .. } = &mut *inner;
@@ -63,42 +63,42 @@ impl LiveSession {
             Ok(record) => session.record(client, now, record, external),
             Err(bad_record) => session.bad_record(now, bad_record, external),
         }
-        self.end_if_over(&mut inner);
+        self.end_if_finished(&mut inner);
         Ok(())
     }
 
     pub fn disconnect(&self, client: Client) {
         let mut inner = self.lock();
-        if !inner.is_over {
+        if !inner.is_ended {
             let Inner { session, external, .. } = &mut *inner;
             session.disconnect(client, external.now(), external);
-            self.end_if_over(&mut inner);
+            self.end_if_finished(&mut inner);
         }
     }
 
     /// Advances the run's clock.
     pub fn tick(&self) {
         let inner = self.lock();
-        if !inner.is_over {
+        if !inner.is_ended {
             inner.external.tick();
         }
     }
 
-    pub fn is_over(&self) -> bool {
-        self.lock().is_over
+    pub fn is_ended(&self) -> bool {
+        self.lock().is_ended
     }
 
-    fn end_if_over(&self, inner: &mut Inner) {
+    fn end_if_finished(&self, inner: &mut Inner) {
         if let Some(outcome) = inner.session.outcome() {
             self.end(inner, outcome);
         }
     }
 
     fn end(&self, inner: &mut Inner, outcome: Outcome) {
-        if !std::mem::replace(&mut inner.is_over, true) {
+        if !std::mem::replace(&mut inner.is_ended, true) {
             let error = (outcome == Outcome::Failed).then(|| "every program disconnected without END".to_owned());
             inner.external.end(outcome, error);
-            self.over.send_replace(Some(outcome));
+            self.ended.send_replace(Some(outcome));
         }
     }
 

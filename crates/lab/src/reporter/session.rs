@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_become_numbers_and_records_become_events() {
+    fn records_are_converted_to_events_with_peer_numbers() {
         let (mut session, mut trace) = (Session::default(), Trace::default());
         send(
             &mut session,

@@ -85,12 +85,12 @@ async fn split_records_are_reassembled_and_clients_end_together() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crashed_client_does_not_block_the_run_or_the_next_one() {
     let lab = Lab::new().await;
-    let (mut dies, mut stays) = (lab.client().await, lab.client().await);
-    send(&mut dies, "CON1,Flood;", 100).await;
-    send(&mut stays, "CON2,Flood;END2;", 100).await;
+    let (mut crashing, mut surviving) = (lab.client().await, lab.client().await);
+    send(&mut crashing, "CON1,Flood;", 100).await;
+    send(&mut surviving, "CON2,Flood;END2;", 100).await;
     lab.until("two peers", |runs| runs.first().is_some_and(|run| run.peers == 2)).await;
-    drop(dies);
-    assert_eq!(answer(stays).await, "OK");
+    drop(crashing);
+    assert_eq!(answer(surviving).await, "OK");
 
     let mut next = lab.client().await;
     send(&mut next, "CON1,Flood;END1;", 100).await;

@@ -35,7 +35,7 @@ struct Read {
     events: u64,
     is_ended: bool,
     when: Instant,
-    took: Duration,
+    duration: Duration,
 }
 
 impl Read {
@@ -46,12 +46,12 @@ impl Read {
         if is_ended {
             meter.close();
         }
-        Self { meter, events: run.len(), is_ended, when, took: when.elapsed() }
+        Self { meter, events: run.len(), is_ended, when, duration: when.elapsed() }
     }
 
     /// Whether the meter can be used without checking the recording again.
     fn is_fresh(&self) -> bool {
-        self.is_ended || self.when.elapsed() < self.took * REREAD_FACTOR + REREAD_DELAY
+        self.is_ended || self.when.elapsed() < self.duration * REREAD_FACTOR + REREAD_DELAY
     }
 }
 

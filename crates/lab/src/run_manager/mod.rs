@@ -13,7 +13,7 @@ use rumormill_core::plan::{Fault, Timed};
 use rumormill_trace::{Meter, OpenError, RunFile};
 use serde_json::Value;
 
-use crate::playback::{Playback, asked};
+use crate::playback::{Playback, settings};
 use crate::view::{RunLine, SharedView, State, View};
 use meters::Meters;
 use recorded::Recordings;
@@ -120,9 +120,9 @@ impl RunManager {
     ///
     /// # Errors
     /// Fails if the recording cannot be read.
-    pub fn past(&self, found: &Found) -> Result<Option<Arc<Playback>>, OpenError> {
+    pub fn playback(&self, found: &Found) -> Result<Option<Arc<Playback>>, OpenError> {
         match found {
-            Found::Recorded(past) => Ok(Some(Arc::clone(past))),
+            Found::Recorded(playback) => Ok(Some(Arc::clone(playback))),
             Found::Live(run) => {
                 let folder = run.view.lock().run().folder.clone();
                 let name = folder.as_deref().and_then(|folder| Path::new(folder).file_name()?.to_str());
@@ -282,10 +282,10 @@ impl Found {
     }
 
     /// Returns the run's parameters, plan and input values.
-    pub fn asked(&self) -> Value {
+    pub fn settings(&self) -> Value {
         match self {
-            Self::Live(run) => run.file().as_ref().map(asked).unwrap_or_default(),
-            Self::Recorded(run) => run.asked(),
+            Self::Live(run) => run.file().as_ref().map(settings).unwrap_or_default(),
+            Self::Recorded(run) => run.settings(),
         }
     }
 }

@@ -42,8 +42,8 @@ impl Recordings {
                 Some((last, line)) if Some(last) == version => (line, version),
                 _ => {
                     let listed = Listed::read(name, folder.clone());
-                    let is_over = listed.run.as_ref().is_ok_and(|file| file.state == rumormill_trace::State::Ended);
-                    (line(listed), version.filter(|_| is_over))
+                    let is_ended = listed.run.as_ref().is_ok_and(|file| file.state == rumormill_trace::State::Ended);
+                    (line(listed), version.filter(|_| is_ended))
                 }
             };
             seen.extend(version.map(|version| (folder, (version, line.clone()))));
@@ -61,22 +61,22 @@ impl Recordings {
     pub fn open(&self, name: &str) -> Result<Arc<Playback>, OpenError> {
         let mut open = self.lock();
         let known = open.iter().position(|(known, _)| known == name).and_then(|place| open.remove(place));
-        let past = match known {
-            Some((_, past)) => past,
+        let playback = match known {
+            Some((_, playback)) => playback,
             None => Playback::open(Run::named(name, &self.runs_dir)?),
         };
         while open.len() >= OPEN_MAX {
             open.pop_front().into_iter().for_each(|(_, oldest)| oldest.close());
         }
-        open.push_back((name.to_owned(), Arc::clone(&past)));
-        Ok(past)
+        open.push_back((name.to_owned(), Arc::clone(&playback)));
+        Ok(playback)
     }
 
     /// Closes a recording that is about to be deleted.
     pub fn forget(&self, name: &str) {
-        self.lock().retain(|(known, past)| {
+        self.lock().retain(|(known, playback)| {
             if known == name {
-                past.close();
+                playback.close();
             }
             known != name
         });
@@ -84,7 +84,7 @@ impl Recordings {
 
     /// Closes all open recordings.
     pub fn close(&self) {
-        self.lock().drain(..).for_each(|(_, past)| past.close());
+        self.lock().drain(..).for_each(|(_, playback)| playback.close());
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, VecDeque<(String, Arc<Playback>)>> {
@@ -102,16 +102,16 @@ fn version(folder: &Path) -> Option<Version> {
 ///
 /// # Errors
 /// Fails if there is no recording.
-pub(crate) fn ask(folder: &Path, filter: Filter, before: Option<u64>, limit: usize) -> Result<Answer, OpenError> {
+pub(crate) fn query_log(folder: &Path, filter: Filter, before: Option<u64>, limit: usize) -> Result<Answer, OpenError> {
     let run = Run::at(folder)?;
-    let mut question = Question::new(filter, before, limit);
+    let mut query = Question::new(filter, before, limit);
     for event in run.events().flatten() {
-        question.take(&event);
-        if question.is_over() {
+        query.take(&event);
+        if query.is_over() {
             break;
         }
     }
-    Ok(question.answer())
+    Ok(query.answer())
 }
 
 /// Returns a recording's list entry, which carries the error if the recording is unreadable.

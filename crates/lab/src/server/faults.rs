@@ -32,13 +32,13 @@ pub(super) async fn inject(
     let Json(New { fault }) = new?;
     let timed = lab.work(move |lab| match lab.manager.find(&id)? {
         Found::Live(run) => Ok(run.inject(fault)?),
-        Found::Recorded(_) => Err(over("the run is not live in this lab")),
+        Found::Recorded(_) => Err(not_running("the run is not live in this lab")),
     });
     let timed = timed.await??;
     Ok(Json(json!({ "at_s": timed.at.as_secs_f64(), "text": timed.fault.to_string() })))
 }
 
-fn over(why: &str) -> ApiError {
+fn not_running(why: &str) -> ApiError {
     ApiError::conflict(why).next("branch the run at the cursor")
 }
 
@@ -47,7 +47,7 @@ impl From<InjectError> for ApiError {
         let text = error.to_string();
         match error {
             InjectError::Wrong { field, why } => Problem::field(field, why).into(),
-            InjectError::Over => over(&text),
+            InjectError::Over => not_running(&text),
             InjectError::Fixed => Self::conflict(text).next("branch the run, or start a new one"),
             InjectError::Full => Self::conflict(text).next("save it as an experiment and run that"),
             InjectError::Late => Self::new(StatusCode::SERVICE_UNAVAILABLE, text).next("try again"),

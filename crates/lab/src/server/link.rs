@@ -46,9 +46,9 @@ pub(super) async fn link(
 }
 
 fn link_json(times: &LinkTimes) -> Value {
-    let took = times.took.as_ref().map(|took| {
-        let [least_s, median_s, most_s] = [took.least, took.median, took.most].map(|span| span.as_secs_f64());
-        json!({ "measured": took.measured, "least_s": least_s, "median_s": median_s, "most_s": most_s })
+    let latency = times.took.as_ref().map(|latency| {
+        let [least_s, median_s, most_s] = [latency.least, latency.median, latency.most].map(|span| span.as_secs_f64());
+        json!({ "measured": latency.measured, "least_s": least_s, "median_s": median_s, "most_s": most_s })
     });
-    json!({ "sent": times.sent, "delivered": times.delivered, "lost": times.lost, "took": took })
+    json!({ "sent": times.sent, "delivered": times.delivered, "lost": times.lost, "took": latency })
 }

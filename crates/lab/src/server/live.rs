@@ -165,10 +165,10 @@ impl Page {
         let here = self.found.view().lock().clock();
         let (found, focus) = (Arc::clone(&self.found), self.focus.clone());
         let entered = self.lab.work(move |lab| {
-            let past = lab.manager.past(&found).map_err(|error| error.to_string())?;
-            let past = past.ok_or("this run is not recorded, so it cannot be played back")?;
+            let playback = lab.manager.playback(&found).map_err(|error| error.to_string())?;
+            let playback = playback.ok_or("this run is not recorded, so it cannot be played back")?;
             let line = found.view().lock().run().clone();
-            let mut player = Player::new(past, line);
+            let mut player = Player::new(playback, line);
             player.focus(&focus);
             if !client_message.is_jump() {
                 player.seek(Target::Time(here))?;
@@ -208,7 +208,7 @@ impl Page {
     fn problem(&self, problem: &str) -> String {
         let t = match &self.source {
             Source::Live(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
-            Source::Playback(player) => player.place().t,
+            Source::Playback(player) => player.playhead().t,
             Source::Detached => 0.0,
         };
         json!({ "type": "frame", "t": t, "problem": problem }).to_string()

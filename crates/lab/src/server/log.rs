@@ -55,7 +55,7 @@ fn answer(lab: &Lab, id: &str, filter: Filter, before: Option<u64>, limit: usize
         (view.log().ask(&filter, before, limit), folder)
     };
     match folder {
-        Some(folder) if answer.events.len() < limit => Ok(recorded::ask(folder.as_ref(), filter, before, limit)?),
+        Some(folder) if answer.events.len() < limit => Ok(recorded::query_log(folder.as_ref(), filter, before, limit)?),
         Some(_) => Ok(Answer { more: true, ..answer }),
         None => Ok(answer),
     }

@@ -37,9 +37,9 @@ pub(super) struct MetricsParams {
 pub(super) async fn metrics(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<MetricsParams>, QueryRejection>,
+    requested: Result<Query<MetricsParams>, QueryRejection>,
 ) -> Result<Json<Metrics>, ApiError> {
-    let choice = Choice::new(wanted?.0)?;
+    let choice = Choice::new(requested?.0)?;
     let is_chosen = !choice.series.is_empty();
     let mut metrics = lab.work(move |lab| chosen(lab, &id, &choice)).await??;
     if !is_chosen {
@@ -52,9 +52,9 @@ pub(super) async fn metrics(
 pub(super) async fn table(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<MetricsParams>, QueryRejection>,
+    requested: Result<Query<MetricsParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
-    let choice = Choice::new(wanted?.0)?;
+    let choice = Choice::new(requested?.0)?;
     let name = file_name(&id);
     let metrics = lab.work(move |lab| chosen(lab, &id, &choice)).await??;
     let head = [
@@ -72,13 +72,13 @@ struct Choice {
 }
 
 impl Choice {
-    fn new(wanted: MetricsParams) -> Result<Self, ApiError> {
+    fn new(requested: MetricsParams) -> Result<Self, ApiError> {
         let (least, most) = (WIDTHS.start(), WIDTHS.end());
-        let width = wanted.width.as_deref().map_or(Ok(COLUMNS_USUAL), |width| {
+        let width = requested.width.as_deref().map_or(Ok(COLUMNS_USUAL), |width| {
             let width = width.parse().ok().filter(|width| WIDTHS.contains(width));
             width.ok_or_else(|| ApiError::bad(format!("width: expected a whole number from {least} to {most}")))
         })?;
-        let series: Vec<String> = wanted.series.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
+        let series: Vec<String> = requested.series.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
         if series.len() > NAMED_SERIES_MAX || series.iter().any(|name| name.len() > NAME_BYTES_MAX) {
             let message = format!("series: at most {NAMED_SERIES_MAX} ids of at most {NAME_BYTES_MAX} bytes each");
             return Err(ApiError::bad(message).next("use a prefix with a wildcard, such as sent*"));
@@ -88,9 +88,9 @@ impl Choice {
 
     fn wants(&self, series: &Series) -> bool {
         self.series.is_empty()
-            || self.series.iter().any(|wanted| match wanted.strip_suffix('*') {
+            || self.series.iter().any(|requested| match requested.strip_suffix('*') {
                 Some(beginning) => series.id.starts_with(beginning),
-                None => series.id == *wanted,
+                None => series.id == *requested,
             })
     }
 }

@@ -15,10 +15,10 @@ use crate::networks::{self, JoinRequest};
 /// `POST /api/networks`: joins a network and shows its events as a run.
 pub(super) async fn join(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Json<JoinRequest>, JsonRejection>,
+    request: Result<Json<JoinRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let Json(wanted) = wanted?;
-    let network = lab.networks.find(&wanted)?;
+    let Json(request) = request?;
+    let network = lab.networks.find(&request)?;
     let run = lab.work(move |lab| networks::join(&lab.manager, network)).await?;
     let run = run.map_err(|error| ApiError::conflict(error.to_string()))?;
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))

@@ -94,8 +94,8 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
     if let Found::Live(live) = &found {
         run["speed"] = live.controller().and_then(RunController::speed).map(|speed| speed.to_string()).into();
     }
-    if let (Value::Object(run), Value::Object(asked)) = (&mut run, found.asked()) {
-        run.extend(asked);
+    if let (Value::Object(run), Value::Object(settings)) = (&mut run, found.settings()) {
+        run.extend(settings);
     }
     Ok(Json(run))
 }

@@ -44,7 +44,7 @@ pub(super) async fn save(
     lab.work(move |lab| {
         let file = match lab.manager.find(&id)? {
             Found::Live(run) => run.file().ok_or_else(|| ApiError::conflict("the run has not started yet"))?,
-            Found::Recorded(past) => past.run().file().clone(),
+            Found::Recorded(playback) => playback.run().file().clone(),
         };
         let (path, source) = write(lab, &file, &new)?;
         Ok((StatusCode::CREATED, Json(json!({ "name": new.name, "file": path, "source": source }))))

@@ -42,7 +42,7 @@ impl InspectedRun {
         let found = lab.manager.find(id)?;
         let file = match &found {
             Found::Live(run) => run.file(),
-            Found::Recorded(past) => Some(past.run().file().clone()),
+            Found::Recorded(playback) => Some(playback.run().file().clone()),
         };
         let starting = || ApiError::conflict("the run is still starting").next("try again in a moment");
         let mut file = file.ok_or_else(starting)?;

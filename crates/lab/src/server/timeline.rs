@@ -54,7 +54,7 @@ pub(super) async fn timeline(
 fn response(found: &Found, width: usize) -> TimelineResponse {
     let recorded = match found {
         Found::Live(_) => 0,
-        Found::Recorded(past) => past.run().len(),
+        Found::Recorded(playback) => playback.run().len(),
     };
     let view = found.view().lock();
     let run = view.run();

@@ -101,12 +101,12 @@ impl<T: Copy + Default, const N: usize> Chunks<T, N> {
 
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
-        let theirs = |index: usize| match other.and_then(|other| other.chunks.get(index)) {
+        let other_chunk = |index: usize| match other.and_then(|other| other.chunks.get(index)) {
             Some(Chunk::Shared(values)) => Some(values),
             _ => None,
         };
         let is_own = |&(index, chunk): &(usize, &Chunk<T>)| {
-            !chunk.is(&self.blank) && theirs(index).is_none_or(|values| !chunk.is(values))
+            !chunk.is(&self.blank) && other_chunk(index).is_none_or(|values| !chunk.is(values))
         };
         let own = self.chunks.iter().enumerate().filter(is_own);
         own.count() * N * size_of::<T>() + self.chunks.len() * size_of::<Chunk<T>>()
@@ -124,7 +124,7 @@ mod tests {
             steps in prop::collection::vec((0_usize..40, any::<u32>(), 0_u8..5), 0..200),
         ) {
             let (mut vector, mut plain) = (Chunks::<u32, 4>::new(10), vec![0; 10]);
-            let mut copies: Vec<(Chunks<u32, 4>, Vec<u32>)> = Vec::new();
+            let mut clones: Vec<(Chunks<u32, 4>, Vec<u32>)> = Vec::new();
             for (index, value, step) in steps {
                 match step {
                     0 => {
@@ -133,22 +133,22 @@ mod tests {
                     }
                     1 => {
                         vector.share();
-                        copies.push((vector.clone(), plain.clone()));
+                        clones.push((vector.clone(), plain.clone()));
                     }
-                    2 if !copies.is_empty() => {
+                    2 if !clones.is_empty() => {
                         // Continue from an earlier clone.
-                        let chosen = index % copies.len();
-                        (vector, plain) = copies[chosen].clone();
+                        let chosen = index % clones.len();
+                        (vector, plain) = clones[chosen].clone();
                     }
-                    3 if !copies.is_empty() => drop(copies.remove(index % copies.len())),
+                    3 if !clones.is_empty() => drop(clones.remove(index % clones.len())),
                     _ => {
                         let known = plain.get_mut(index).map(|known| *known = value);
                         prop_assert_eq!(vector.get_mut(index).map(|known| *known = value), known);
                     }
                 }
             }
-            copies.push((vector, plain));
-            for (vector, plain) in copies {
+            clones.push((vector, plain));
+            for (vector, plain) in clones {
                 prop_assert_eq!(vector.len(), plain.len());
                 prop_assert!((0..50).all(|index| vector.get(index) == plain.get(index).copied()));
                 let mut touched = vec![0; plain.len() + 4];

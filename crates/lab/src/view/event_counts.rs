@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_of_any_size_are_kept() {
+    fn counts_beyond_32_bits_are_preserved() {
         let mut counts = EventCounts::new(3);
         assert!(!counts.has(EventId::new(2, 0)) && !counts.has(EventId::new(9, 0)));
         for count in [3, 7, u64::from(OVERFLOW) - 2, u64::from(OVERFLOW) - 1, u64::from(OVERFLOW), 1 << 39] {

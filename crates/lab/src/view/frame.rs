@@ -198,11 +198,11 @@ fn labels(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
 
 /// Writes the changed positions that fit. Grouped peers have no individual positions.
 fn positions(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
-    let places = view.peers.places();
+    let positions = view.peers.places();
     if view.groups.is_some() {
-        cursor.moves = places.moves();
-    } else if cursor.moves < places.moves() {
-        let changed = places.since(cursor.moves);
+        cursor.moves = positions.moves();
+    } else if cursor.moves < positions.moves() {
+        let changed = positions.since(cursor.moves);
         let rows = changed.iter().map(|&(_, peerid, x, y)| (peerid, x, y));
         let written = frame.rows("positions", POSITION_BYTES_MAX, rows);
         cursor.moves = changed[..written].last().map_or(cursor.moves, |&(number, ..)| number);

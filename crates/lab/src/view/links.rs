@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_id_holds_its_parts() {
+    fn a_link_id_unpacks_to_its_fields() {
         for parts in [(1, 2, 3, 4), (rumormill_core::MAX_PEERS, 1, 255, 255), (1, rumormill_core::MAX_PEERS, 0, 0)] {
             let (from, to, kind, community) = parts;
             assert_eq!(LinkId::new(from, to, kind, community).parts(), parts);

@@ -174,9 +174,9 @@ impl Log {
             Some(id) => self.lines.iter().rposition(|event| event.id.0 == id).unwrap_or(0),
             None => self.lines.len(),
         };
-        let mut question = Question::new(filter.clone(), None, limit);
-        self.lines.range(..end).for_each(|event| question.take(event));
-        question.answer()
+        let mut query = Question::new(filter.clone(), None, limit);
+        self.lines.range(..end).for_each(|event| query.take(event));
+        query.answer()
     }
 }
 
@@ -187,7 +187,7 @@ pub struct Question {
     limit: usize,
     found: VecDeque<LogLine>,
     more: bool,
-    over: bool,
+    is_complete: bool,
 }
 
 impl Question {
@@ -195,13 +195,13 @@ impl Question {
     #[must_use]
     pub fn new(filter: Filter, before: Option<u64>, limit: usize) -> Self {
         let limit = limit.clamp(1, ANSWER_MAX);
-        Self { filter, before, limit, found: VecDeque::new(), more: false, over: false }
+        Self { filter, before, limit, found: VecDeque::new(), more: false, is_complete: false }
     }
 
     /// Processes the next event.
     pub fn take(&mut self, event: &Event) {
-        self.over |= self.before == Some(event.id.0);
-        if self.over || !self.filter.lets_through(event) {
+        self.is_complete |= self.before == Some(event.id.0);
+        if self.is_complete || !self.filter.lets_through(event) {
             return;
         }
         if self.found.len() == self.limit {
@@ -214,7 +214,7 @@ impl Question {
     /// Whether the query is complete, so that later events can be skipped.
     #[must_use]
     pub const fn is_over(&self) -> bool {
-        self.over
+        self.is_complete
     }
 
     /// Returns the result.

@@ -126,8 +126,8 @@ impl Matrix {
 
     /// Returns the approximate memory use, excluding memory shared with `other`.
     pub fn bytes(&self, other: Option<&Self>) -> usize {
-        let theirs = |index: usize| other.and_then(|other| other.tables.get(index)).map(|table| &table.cells);
-        let tables = self.tables.iter().enumerate().map(|(index, table)| table.cells.bytes(theirs(index)));
+        let other_cells = |index: usize| other.and_then(|other| other.tables.get(index)).map(|table| &table.cells);
+        let tables = self.tables.iter().enumerate().map(|(index, table)| table.cells.bytes(other_cells(index)));
         tables.sum::<usize>() + self.overflow.bytes() + self.others.bytes()
     }
 

@@ -106,7 +106,7 @@ pub struct View {
     totals: Messages,
     event_counts: EventCounts,
     /// Incremented when the view is replaced by a rollback, so that pages must reset.
-    edition: u64,
+    epoch: u64,
     /// Counts changes, from 1.
     version: u64,
     /// The groups that any page has expanded.
@@ -156,7 +156,7 @@ impl View {
             timeline: Timeline::default(),
             totals: Messages::default(),
             event_counts: EventCounts::new(peers),
-            edition: 0,
+            epoch: 0,
             version: 1,
             focused: Vec::new(),
             pending: Changes::new(),
@@ -279,7 +279,7 @@ impl View {
             timeline: self.timeline.clone(),
             totals: self.totals,
             event_counts: self.event_counts.clone(),
-            edition: self.edition,
+            epoch: self.epoch,
             version: self.version,
             focused: Vec::new(),
             pending: Changes::new(),

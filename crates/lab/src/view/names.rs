@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_keeps_its_number_and_the_list_is_bounded() {
+    fn name_indices_are_stable_and_bounded() {
         let mut names = Names::default();
         for round in 0..2 {
             for name in 0..1000 {

@@ -91,7 +91,7 @@ pub struct Peers {
     further: BTreeMap<(u32, u8), (u64, u64)>,
     pids: BTreeMap<u32, u32>,
     labels: Vec<(u32, String)>,
-    places: Positions,
+    positions: Positions,
     reach: Vec<Reach>,
     done: u32,
     met: u64,
@@ -126,7 +126,7 @@ impl Peers {
             further: BTreeMap::new(),
             pids: BTreeMap::new(),
             labels: Vec::new(),
-            places: Positions::default(),
+            positions: Positions::default(),
             reach: Vec::new(),
             done: 0,
             met: 0,
@@ -193,12 +193,12 @@ impl Peers {
     /// Returns the layout positions that peers have reported.
     #[must_use]
     pub const fn places(&self) -> &Positions {
-        &self.places
+        &self.positions
     }
 
     /// Sets a peer's layout position. Returns whether it changed.
     pub fn set_place(&mut self, peerid: u32, text: &str) -> bool {
-        self.is_known(peerid) && self.places.set(peerid, text)
+        self.is_known(peerid) && self.positions.set(peerid, text)
     }
 
     /// Returns, for each target by name index, how many peers have it and how many have met it.

@@ -44,14 +44,14 @@ mod tests {
 
     #[test]
     fn invalid_and_unchanged_positions_are_ignored() {
-        let mut places = Positions::default();
-        assert!(places.set(3, "0.25 0.5") && places.set(1, "0 1"));
+        let mut positions = Positions::default();
+        assert!(positions.set(3, "0.25 0.5") && positions.set(1, "0 1"));
         for ignored in ["0.25 0.5", "2 0", "NaN 0", "0.5", "0.5 0.5 0.5", ""] {
-            assert!(!places.set(3, ignored), "{ignored}");
+            assert!(!positions.set(3, ignored), "{ignored}");
         }
-        assert_eq!(places.since(0), [(1, 3, 0.25, 0.5), (2, 1, 0.0, 1.0)]);
-        assert!(places.set(3, "0.75 0.5"));
-        assert_eq!(places.since(0), [(2, 1, 0.0, 1.0), (3, 3, 0.75, 0.5)]);
-        assert_eq!((places.since(2).len(), places.moves()), (1, 3));
+        assert_eq!(positions.since(0), [(1, 3, 0.25, 0.5), (2, 1, 0.0, 1.0)]);
+        assert!(positions.set(3, "0.75 0.5"));
+        assert_eq!(positions.since(0), [(2, 1, 0.0, 1.0), (3, 3, 0.75, 0.5)]);
+        assert_eq!((positions.since(2).len(), positions.moves()), (1, 3));
     }
 }

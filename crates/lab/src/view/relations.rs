@@ -70,10 +70,10 @@ struct Neighbors {
 }
 
 impl Relations {
-    /// Creates empty relations for `peers` peers. With `is_crowd` (grouped peers), links are only counted.
+    /// Creates empty relations for `peers` peers. If `is_grouped` is true, links are only counted.
     #[must_use]
-    pub fn new(peers: u32, is_crowd: bool) -> Self {
-        let blocks = (!is_crowd).then(Vec::new);
+    pub fn new(peers: u32, is_grouped: bool) -> Self {
+        let blocks = (!is_grouped).then(Vec::new);
         Self { peers, counts: Vec::new(), totals: Vec::new(), blocks, links: 0, changes: 0 }
     }
 
@@ -142,9 +142,9 @@ impl Relations {
     pub(super) fn bytes(&self, other: Option<&Self>) -> usize {
         let counts = self.counts.iter().enumerate();
         let counts = counts.map(|(index, counts)| counts.bytes(other.and_then(|other| other.counts.get(index))));
-        let theirs = |index: usize| other.and_then(|other| other.blocks.as_ref()?.get(index));
+        let other_block = |index: usize| other.and_then(|other| other.blocks.as_ref()?.get(index));
         let blocks = self.blocks.iter().flatten().enumerate();
-        let own = blocks.filter(|&(index, block)| theirs(index).is_none_or(|theirs| !Arc::ptr_eq(theirs, block)));
+        let own = blocks.filter(|&(index, block)| other_block(index).is_none_or(|other| !Arc::ptr_eq(other, block)));
         // An overestimate: a changed block still shares its unchanged lists.
         let own = own.flat_map(|(_, block)| block.known.values()).map(|known| 64 + known.others.len() * 4);
         counts.sum::<usize>() + own.sum::<usize>()

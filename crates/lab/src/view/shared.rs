@@ -24,8 +24,8 @@ impl SharedView {
     #[must_use]
     pub fn watch(&self) -> Watcher {
         let mut view = self.lock();
-        let (cursor, edition) = (view.open(), view.edition());
-        Watcher { view: self.clone(), cursor, edition, is_new: true }
+        let (cursor, epoch) = (view.open(), view.epoch());
+        Watcher { view: self.clone(), cursor, epoch, is_new: true }
     }
 }
 
@@ -34,7 +34,7 @@ impl SharedView {
 pub struct Watcher {
     view: SharedView,
     cursor: usize,
-    edition: u64,
+    epoch: u64,
     /// Whether the page still needs the frame that marks it as live.
     is_new: bool,
 }
@@ -51,8 +51,8 @@ impl Watcher {
     #[must_use]
     pub fn frame(&mut self) -> Option<String> {
         let mut view = self.view.lock();
-        if view.edition() != self.edition {
-            (self.edition, self.is_new) = (view.edition(), true);
+        if view.epoch() != self.epoch {
+            (self.epoch, self.is_new) = (view.epoch(), true);
             return Some(view.hello());
         }
         let place = std::mem::take(&mut self.is_new).then(|| view.present());

@@ -59,14 +59,14 @@ impl View {
             *page = Cursor { focus, ..Cursor::new(self) };
         }
         self.cursors = cursors;
-        self.edition = other.edition + 1;
+        self.epoch = other.epoch + 1;
         self.version = self.version.max(other.version) + 1;
         self.note_focus();
     }
 
     /// Returns the counter that increases whenever pages must reset.
-    pub(crate) const fn edition(&self) -> u64 {
-        self.edition
+    pub(crate) const fn epoch(&self) -> u64 {
+        self.epoch
     }
 
     /// Queues the busiest links for every page, after links were withheld during loading.
@@ -117,8 +117,8 @@ impl View {
         self.pending.units.clear();
         let Some(groups) = &self.groups else { return };
         for page in self.cursors.iter_mut().flatten().filter(|page| !page.focus.is_empty()) {
-            let theirs = self.pending.members.iter().filter(|&peerid| page.focus.contains(&groups.of(peerid)));
-            theirs.for_each(|peerid| page.waiting.members.insert(peerid));
+            let expanded = self.pending.members.iter().filter(|&peerid| page.focus.contains(&groups.of(peerid)));
+            expanded.for_each(|peerid| page.waiting.members.insert(peerid));
         }
         self.pending.members.clear();
     }

@@ -301,18 +301,18 @@ mod tests {
             let mut timeline = Timeline::default();
             times.iter().for_each(|&time| timeline.add(&event(time, Kind::Sent), 1, -1));
             let to = Instant::from_nanos(*times.iter().max().unwrap());
-            let course = timeline.course(to, width);
-            prop_assert!(course.sent.len() <= width && timeline.columns.len() <= COLUMNS_MAX);
-            let mut sent = vec![0; course.sent.len()];
-            times.iter().for_each(|&time| sent[(time / (course.dt * 1e9) as u64) as usize] += 1);
-            prop_assert_eq!(&course.sent, &sent);
-            prop_assert_eq!(course.done.last().copied(), Some(times.len() as i64));
-            prop_assert_eq!(course.met.last().copied(), Some(-(times.len() as i64)));
+            let snapshot = timeline.course(to, width);
+            prop_assert!(snapshot.sent.len() <= width && timeline.columns.len() <= COLUMNS_MAX);
+            let mut sent = vec![0; snapshot.sent.len()];
+            times.iter().for_each(|&time| sent[(time / (snapshot.dt * 1e9) as u64) as usize] += 1);
+            prop_assert_eq!(&snapshot.sent, &sent);
+            prop_assert_eq!(snapshot.done.last().copied(), Some(times.len() as i64));
+            prop_assert_eq!(snapshot.met.last().copied(), Some(-(times.len() as i64)));
         }
     }
 
     #[test]
-    fn marks_are_bounded_and_the_important_ones_stay() {
+    fn important_marks_survive_the_mark_limit() {
         let mut timeline = Timeline::default();
         for time in 0..100_000 {
             timeline.add(
@@ -324,19 +324,19 @@ mod tests {
         timeline.add(&event(5, Kind::Violated), 0, 0);
         (0..=255).for_each(|target| timeline.target(&event(9, Kind::Progress), target, true));
         timeline.done(&event(10, Kind::Done), true);
-        let course = timeline.course(Instant::from_nanos(100_000), 600);
-        assert_eq!(course.marks.len(), 160 + 80 + 60 + 100 + 1 + TARGET_MARKS_MAX + 1);
-        assert!(course.marks.len() <= 500);
-        assert_eq!(course.marks_hidden, 100_000 - 400);
-        assert!(course.marks.is_sorted_by(|one, other| one.t <= other.t));
-        let has = |kind| course.marks.iter().any(|mark| mark.kind == kind);
+        let snapshot = timeline.course(Instant::from_nanos(100_000), 600);
+        assert_eq!(snapshot.marks.len(), 160 + 80 + 60 + 100 + 1 + TARGET_MARKS_MAX + 1);
+        assert!(snapshot.marks.len() <= 500);
+        assert_eq!(snapshot.marks_hidden, 100_000 - 400);
+        assert!(snapshot.marks.is_sorted_by(|one, other| one.t <= other.t));
+        let has = |kind| snapshot.marks.iter().any(|mark| mark.kind == kind);
         assert!(has(MarkKind::Violated) && has(MarkKind::Done) && has(MarkKind::Target));
-        let ids: Vec<_> = course.marks.iter().filter_map(|mark| mark.event.as_deref()).collect();
+        let ids: Vec<_> = snapshot.marks.iter().filter_map(|mark| mark.event.as_deref()).collect();
         assert!(ids.contains(&"0") && ids.contains(&"99999"), "the first and the last");
     }
 
     #[test]
-    fn a_target_that_is_missed_again_has_no_mark() {
+    fn a_target_loses_its_mark_when_it_is_no_longer_met() {
         let mut timeline = Timeline::default();
         let kinds = |timeline: &Timeline| {
             timeline.course(Instant::ZERO, 10).marks.iter().map(|mark| (mark.kind, mark.t)).collect::<Vec<_>>()

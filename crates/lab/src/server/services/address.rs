@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn other_machines_are_refused() {
+    fn non_loopback_addresses_are_refused() {
         for text in ["10.0.0.1:80", "0.0.0.0:80", "http://169.254.169.254:80", "[::]:80", "[::ffff:127.0.0.1]:80"] {
             assert!(matches!(read(text), Err(ServiceAddressError::NotLoopback { .. })), "{text}");
         }

@@ -222,11 +222,11 @@ mod tests {
     #[test]
     fn a_stale_announcement_is_removed() {
         let (_root, folders) = temp_folders();
-        let living = Announcement::new(&service(7), &folders).unwrap();
+        let announcement = Announcement::new(&service(7), &folders).unwrap();
         let left = folders[0].join("9.json");
         fs::copy(folders[0].join("7.json"), &left).unwrap();
         assert_eq!(running(&folders), [service(7)]);
-        assert!(!left.exists() && living.path.exists());
+        assert!(!left.exists() && announcement.path.exists());
         fs::write(&left, "{}").unwrap();
         let _next = Announcement::new(&service(10), &folders).unwrap();
         assert!(!left.exists());
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn a_directory_accessible_to_others_is_not_trusted() {
         let (root, folders) = temp_folders();
-        let living = Announcement::new(&service(7), &folders).unwrap();
+        let announcement = Announcement::new(&service(7), &folders).unwrap();
         for folder in [folders[0].clone(), root.path().join("rumormill")] {
             fs::set_permissions(&folder, Permissions::from_mode(0o755)).unwrap();
             assert_eq!(running(&folders), [], "{}", folder.display());
@@ -244,13 +244,13 @@ mod tests {
             fs::set_permissions(&folder, Permissions::from_mode(0o700)).unwrap();
         }
         assert_eq!(running(&folders), [service(7)]);
-        drop(living);
+        drop(announcement);
     }
 
     #[test]
     fn symlinks_are_not_followed() {
         let (root, folders) = temp_folders();
-        let _living = Announcement::new(&service(7), &folders).unwrap();
+        let _announcement = Announcement::new(&service(7), &folders).unwrap();
         let link = root.path().join("rumormill").join("linked");
         std::os::unix::fs::symlink(&folders[0], &link).unwrap();
         assert_eq!(running(&[link]), []);
@@ -262,7 +262,7 @@ mod tests {
     fn an_unusable_directory_falls_back_to_the_next() {
         let (root, mut folders) = temp_folders();
         folders.insert(0, "/proc/rumormill/services".into());
-        let _living = Announcement::new(&service(7), &folders).unwrap();
+        let _announcement = Announcement::new(&service(7), &folders).unwrap();
         assert_eq!(running(&folders), [service(7)]);
         drop(root);
     }
@@ -270,7 +270,7 @@ mod tests {
     #[test]
     fn malformed_announcements_are_ignored() {
         let (_root, folders) = temp_folders();
-        let _living = Announcement::new(&service(7), &folders).unwrap();
+        let _announcement = Announcement::new(&service(7), &folders).unwrap();
         let nowhere = r#"{"kind":"tracker","pid":1,"folder":null,"about":"","addresses":[]}"#;
         let elsewhere = r#"{"kind":"store","pid":1,"folder":null,"about":"","addresses":["10.0.0.1:80"]}"#;
         let long = format!("{elsewhere}{}", " ".repeat(1 << 20));
