@@ -200,7 +200,7 @@ impl Batch {
     }
 
     /// Removes the events. The interned names are kept unless their total size exceeds [`NAMES_BYTES_MAX`].
-    pub(crate) fn clear_for_more(&mut self) {
+    pub(crate) fn clear_events(&mut self) {
         self.rows.clear();
         self.text.clear();
         self.bodies.clear();
@@ -229,14 +229,14 @@ pub(crate) struct Names {
     all: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
     /// A cache of (address, length, number) for static names. They never move, so their contents need no comparison.
-    places: Vec<(usize, usize, u32)>,
+    addresses: Vec<(usize, usize, u32)>,
     bytes: usize,
     epoch: u64,
 }
 
 impl Names {
     /// The size of the address cache. Programs have a few dozen static names, and the search is linear.
-    const PLACES_MAX: usize = 24;
+    const ADDRESSES_MAX: usize = 24;
 
     /// The number that stands for a missing name.
     pub(crate) const NONE: u32 = u32::MAX;
@@ -244,13 +244,13 @@ impl Names {
     #[expect(clippy::ptr_arg, reason = "it distinguishes borrowed from owned names")]
     fn number(&mut self, name: &Cow<'static, str>) -> u32 {
         let Cow::Borrowed(name) = name else { return self.number_of(name) };
-        let place = (name.as_ptr() as usize, name.len());
-        if let Some(&(.., number)) = self.places.iter().find(|&&(start, len, _)| (start, len) == place) {
+        let address = (name.as_ptr() as usize, name.len());
+        if let Some(&(.., number)) = self.addresses.iter().find(|&&(start, len, _)| (start, len) == address) {
             return number;
         }
         let number = self.number_of(name);
-        if self.places.len() < Self::PLACES_MAX {
-            self.places.push((place.0, place.1, number));
+        if self.addresses.len() < Self::ADDRESSES_MAX {
+            self.addresses.push((address.0, address.1, number));
         }
         number
     }
@@ -285,7 +285,7 @@ impl Names {
         self.epoch += 1;
         self.all.clear();
         self.numbers.clear();
-        self.places.clear();
+        self.addresses.clear();
         self.bytes = 0;
     }
 }

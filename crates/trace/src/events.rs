@@ -59,9 +59,9 @@ impl Events {
         Self { segments, projection, since, waiting: 0, open: Vec::new(), count: 0, error: None }
     }
 
-    pub(crate) fn from_place(segments: Arc<[Segment]>, place: &EventPosition) -> Self {
+    pub(crate) fn from_position(segments: Arc<[Segment]>, position: &EventPosition) -> Self {
         let (mut open, mut error) = (Vec::new(), None);
-        for &(number, rows) in &place.open {
+        for &(number, rows) in &position.open {
             let Some(segment) = segments.iter().find(|segment| segment.number == number) else { continue };
             match Cursor::open(segment, rows, Projection::ALL) {
                 Ok(cursor) => open.extend(cursor),
@@ -69,8 +69,8 @@ impl Events {
                 Err(why) => error = Some(why),
             }
         }
-        let waiting = segments.partition_point(|segment| Some(segment.key()) <= place.opened);
-        Self { waiting, open, count: place.count, error, ..Self::new(segments) }
+        let waiting = segments.partition_point(|segment| Some(segment.key()) <= position.opened);
+        Self { waiting, open, count: position.count, error, ..Self::new(segments) }
     }
 
     /// Returns the current position. Resuming from it yields the same events in the same order, unless a segment that
@@ -92,8 +92,8 @@ impl Events {
     #[must_use]
     pub fn peek_time(&mut self) -> Option<Instant> {
         loop {
-            if let Ok(place) = self.earliest()? {
-                return self.open[place].time();
+            if let Ok(index) = self.earliest()? {
+                return self.open[index].time();
             }
         }
     }
@@ -104,7 +104,7 @@ impl Events {
     /// When a segment cannot be read. Its events are skipped.
     pub fn next_into(&mut self, event: &mut Event) -> Option<Result<(), ReadError>> {
         match self.earliest()? {
-            Ok(place) => self.pick(place).map(|found| {
+            Ok(index) => self.pick(index).map(|found| {
                 found.copy_to(event);
                 Ok(())
             }),
@@ -144,9 +144,9 @@ impl Events {
     }
 
     /// Takes the event that [`Events::earliest`] found, without copying its strings.
-    pub(crate) fn pick(&mut self, place: usize) -> Option<EventRef<'_>> {
+    pub(crate) fn pick(&mut self, index: usize) -> Option<EventRef<'_>> {
         self.count += 1;
-        self.open.get_mut(place)?.take()
+        self.open.get_mut(index)?.take()
     }
 }
 
@@ -155,7 +155,7 @@ impl Iterator for Events {
 
     fn next(&mut self) -> Option<Self::Item> {
         match self.earliest()? {
-            Ok(place) => self.pick(place).map(|event| Ok(event.to_event())),
+            Ok(index) => self.pick(index).map(|event| Ok(event.to_event())),
             Err(error) => Some(Err(error)),
         }
     }

@@ -67,7 +67,7 @@ impl Operations {
     pub fn add(&mut self, event: &Event) {
         let Some(id) = Self::id_of(event) else { return };
         if let Some((peer, _, text)) = call(&event.text).filter(|_| event.kind == Kind::Fault) {
-            self.invoke(event, (peer, id), words(text), None, event.id);
+            self.invoke(event, (peer, id), format_json(text), None, event.id);
         } else if event.name == INVOKED {
             let (text, key) = event.text.split_once('\t').unwrap_or((&event.text, ""));
             let key = key.parse().ok().filter(|key| (0.0..=1.0).contains(key));
@@ -98,7 +98,7 @@ impl Operations {
         *change = self.changes;
         let operation = Arc::make_mut(operation);
         operation.completed = Some((event.id, event.time));
-        operation.result = shorten(if is_call { words(&event.text) } else { event.text.clone() });
+        operation.result = shorten(if is_call { format_json(&event.text) } else { event.text.clone() });
         operation.has_failed = event.name == FAILED || is_call && operation.result == "fail";
     }
 
@@ -130,7 +130,7 @@ fn call(text: &str) -> Option<(u64, u64, &str)> {
 }
 
 /// Formats the JSON of a call or a reply in a short form, such as `write 7`.
-fn words(json: &str) -> String {
+fn format_json(json: &str) -> String {
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
     match serde_json::from_str(json) {
         Ok(Value::Object(fields)) => match (fields.get("f").or(fields.get("type")), fields.get("value")) {

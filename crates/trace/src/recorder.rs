@@ -179,7 +179,7 @@ impl Recorder {
     /// When a file cannot be written, or an earlier write failed. Even then, `run.json` marks the run as ended if
     /// possible.
     pub fn finish(mut self, file: RunFile) -> Result<RunFile, RecordError> {
-        let Written { mut aggregates, forgotten } = self.close().unwrap_or_default();
+        let Written { mut aggregates, evicted_events } = self.close().unwrap_or_default();
         let (dropped, error) = {
             let open = self.queue.lock();
             (open.dropped, open.error.clone())
@@ -192,10 +192,10 @@ impl Recorder {
             build: self.file.build.clone(),
             host: self.file.host.clone(),
             state: State::Ended,
-            trace_events: aggregates.tally.events().saturating_sub(forgotten),
+            trace_events: aggregates.tally.events().saturating_sub(evicted_events),
             trace_dropped: file.trace_dropped + dropped,
             trace_bytes_max: self.file.trace_bytes_max,
-            trace_forgotten: forgotten,
+            trace_forgotten: evicted_events,
             error: file.error.clone().or(lost),
             ..file
         };
@@ -323,7 +323,7 @@ impl Open {
 struct Written {
     aggregates: Aggregates,
     /// The number of events that retention removed.
-    forgotten: u64,
+    evicted_events: u64,
 }
 
 /// The writer thread: writes segments until the queue is closed, and aggregates their events.
@@ -347,7 +347,7 @@ fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limi
         number += 1;
         batch.clear();
     }
-    Written { aggregates, forgotten: limit.map_or(0, |limit| limit.forgotten) }
+    Written { aggregates, evicted_events: limit.map_or(0, |limit| limit.evicted_events) }
 }
 
 /// Wakes the run if the writer thread panics, so that the run does not block forever.

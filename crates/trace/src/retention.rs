@@ -29,12 +29,12 @@ pub(crate) struct Retention {
     segments: VecDeque<(u32, u64)>,
     bytes: u64,
     /// The number of events removed.
-    pub(crate) forgotten: u64,
+    pub(crate) evicted_events: u64,
 }
 
 impl Retention {
     pub(crate) fn new(folder: &Path, bytes_max: u64) -> Self {
-        Self { folder: folder.into(), bytes_max, segments: VecDeque::new(), bytes: 0, forgotten: 0 }
+        Self { folder: folder.into(), bytes_max, segments: VecDeque::new(), bytes: 0, evicted_events: 0 }
     }
 
     /// Registers a new segment, and evicts old ones if the limit is exceeded.
@@ -55,7 +55,7 @@ impl Retention {
         let (mut evicted, mut retained) = (Vec::new(), RetainedState::default());
         while self.bytes > self.bytes_max - self.bytes_max / PARTS && self.segments.len() > 1 {
             let Some((number, bytes)) = self.segments.pop_front() else { break };
-            self.forgotten += retained.read(&self.path(number));
+            self.evicted_events += retained.read(&self.path(number));
             self.bytes -= bytes;
             evicted.push(number);
         }
@@ -65,7 +65,7 @@ impl Retention {
             evicted.push(last);
         } else {
             write_segment(&self.path(last), &kept, false)?;
-            self.forgotten -= kept.len() as u64;
+            self.evicted_events -= kept.len() as u64;
             let bytes = fs::metadata(self.path(last))?.len();
             self.segments.push_front((last, bytes));
             self.bytes += bytes;
@@ -189,7 +189,7 @@ mod tests {
         assert_eq!(events.iter().take(5).collect::<Vec<_>>(), kept);
         let times: Vec<u64> = events[5..].iter().map(|event| event.time.as_nanos()).collect();
         assert!(times[0] > 101 && times.is_sorted() && times.last() == Some(&159), "{times:?}");
-        assert_eq!(limit.forgotten + events.len() as u64, 8 + 59);
+        assert_eq!(limit.evicted_events + events.len() as u64, 8 + 59);
     }
 
     /// Returns a pseudorandom number (SplitMix64).

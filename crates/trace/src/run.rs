@@ -216,8 +216,8 @@ impl Run {
 
     /// Returns the events from a position that [`Events::place`] returned.
     #[must_use]
-    pub fn events_from(&self, place: &EventPosition) -> Events {
-        Events::from_place(Arc::clone(&self.segments), place)
+    pub fn events_from(&self, position: &EventPosition) -> Events {
+        Events::from_position(Arc::clone(&self.segments), position)
     }
 }
 

@@ -21,9 +21,9 @@ impl Scan {
     pub(crate) fn next(&mut self) -> Option<EventRef<'_>> {
         loop {
             match self.events.earliest()? {
-                Ok(place) => {
+                Ok(index) => {
                     self.count += 1;
-                    return self.events.pick(place);
+                    return self.events.pick(index);
                 }
                 Err(error) => self.notes.push(format!("{error}; the rest of its events are skipped")),
             }

@@ -60,10 +60,10 @@ struct Pair {
 impl Pair {
     /// Compares the steps that both runs have reached. Returns the number of steps removed from the buffers.
     fn compare_pending(&mut self) -> usize {
-        let mut settled = 0;
+        let mut removed = 0;
         while self.differs.is_none() && !self.left.is_empty() && !self.right.is_empty() {
             let (left, right) = (self.left.pop_front(), self.right.pop_front());
-            settled += 2;
+            removed += 2;
             match (left, right) {
                 (Some(left), Some(right)) if left.agrees(&right) => {
                     self.same += 1;
@@ -76,10 +76,10 @@ impl Pair {
             }
         }
         if self.differs.is_some() {
-            settled += self.left.len() + self.right.len();
+            removed += self.left.len() + self.right.len();
             (self.left, self.right) = (VecDeque::new(), VecDeque::new());
         }
-        settled
+        removed
     }
 }
 
@@ -163,8 +163,8 @@ fn find(run: &Run, ids: &mut Vec<EventId>) -> Vec<Event> {
     let (mut scan, mut found) = (Scan::new(run), Vec::new());
     while !ids.is_empty() {
         let Some(event) = scan.next() else { break };
-        if let Some(place) = ids.iter().position(|&id| id == event.id) {
-            ids.swap_remove(place);
+        if let Some(index) = ids.iter().position(|&id| id == event.id) {
+            ids.swap_remove(index);
             found.push(event.to_event());
         }
     }

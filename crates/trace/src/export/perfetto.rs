@@ -38,7 +38,7 @@ fn name_track(peer: u64, out: &mut impl Write) -> io::Result<()> {
 }
 
 fn write_event(event: &EventRef<'_>, out: &mut impl Write) -> io::Result<()> {
-    let place = place(event);
+    let track_and_time = track_and_time(event);
     let label =
         if event.name.is_empty() { event.kind.name().into() } else { format!("{} {}", event.kind.name(), event.name) };
     // A simulated activation takes no time. A slice of minimal length shows as a line, and arrows can attach to it.
@@ -55,13 +55,13 @@ fn write_event(event: &EventRef<'_>, out: &mut impl Write) -> io::Result<()> {
     };
     let arrow = arrow.map(|(end, sent)| format!(r#","bind_id":"{:#x}","flow_{end}":true"#, sent.0)).unwrap_or_default();
     let (kind, label) = (event.kind.name(), json(&label));
-    write!(out, ",\n{{{shape},{place},\"cat\":\"{kind}\",\"name\":{label}{arrow},\"args\":{{")?;
+    write!(out, ",\n{{{shape},{track_and_time},\"cat\":\"{kind}\",\"name\":{label}{arrow},\"args\":{{")?;
     write_arguments(event, out)?;
     write!(out, "}}}}")
 }
 
 /// Formats an event's track and its time in microseconds.
-fn place(event: &EventRef<'_>) -> String {
+fn track_and_time(event: &EventRef<'_>) -> String {
     let (process, track) = if event.peer == PeerId(0) { (NETWORK, 1) } else { (PEERS, event.peer.0) };
     let nanos = event.time.as_nanos();
     format!(r#""pid":{process},"tid":{track},"ts":{}.{:03}"#, nanos / 1000, nanos % 1000)

@@ -63,8 +63,8 @@ impl Clocks {
         let before = clock.len();
         *clock.entry(event.peer.0).or_default() += 1;
         // A message may be delivered twice, so its clock is not removed.
-        let heard = event.cause.filter(|_| event.kind == Kind::Delivered).and_then(|sent| self.sent.get(&sent));
-        for (&peer, &count) in heard.into_iter().flatten() {
+        let sender_clock = event.cause.filter(|_| event.kind == Kind::Delivered).and_then(|sent| self.sent.get(&sent));
+        for (&peer, &count) in sender_clock.into_iter().flatten() {
             let known = clock.entry(peer).or_default();
             *known = count.max(*known);
         }

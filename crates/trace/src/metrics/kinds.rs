@@ -35,7 +35,7 @@ pub(super) struct MessageKind {
     messages: [TrackId; 3],
     bytes: [TrackId; 3],
     /// The total latency in seconds and the number of messages measured, both by arrival time.
-    pub(super) took: TrackId,
+    pub(super) latency_sum: TrackId,
     pub(super) arrived: TrackId,
     pub(super) latencies: Latencies,
 }
@@ -45,8 +45,8 @@ impl MessageKind {
         let mut open = || tracks.open(Fold::Sum);
         let messages = [(); 3].map(|()| open());
         let bytes = [(); 3].map(|()| open());
-        let (took, arrived) = (open(), open());
-        Self { name: name.into(), messages, bytes, took, arrived, latencies: Latencies::default() }
+        let (latency_sum, arrived) = (open(), open());
+        Self { name: name.into(), messages, bytes, latency_sum, arrived, latencies: Latencies::default() }
     }
 
     pub(super) fn count(&self, tracks: &mut Tracks, column: usize, direction: Direction, bytes: u64) {
@@ -57,7 +57,7 @@ impl MessageKind {
     /// Records the latency of a message that arrived in this column.
     pub(super) fn time(&mut self, tracks: &mut Tracks, column: usize, nanos: u64) {
         self.latencies.add(nanos);
-        tracks.add(self.took, column, nanos as f64 / 1e9);
+        tracks.add(self.latency_sum, column, nanos as f64 / 1e9);
         tracks.add(self.arrived, column, 1.0);
     }
 
@@ -78,13 +78,13 @@ impl MessageKinds {
     pub(super) fn of(&mut self, tracks: &mut Tracks, name: &str) -> &mut MessageKind {
         // A linear search beats a map: there are few names, and their lengths are compared first.
         let known = |kinds: &[MessageKind], name| kinds.iter().position(|kind| kind.name == name);
-        let place = known(&self.0, name).or_else(|| known(&self.0, OTHERS).filter(|_| self.0.len() >= KINDS_MAX));
-        let place = place.unwrap_or_else(|| {
+        let index = known(&self.0, name).or_else(|| known(&self.0, OTHERS).filter(|_| self.0.len() >= KINDS_MAX));
+        let index = index.unwrap_or_else(|| {
             let name = if self.0.len() < KINDS_MAX { name } else { OTHERS };
             self.0.push(MessageKind::new(name, tracks));
             self.0.len() - 1
         });
-        &mut self.0[place]
+        &mut self.0[index]
     }
 
     pub(super) fn all(&self) -> &[MessageKind] {

@@ -56,7 +56,7 @@ impl Burst {
 
 impl InFlight {
     /// Records a send. Returns the arrival time if that was reported first.
-    pub(super) fn leave(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
+    pub(super) fn record_send(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         if !self.early.is_empty()
             && let Some(arrived) = self.early.remove(&sent)
         {
@@ -78,7 +78,7 @@ impl InFlight {
     }
 
     /// Records a delivery or a drop, and returns the send time. Only a message's first arrival counts.
-    pub(super) fn arrive(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
+    pub(super) fn record_arrival(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         let burst = self.bursts.entry(PeerId(sent.peerid().into()));
         if burst.in_flight & burst.bit(sent) != 0 {
             burst.in_flight ^= burst.bit(sent);
@@ -210,10 +210,10 @@ mod tests {
         let mut messages = InFlight::default();
         let [one, other] = [EventId::new(1, 1), EventId::new(1, 2)];
         let at = Instant::from_nanos;
-        assert_eq!(messages.leave(one, at(5)), None);
-        assert_eq!((messages.arrive(one, at(9)), messages.arrive(one, at(10))), (Some(at(5)), None));
-        assert_eq!(messages.arrive(other, at(7)), None);
-        assert_eq!(messages.leave(other, at(6)), Some(at(7)));
+        assert_eq!(messages.record_send(one, at(5)), None);
+        assert_eq!((messages.record_arrival(one, at(9)), messages.record_arrival(one, at(10))), (Some(at(5)), None));
+        assert_eq!(messages.record_arrival(other, at(7)), None);
+        assert_eq!(messages.record_send(other, at(6)), Some(at(7)));
     }
 
     #[test]
@@ -221,10 +221,13 @@ mod tests {
         let mut messages = InFlight::default();
         // The first message is stored in `bursts`, so it does not count towards the limit.
         for count in 0..=IN_FLIGHT_MAX as u64 + 1 {
-            messages.leave(EventId::new(1, count), Instant::from_nanos(count));
+            messages.record_send(EventId::new(1, count), Instant::from_nanos(count));
         }
         assert!((messages.sent.len(), messages.evicted) == (IN_FLIGHT_MAX / 2, IN_FLIGHT_MAX as u64 / 2 + 1));
-        assert!(messages.arrive(EventId::new(1, IN_FLIGHT_MAX as u64), Instant::MAX).is_some(), "the newest are kept");
+        assert!(
+            messages.record_arrival(EventId::new(1, IN_FLIGHT_MAX as u64), Instant::MAX).is_some(),
+            "the newest are kept"
+        );
     }
 
     proptest! {
@@ -239,9 +242,9 @@ mod tests {
             prop_assert_eq!(histogram.buckets.iter().map(|bucket| bucket.2).sum::<u64>(), histogram.n);
             prop_assert_eq!((histogram.min, histogram.max), (seconds(times[0]), seconds(times[times.len() - 1])));
             for (quantile, reported) in [(0.5, histogram.p50), (0.9, histogram.p90), (0.99, histogram.p99)] {
-                let place = (quantile * times.len() as f64).ceil() as usize - 1;
-                let true_one = seconds(times[place]);
-                prop_assert!((reported - true_one).abs() <= true_one * 0.002 + 1e-9, "{}: {} for {}", quantile, reported, true_one);
+                let index = (quantile * times.len() as f64).ceil() as usize - 1;
+                let exact = seconds(times[index]);
+                prop_assert!((reported - exact).abs() <= exact * 0.002 + 1e-9, "{}: {} for {}", quantile, reported, exact);
             }
         }
     }

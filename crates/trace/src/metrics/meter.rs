@@ -145,11 +145,11 @@ impl Meter {
         self.events += 1;
         self.last = self.last.max(event.time);
         match event.kind {
-            Kind::Sent => self.leave(event),
-            Kind::Delivered => self.arrive(event, Direction::Delivered),
+            Kind::Sent => self.record_send(event),
+            Kind::Delivered => self.record_arrival(event, Direction::Delivered),
             Kind::Dropped => {
                 count(&mut self.lost, &mut self.tracks, event.time, event.text);
-                self.arrive(event, Direction::Lost);
+                self.record_arrival(event, Direction::Lost);
             }
             Kind::Started | Kind::Restarted | Kind::Crashed | Kind::Stopped | Kind::Done => {
                 self.peers.change(&mut self.tracks, event.time, event.peer, event.kind);
@@ -164,10 +164,10 @@ impl Meter {
         }
     }
 
-    fn leave(&mut self, event: &EventRef<'_>) {
+    fn record_send(&mut self, event: &EventRef<'_>) {
         let column = self.tracks.column(event.time);
         let evicted = self.messages_in_flight.evicted;
-        let arrived = self.messages_in_flight.leave(event.id, event.time);
+        let arrived = self.messages_in_flight.record_send(event.id, event.time);
         let evicted = self.messages_in_flight.evicted - evicted;
         let kind = self.kinds.of(&mut self.tracks, event.name);
         kind.count(&mut self.tracks, column, Direction::Sent, event.bytes);
@@ -180,11 +180,11 @@ impl Meter {
         }
     }
 
-    fn arrive(&mut self, event: &EventRef<'_>, direction: Direction) {
+    fn record_arrival(&mut self, event: &EventRef<'_>, direction: Direction) {
         let column = self.tracks.column(event.time);
         let kind = self.kinds.of(&mut self.tracks, event.name);
         kind.count(&mut self.tracks, column, direction, event.bytes);
-        if let Some(left) = event.cause.and_then(|sent| self.messages_in_flight.arrive(sent, event.time)) {
+        if let Some(left) = event.cause.and_then(|sent| self.messages_in_flight.record_arrival(sent, event.time)) {
             self.tracks.add(self.in_flight, column, -1.0);
             if direction == Direction::Delivered {
                 kind.time(&mut self.tracks, column, event.time.as_nanos().saturating_sub(left.as_nanos()));
@@ -194,16 +194,16 @@ impl Meter {
 
     fn progress(&mut self, event: &EventRef<'_>) {
         let known = self.targets.iter().position(|target| target.name == event.name);
-        let place = match known {
-            Some(place) => place,
+        let index = match known {
+            Some(index) => index,
             None if self.targets.len() < NAMES_MAX => {
                 self.targets.push(Target::new(event.name, &mut self.tracks));
                 self.targets.len() - 1
             }
             None => return self.untracked += 1,
         };
-        let (target, is_room) = (&mut self.targets[place], self.tracked < PEERS_MAX);
-        let moved = target.move_to(&mut self.tracks, event.time, event.peer, (event.value, event.goal), is_room);
+        let (target, has_room) = (&mut self.targets[index], self.tracked < PEERS_MAX);
+        let moved = target.move_to(&mut self.tracks, event.time, event.peer, (event.value, event.goal), has_room);
         match moved {
             Moved::Known { .. } => {}
             Moved::New => self.tracked += 1,
@@ -218,8 +218,8 @@ impl Meter {
     fn read(&mut self, event: &EventRef<'_>) {
         let column = self.tracks.column(event.time);
         let known = self.gauges.iter().position(|gauge| gauge.name == event.name);
-        let place = match known {
-            Some(place) => place,
+        let index = match known {
+            Some(index) => index,
             None if self.gauges.len() < NAMES_MAX => {
                 let [sum, most] = [Fold::Last; 2].map(|fold| self.tracks.open(fold));
                 self.gauges.push(Gauge { name: event.name.into(), readings: HashMap::new(), sum, most });
@@ -227,13 +227,13 @@ impl Meter {
             }
             None => return self.untracked += 1,
         };
-        let readings = &mut self.gauges[place].readings;
+        let readings = &mut self.gauges[index].readings;
         let source = event.other.unwrap_or(event.peer);
         if readings.len() >= SOURCES_MAX && !readings.contains_key(&source) {
             return self.untracked += 1;
         }
         readings.insert(source, event.value);
-        self.gauges[place].write(&mut self.tracks, column);
+        self.gauges[index].write(&mut self.tracks, column);
     }
 
     /// Removes the readings of a peer that has crashed or stopped.

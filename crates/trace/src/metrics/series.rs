@@ -116,14 +116,15 @@ impl View<'_> {
     }
 
     fn latencies(&self, series: &mut Vec<Series>) {
-        let mut mean = |name: &str, took: Vec<f64>, arrived: Vec<f64>| {
-            let means = took.iter().zip(arrived).map(|(took, n)| (n > 0.0).then(|| took / n)).collect();
+        let mut mean = |name: &str, latency_sum: Vec<f64>, arrived: Vec<f64>| {
+            let means =
+                latency_sum.iter().zip(arrived).map(|(latency_sum, n)| (n > 0.0).then(|| latency_sum / n)).collect();
             let (id, name) = named("latency", "", name);
             series.push(plot(&id, &name, "s", "latency", SeriesKind::Gauge, means));
         };
-        mean("", self.all(|kind| kind.took), self.all(|kind| kind.arrived));
+        mean("", self.all(|kind| kind.latency_sum), self.all(|kind| kind.arrived));
         for kind in self.meter.kinds.all() {
-            mean(&kind.name, self.raw(kind.took), self.raw(kind.arrived));
+            mean(&kind.name, self.raw(kind.latency_sum), self.raw(kind.arrived));
         }
     }
 
@@ -144,8 +145,8 @@ impl View<'_> {
                 SeriesKind::Gauge,
                 sum,
             ));
-            let words = format!("{name}: met, of {}", target.peers_known);
-            series.push(plot(&format!("target:{name}:met"), &words, "peers", "progress", SeriesKind::Count, met));
+            let label = format!("{name}: met, of {}", target.peers_known);
+            series.push(plot(&format!("target:{name}:met"), &label, "peers", "progress", SeriesKind::Count, met));
         }
     }
 
@@ -156,10 +157,10 @@ impl View<'_> {
             "queue" => ("messages", 1.0),
             _ => ("", 1.0),
         };
-        for (figure, words, track) in [("sum", "all processes", gauge.sum), ("max", "maximum per process", gauge.most)]
+        for (figure, label, track) in [("sum", "all processes", gauge.sum), ("max", "maximum per process", gauge.most)]
         {
             let values = self.held(track).into_iter().map(|value| Some(value? * scale)).collect();
-            let (id, name) = (format!("{}:{figure}", gauge.name), format!("{}: {words}", gauge.name));
+            let (id, name) = (format!("{}:{figure}", gauge.name), format!("{}: {label}", gauge.name));
             series.push(plot(&id, &name, unit, "processes", SeriesKind::Gauge, values));
         }
     }
@@ -212,11 +213,11 @@ impl View<'_> {
 }
 
 fn named(figure: &str, what: &str, kind: &str) -> (String, String) {
-    let words = if what.is_empty() { figure.to_string() } else { format!("{figure}, bytes") };
+    let label = if what.is_empty() { figure.to_string() } else { format!("{figure}, bytes") };
     if kind.is_empty() {
-        (format!("{figure}{what}"), words)
+        (format!("{figure}{what}"), label)
     } else {
-        (format!("{figure}{what}:{kind}"), format!("{kind} {words}"))
+        (format!("{figure}{what}:{kind}"), format!("{kind} {label}"))
     }
 }
 

@@ -52,14 +52,14 @@ impl Target {
         Self { name: name.into(), peers, peers_known: 0, values, moved: None, least, median, most, sum, met }
     }
 
-    /// Sets a peer's value and goal. A new peer is added only if `is_room` is true.
+    /// Sets a peer's value and goal. A new peer is added only if `has_room` is true.
     pub(super) fn move_to(
         &mut self,
         tracks: &mut Tracks,
         time: Instant,
         peer: PeerId,
         (value, goal): (u64, u64),
-        is_room: bool,
+        has_room: bool,
     ) -> Moved {
         let column = tracks.column(time);
         // A column holds the statistics as of the end of its time bucket.
@@ -69,7 +69,7 @@ impl Target {
             self.flush(tracks);
         }
         let now = Progress { value, is_met: value >= goal };
-        if !is_room && self.peers.get(peer).is_none_or(Option::is_none) {
+        if !has_room && self.peers.get(peer).is_none_or(Option::is_none) {
             return Moved::Untracked;
         }
         let (before, moved) = match self.peers.entry(peer).replace(now) {
@@ -80,7 +80,7 @@ impl Target {
             }
         };
         if moved != Moved::New {
-            forget(&mut self.values, before.value);
+            remove_value(&mut self.values, before.value);
         }
         *self.values.entry(value).or_default() += 1;
         tracks.add(self.sum, column, value as f64 - before.value as f64);
@@ -122,7 +122,7 @@ impl Target {
     }
 }
 
-fn forget(values: &mut BTreeMap<u64, u64>, value: u64) {
+fn remove_value(values: &mut BTreeMap<u64, u64>, value: u64) {
     if let Some(count) = values.get_mut(&value) {
         *count -= 1;
         if *count == 0 {

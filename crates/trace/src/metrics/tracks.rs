@@ -120,7 +120,7 @@ mod tests {
                 let inside = |&&time: &&u64| (u128::from(time) / width) as usize == column;
                 prop_assert_eq!(counts[column], times.iter().filter(inside).count() as f64);
                 let last = times.iter().rposition(|time| inside(&time));
-                prop_assert_eq!(last.map_or(f64::NAN, |place| place as f64).to_bits(), readings[column].to_bits());
+                prop_assert_eq!(last.map_or(f64::NAN, |index| index as f64).to_bits(), readings[column].to_bits());
             }
         }
     }

@@ -17,7 +17,7 @@ const WAITING_MAX: usize = 4 << 20;
 pub(super) struct Step {
     pub(super) time: Instant,
     /// The index of its segment in the run, and its row there.
-    pub(super) place: (u32, u32),
+    pub(super) location: (u32, u32),
     pub(super) id: EventId,
     pub(super) cause: Option<EventId>,
 }
@@ -41,13 +41,14 @@ impl<'a> Backwards<'a> {
     }
 
     /// Reads a segment's steps, up to any corruption.
-    fn read(&mut self, place: u32, segment: &Segment) {
+    fn read(&mut self, segment_index: u32, segment: &Segment) {
         let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::CAUSES) else { return };
         let (mut batch, mut row) = (Batch::default(), 0);
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
             for event in &batch.rows {
                 if event.time <= self.until {
-                    let step = Step { time: event.time, place: (place, row), id: event.id, cause: event.cause };
+                    let step =
+                        Step { time: event.time, location: (segment_index, row), id: event.id, cause: event.cause };
                     self.steps.push(step);
                 }
                 row += 1;
@@ -61,13 +62,13 @@ impl Iterator for Backwards<'_> {
     type Item = Step;
 
     fn next(&mut self) -> Option<Step> {
-        while let Some(&(place, segment)) = self.waiting.last() {
+        while let Some(&(segment_index, segment)) = self.waiting.last() {
             let has_room = self.steps.len() < WAITING_MAX;
             if self.steps.last().is_some_and(|step| !has_room || step.time > segment.info.last) {
                 break;
             }
             self.waiting.pop();
-            self.read(place, segment);
+            self.read(segment_index, segment);
         }
         self.steps.pop()
     }

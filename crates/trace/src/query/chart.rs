@@ -122,11 +122,11 @@ impl Charts {
     /// Merges a published chart whose peers report only their innermost states, and marks those states' ancestors as
     /// active.
     pub fn complete(&mut self, published: &chart::Chart) {
-        let place = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
+        let index = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });
             self.charts.len() - 1
         });
-        let seen = &mut self.charts[place];
+        let seen = &mut self.charts[index];
         seen.publish(published);
         let parents: BTreeMap<String, String> =
             seen.states.iter().filter_map(|state| Some((state.name.clone(), state.parent.clone()?))).collect();
@@ -137,8 +137,8 @@ impl Charts {
                 while let Some(outer) = parents.get(&state)
                     && !states.iter().any(|(of, known)| *of == seen.name && known == outer)
                 {
-                    let place = states.iter().position(|(of, known)| *of == seen.name && *known == state);
-                    states.insert(place.unwrap_or(0), (seen.name.clone(), outer.clone()));
+                    let index = states.iter().position(|(of, known)| *of == seen.name && *known == state);
+                    states.insert(index.unwrap_or(0), (seen.name.clone(), outer.clone()));
                     seen.states.iter_mut().filter(|state| state.name == *outer).for_each(|state| state.peers_now += 1);
                     state.clone_from(outer);
                 }
@@ -211,7 +211,7 @@ struct ChartBuilder {
 struct Tally {
     entered: u64,
     /// The number of times the state was entered as an initial state: with no preceding exit in the same activation.
-    begun: u64,
+    initial_entries: u64,
     /// The states that were active at every entry, in order of entry. It is `None` before the first entry.
     ancestors: Option<Vec<u32>>,
 }
@@ -272,7 +272,7 @@ impl ChartBuilder {
         }
         peer_states.active.push(state);
         match peer_states.left.filter(|&(cause, _)| cause == event.cause) {
-            None => tally.begun += 1,
+            None => tally.initial_entries += 1,
             Some((_, from)) => {
                 let trigger = event.cause.and_then(|cause| {
                     let mut recent = peer_states.recent.iter().chain(&self.of_run).chain(&peer_states.last_indication);
@@ -317,8 +317,9 @@ impl ChartBuilder {
         }
         for chart in charts.values_mut() {
             let of = |state: &SeenState| self.numbers.0[&(chart.name.clone(), state.name.clone())];
-            let begun = |state: &&SeenState| self.states[of(state) as usize].begun;
-            let initial = chart.states.iter().rev().filter(|state| begun(state) > 0).max_by_key(begun);
+            let initial_entries = |state: &&SeenState| self.states[of(state) as usize].initial_entries;
+            let initial =
+                chart.states.iter().rev().filter(|state| initial_entries(state) > 0).max_by_key(initial_entries);
             chart.initial = initial.map(|state| state.name.clone());
         }
         for (&(from, to), triggers) in &self.transitions {

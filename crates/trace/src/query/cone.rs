@@ -95,7 +95,7 @@ fn past(run: &Run, event: &Event) -> (Frontier, Path) {
         let (found, mut is_late) = (path.found, false);
         events = 0;
         for step in Backwards::new(run, event.time) {
-            path.step(step.id, step.cause, step.place);
+            path.step(step.id, step.cause, step.location);
             let (peer, number) = (step.id.peerid(), count(step.id) + 1);
             if least.get(peer) == 0 || number < least.get(peer) {
                 least.set(peer, number);
@@ -162,26 +162,26 @@ struct Path {
     /// The next event to find.
     next: Option<EventId>,
     /// The locations of the chain's last events, oldest first.
-    places: VecDeque<(u32, u32)>,
+    locations: VecDeque<(u32, u32)>,
     found: u64,
     is_cut: bool,
 }
 
 impl Path {
-    fn step(&mut self, id: EventId, cause: Option<EventId>, place: (u32, u32)) {
+    fn step(&mut self, id: EventId, cause: Option<EventId>, location: (u32, u32)) {
         if self.next != Some(id) {
             return;
         }
         self.next = cause;
         self.found += 1;
-        if self.places.len() < PATH_MAX {
-            self.places.push_front(place);
+        if self.locations.len() < PATH_MAX {
+            self.locations.push_front(location);
         } else {
             self.is_cut = true;
         }
     }
 
     fn read(&self, run: &Run) -> Vec<Event> {
-        run.read_at(&Vec::from(self.places.clone()))
+        run.read_at(&Vec::from(self.locations.clone()))
     }
 }

@@ -56,7 +56,7 @@ pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, co
             messages.finish(event);
             return ControlFlow::Continue(());
         }
-        let row = rows.place(event.id.peerid());
+        let row = rows.index_of(event.id.peerid());
         if let Some(row) = row
             && scope.has(event.kind)
         {

@@ -57,9 +57,9 @@ impl Run {
     pub fn find(&self, ids: &[EventId]) -> Vec<Event> {
         let ids = &ids[..ids.len().min(FIND_MAX)];
         let mut missing: HashSet<EventId> = ids.iter().copied().collect();
-        let mut places = Vec::new();
+        let mut locations = Vec::new();
         // Most lookups are for recent events.
-        for (place, segment) in self.segments().iter().enumerate().rev() {
+        for (position, segment) in self.segments().iter().enumerate().rev() {
             if missing.is_empty() {
                 break;
             }
@@ -73,16 +73,16 @@ impl Run {
             let rows = segment.ids();
             segment.segment_index.get_or_init(|| Arc::new(SegmentIndex::of(&rows)));
             let found = (0..).zip(rows).filter(|(_, id)| missing.remove(id));
-            places.extend(found.map(|(row, _)| (place as u32, row)));
+            locations.extend(found.map(|(row, _)| (position as u32, row)));
         }
-        let mut events = self.read_at(&places);
+        let mut events = self.read_at(&locations);
         events.sort_by_cached_key(|event| ids.iter().position(|&id| id == event.id));
         events
     }
 
     /// Returns the events at these locations (segment and row), in the same order. Unreadable ones are left out.
-    pub(super) fn read_at(&self, places: &[(u32, u32)]) -> Vec<Event> {
-        let mut sorted = places.to_vec();
+    pub(super) fn read_at(&self, locations: &[(u32, u32)]) -> Vec<Event> {
+        let mut sorted = locations.to_vec();
         sorted.sort_unstable();
         sorted.dedup();
         let mut events = HashMap::with_capacity(sorted.len());
@@ -90,15 +90,15 @@ impl Run {
             let Some(segment) = self.segments().get(rows[0].0 as usize) else { continue };
             let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::ALL) else { continue };
             let (mut batch, mut passed) = (Batch::default(), 0);
-            for &place in rows {
-                let read = reader.skip(u64::from(place.1 - passed)).and_then(|()| reader.read_some(&mut batch, 1));
-                passed = place.1 + 1;
+            for &location in rows {
+                let read = reader.skip(u64::from(location.1 - passed)).and_then(|()| reader.read_some(&mut batch, 1));
+                passed = location.1 + 1;
                 if read.is_err() {
                     break;
                 }
-                events.extend(batch.iter().map(|event| (place, event.to_event())));
+                events.extend(batch.iter().map(|event| (location, event.to_event())));
             }
         }
-        places.iter().filter_map(|place| events.remove(place)).collect()
+        locations.iter().filter_map(|location| events.remove(location)).collect()
     }
 }

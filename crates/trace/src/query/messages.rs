@@ -41,7 +41,7 @@ pub(super) struct Messages<'a> {
     threshold: u64,
     all: Vec<Message>,
     /// The index in `all` for each send.
-    places: FastMap<EventId, usize>,
+    indices: FastMap<EventId, usize>,
     /// The number of sent messages without a known end.
     open: usize,
 }
@@ -49,7 +49,7 @@ pub(super) struct Messages<'a> {
 impl<'a> Messages<'a> {
     /// Samples at most `sample_max` messages between the peers in `rows`, and buffers up to twice as many.
     pub(super) fn new(rows: &'a Rows, sample_max: usize) -> Self {
-        Self { rows, sample_max, threshold: u64::MAX, all: Vec::new(), places: FastMap::default(), open: 0 }
+        Self { rows, sample_max, threshold: u64::MAX, all: Vec::new(), indices: FastMap::default(), open: 0 }
     }
 
     /// Processes the next event, and returns whether it is a send between two of the peers shown.
@@ -57,8 +57,8 @@ impl<'a> Messages<'a> {
         match event.kind {
             Kind::Sent => self.leave(event),
             Kind::Delivered | Kind::Dropped => {
-                if let Some(&place) = event.cause.and_then(|cause| self.places.get(&cause)) {
-                    self.end(place, event);
+                if let Some(&index) = event.cause.and_then(|cause| self.indices.get(&cause)) {
+                    self.end(index, event);
                 }
                 false
             }
@@ -68,11 +68,11 @@ impl<'a> Messages<'a> {
 
     /// Processes an event after the time range, where only deliveries and drops of in-flight messages matter.
     pub(super) fn finish(&mut self, event: &EventRef<'_>) {
-        if let Some(&place) = event.cause.and_then(|cause| self.places.get(&cause))
+        if let Some(&index) = event.cause.and_then(|cause| self.indices.get(&cause))
             && matches!(event.kind, Kind::Delivered | Kind::Dropped)
-            && self.all[place].end.is_none()
+            && self.all[index].end.is_none()
         {
-            self.end(place, event);
+            self.end(index, event);
         }
     }
 
@@ -82,7 +82,7 @@ impl<'a> Messages<'a> {
             return false;
         }
         if mix(event.id.0) <= self.threshold {
-            self.places.insert(event.id, self.all.len());
+            self.indices.insert(event.id, self.all.len());
             self.open += 1;
             self.all.push(Message {
                 sent: event.id,
@@ -102,8 +102,8 @@ impl<'a> Messages<'a> {
         true
     }
 
-    fn end(&mut self, place: usize, event: &EventRef<'_>) {
-        let message = &self.all[place];
+    fn end(&mut self, index: usize, event: &EventRef<'_>) {
+        let message = &self.all[index];
         let is_first = message.end.is_none();
         let ended = Message {
             end: Some(event.id),
@@ -113,7 +113,7 @@ impl<'a> Messages<'a> {
         };
         if is_first {
             self.open -= 1;
-            self.all[place] = ended;
+            self.all[index] = ended;
         } else if self.all.len() < self.sample_max.saturating_mul(2) {
             // A duplicate delivery.
             self.all.push(ended);
@@ -125,9 +125,9 @@ impl<'a> Messages<'a> {
         self.threshold /= 2;
         self.all.retain(|message| mix(message.sent.0) <= self.threshold);
         self.open = self.all.iter().filter(|message| message.end.is_none()).count();
-        self.places.clear();
-        for (place, message) in self.all.iter().enumerate() {
-            self.places.entry(message.sent).or_insert(place);
+        self.indices.clear();
+        for (index, message) in self.all.iter().enumerate() {
+            self.indices.entry(message.sent).or_insert(index);
         }
     }
 

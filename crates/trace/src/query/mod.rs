@@ -47,9 +47,9 @@ fn each(run: &Run, projection: Projection, since: Instant, visit: impl FnMut(&Ev
 }
 
 fn each_of(mut events: Events, mut visit: impl FnMut(&EventRef<'_>) -> ControlFlow<()>) {
-    while let Some(place) = events.earliest() {
-        let Ok(place) = place else { continue };
-        if events.pick(place).is_some_and(|event| visit(&event).is_break()) {
+    while let Some(index) = events.earliest() {
+        let Ok(index) = index else { continue };
+        if events.pick(index).is_some_and(|event| visit(&event).is_break()) {
             return;
         }
     }

@@ -13,11 +13,11 @@ impl PerPeer {
 
     pub(super) fn set(&mut self, peer: u32, value: u64) {
         // Event ids have 24 bits for the peer, so this clamps no valid peer number.
-        let place = peer.min(MAX_PEERS) as usize;
-        if self.0.len() <= place {
-            self.0.resize(place + 1, 0);
+        let index = peer.min(MAX_PEERS) as usize;
+        if self.0.len() <= index {
+            self.0.resize(index + 1, 0);
         }
-        self.0[place] = value;
+        self.0[index] = value;
     }
 
     /// Iterates over the peers with non-zero values.

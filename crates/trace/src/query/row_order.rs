@@ -24,7 +24,7 @@ pub(super) fn arrange(peers: &[u32], weights: &Weights) -> Vec<u32> {
     }
     let links = links(&sorted, weights);
     let order = exchange(insert(&links), &links);
-    order.into_iter().map(|place| sorted[place]).collect()
+    order.into_iter().map(|index| sorted[index]).collect()
 }
 
 /// Weighted adjacency lists, indexed by position in the peer list.
@@ -57,8 +57,8 @@ fn insert(links: &Links) -> Vec<usize> {
         });
         let peer = waiting.swap_remove(best.unwrap_or(0));
         links[peer].iter().for_each(|&(other, weight)| pull[other] += weight);
-        let places: BTreeMap<usize, usize> = order.iter().enumerate().map(|(at, &peer)| (peer, at)).collect();
-        let known = links[peer].iter().filter_map(|&(other, weight)| Some((*places.get(&other)? as u64, weight)));
+        let positions: BTreeMap<usize, usize> = order.iter().enumerate().map(|(at, &peer)| (peer, at)).collect();
+        let known = links[peer].iter().filter_map(|&(other, weight)| Some((*positions.get(&other)? as u64, weight)));
         let (first, last) = known.fold((0, 0), |(first, last), (at, weight)| {
             (first + weight * (at + 1), last + weight * (order.len() as u64 - at))
         });
@@ -69,8 +69,8 @@ fn insert(links: &Links) -> Vec<usize> {
 
 /// Swaps adjacent rows while that shortens the arrows.
 fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
-    let mut places = vec![0; order.len()];
-    order.iter().enumerate().for_each(|(at, &peer)| places[peer] = at);
+    let mut positions = vec![0; order.len()];
+    order.iter().enumerate().for_each(|(at, &peer)| positions[peer] = at);
     for _ in 0..ROUNDS_MAX {
         let mut is_better = false;
         for at in 0..order.len() - 1 {
@@ -78,14 +78,17 @@ fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
             // The gain from moving a peer by one row. The link between the swapped peers keeps its length.
             let gain = |peer: usize, other: usize, is_right: bool| -> i64 {
                 let pulls = links[peer].iter().filter(|&&(linked, _)| linked != other);
-                let pulls = pulls.map(
-                    |&(linked, weight)| if places[linked] > places[peer] { weight as i64 } else { -(weight as i64) },
-                );
+                let pulls =
+                    pulls.map(
+                        |&(linked, weight)| {
+                            if positions[linked] > positions[peer] { weight as i64 } else { -(weight as i64) }
+                        },
+                    );
                 pulls.sum::<i64>() * if is_right { 1 } else { -1 }
             };
             if gain(left, right, true) + gain(right, left, false) > 0 {
                 order.swap(at, at + 1);
-                (places[left], places[right]) = (at + 1, at);
+                (positions[left], positions[right]) = (at + 1, at);
                 is_better = true;
             }
         }
@@ -102,12 +105,12 @@ mod tests {
     use proptest::prelude::*;
 
     fn length(order: &[u32], weights: &Weights) -> u64 {
-        let place = |peer| order.iter().position(|&other| other == peer).unwrap() as u64;
-        weights.iter().map(|(&(low, high), &weight)| weight * place(low).abs_diff(place(high))).sum()
+        let index = |peer| order.iter().position(|&other| other == peer).unwrap() as u64;
+        weights.iter().map(|(&(low, high), &weight)| weight * index(low).abs_diff(index(high))).sum()
     }
 
     #[test]
-    fn a_chain_is_laid_out_as_a_chain() {
+    fn neighbors_in_a_chain_get_adjacent_rows() {
         // The chain is 1-5-2-6-3-7-4, so neighbors are far apart in numerical order.
         let weights: Weights =
             [(1, 5), (2, 5), (2, 6), (3, 6), (3, 7), (4, 7)].into_iter().map(|link| (link, 10)).collect();
@@ -130,7 +133,7 @@ mod tests {
             prop_assert_eq!(&sorted, &peers);
             prop_assert_eq!(arrange(&peers, &weights), order.clone(), "the order is deterministic");
             let linked = super::links(&peers, &weights);
-            let inserted: Vec<u32> = insert(&linked).into_iter().map(|place| peers[place]).collect();
+            let inserted: Vec<u32> = insert(&linked).into_iter().map(|index| peers[index]).collect();
             prop_assert!(length(&order, &weights) <= length(&inserted, &weights));
         }
     }

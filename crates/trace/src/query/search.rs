@@ -202,7 +202,7 @@ impl<'a> Search<'a> {
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };
         let (left, waiting) = (self.left, &mut self.waiting);
         open.retain(|&number| {
-            let Some(first) = number.checked_sub(left).and_then(|place| waiting.get_mut(place as usize)) else {
+            let Some(first) = number.checked_sub(left).and_then(|index| waiting.get_mut(index as usize)) else {
                 return false;
             };
             let is_after = if first.id.peerid() == event.id.peerid() {
@@ -225,9 +225,9 @@ impl<'a> Search<'a> {
     fn expire(&mut self, now: Instant) {
         let Some(within) = self.follow.and_then(|follow| follow.within) else { return };
         let within = nanos(within);
-        let is_over = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
+        let is_expired = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
         // The queue is in time order, so the expired matches form a prefix.
-        for first in self.waiting.iter_mut().take_while(|first| is_over(first)) {
+        for first in self.waiting.iter_mut().take_while(|first| is_expired(first)) {
             if matches!(first.resolution, Resolution::Open) {
                 first.resolution = Resolution::NotFollowed;
             }

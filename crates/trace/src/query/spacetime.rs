@@ -98,20 +98,20 @@ pub enum Picture {
 
 /// The peers that have a row.
 pub(super) struct Rows {
-    places: FastMap<u64, usize>,
+    indices: FastMap<u64, usize>,
 }
 
 impl Rows {
     fn new(peers: &[u32]) -> Self {
-        Self { places: peers.iter().map(|&peer| u64::from(peer)).zip(0..).collect() }
+        Self { indices: peers.iter().map(|&peer| u64::from(peer)).zip(0..).collect() }
     }
 
     pub(super) fn has(&self, peer: u32) -> bool {
-        self.places.contains_key(&u64::from(peer))
+        self.indices.contains_key(&u64::from(peer))
     }
 
-    pub(super) fn place(&self, peer: u32) -> Option<usize> {
-        self.places.get(&u64::from(peer)).copied()
+    pub(super) fn index_of(&self, peer: u32) -> Option<usize> {
+        self.indices.get(&u64::from(peer)).copied()
     }
 }
 

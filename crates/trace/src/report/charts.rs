@@ -86,8 +86,8 @@ pub(super) fn latencies(histogram: &Histogram) -> String {
     let tallest = histogram.buckets.iter().map(|bucket| bucket.2).max().unwrap_or(1) as f64;
     let axes = Axes::new(histogram.buckets.len() as f64, tallest);
     let mut svg = axes.frame("Message latency");
-    for (place, &(lower, upper, n)) in histogram.buckets.iter().enumerate() {
-        let (x, next, y) = (axes.x(place as f64), axes.x(place as f64 + 1.0), axes.y(n as f64));
+    for (index, &(lower, upper, n)) in histogram.buckets.iter().enumerate() {
+        let (x, next, y) = (axes.x(index as f64), axes.x(index as f64 + 1.0), axes.y(n as f64));
         let words = format!("{} to {}: {}", seconds(lower), seconds(upper), count(n));
         let _ = write!(
             svg,

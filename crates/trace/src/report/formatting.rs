@@ -3,14 +3,14 @@
 /// Formats a count with thousands separators.
 pub(super) fn count(count: u64) -> String {
     let digits = count.to_string();
-    let mut words = String::with_capacity(digits.len() * 4 / 3);
+    let mut text = String::with_capacity(digits.len() * 4 / 3);
     for (index, digit) in digits.char_indices() {
         if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            words.push(',');
+            text.push(',');
         }
-        words.push(digit);
+        text.push(digit);
     }
-    words
+    text
 }
 
 /// Formats a time with three significant digits.
@@ -40,15 +40,15 @@ fn scaled(number: f64, unit: &str, scales: &[(f64, &str)]) -> String {
 
 /// Formats a number with three significant digits and no trailing zeros.
 fn trimmed(number: f64) -> String {
-    let places = if number >= 100.0 {
+    let decimals = if number >= 100.0 {
         0
     } else if number >= 10.0 {
         1
     } else {
         2
     };
-    let words = format!("{number:.places$}");
-    if words.contains('.') { words.trim_end_matches('0').trim_end_matches('.').into() } else { words }
+    let text = format!("{number:.decimals$}");
+    if text.contains('.') { text.trim_end_matches('0').trim_end_matches('.').into() } else { text }
 }
 
 #[cfg(test)]

@@ -37,7 +37,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let all = links.len();
     links.sort_by_key(|link| std::cmp::Reverse(link.messages()));
     links.truncate(LINKS_MAX);
-    let place = |peer: u64| {
+    let position = |peer: u64| {
         let (sin, cos) = (TAU * (peer - 1) as f64 / peers as f64).sin_cos();
         (sin * SIDE * 0.44, -cos * SIDE * 0.44)
     };
@@ -45,7 +45,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let mut paths = vec![String::new(); SHADES];
     for link in &links {
         // Links curve slightly to the right, so that the two directions do not overlap.
-        let ((x, y), (to_x, to_y)) = (place(link.from), place(link.to));
+        let ((x, y), (to_x, to_y)) = (position(link.from), position(link.to));
         let (bend_x, bend_y) = ((x + to_x) * 0.42 - (to_y - y) * 0.06, (y + to_y) * 0.42 + (to_x - x) * 0.06);
         let path = &mut paths[shade(link.messages(), most)];
         let _ = write!(path, "M{x:.0} {y:.0}Q{bend_x:.0} {bend_y:.0} {to_x:.0} {to_y:.0}");
@@ -60,7 +60,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let radius = (SIDE * 1.1 / peers as f64).clamp(1.5, 9.0);
     let step = if peers <= 40 { 1 } else { peers.div_ceil(20) };
     for peer in 1..=peers {
-        let (x, y) = place(peer);
+        let (x, y) = position(peer);
         let _ = write!(svg, r#"<circle cx="{x:.1}" cy="{y:.1}" r="{radius:.1}"><title>peer {peer}</title></circle>"#);
         if (peer - 1) % step == 0 {
             let (x, y) = (x * 1.09, y * 1.09 + 3.5);

@@ -13,8 +13,8 @@ pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> Stri
     let marks: Vec<f64> = summary.faults.iter().map(|fault| fault.at_s).collect();
     let plots = Plots { metrics, marks: &marks };
     let mut figures = Vec::new();
-    let ways = [("sent", "sent"), ("delivered", "delivered"), ("lost", "lost")];
-    figures.extend(plots.lines("Messages per second", &ways, 0.0));
+    let message_series = [("sent", "sent"), ("delivered", "delivered"), ("lost", "lost")];
+    figures.extend(plots.lines("Messages per second", &message_series, 0.0));
     figures.extend(plots.lines(
         "Bytes per second",
         &[("sent_bytes", "sent"), ("delivered_bytes", "delivered"), ("lost_bytes", "lost")],
@@ -56,8 +56,8 @@ impl<'a> Plots<'a> {
             Some(Line { class, name: &series.name, values: &series.values })
         });
         let lines: Vec<Line<'_>> = lines.collect();
-        let says = |line: &Line<'_>| line.values.iter().flatten().any(|&value| value > 0.0);
-        if !lines.iter().any(says) {
+        let has_data = |line: &Line<'_>| line.values.iter().flatten().any(|&value| value > 0.0);
+        if !lines.iter().any(has_data) {
             return None;
         }
         let chart = Chart { label: title, metrics: self.metrics, lines, is_area: false, top, marks: self.marks };
@@ -68,9 +68,9 @@ impl<'a> Plots<'a> {
     fn band(&self, name: &str) -> Option<(String, String)> {
         let title = format!("{name}: minimum, median and maximum over peers");
         let figures = [("max", "maximum", "edge"), ("median", "median", "done"), ("min", "minimum", "edge")];
-        let lines = figures.iter().filter_map(|&(figure, words, class)| {
+        let lines = figures.iter().filter_map(|&(figure, label, class)| {
             let series = self.series(&format!("target:{name}:{figure}"))?;
-            Some(Line { class, name: words, values: &series.values })
+            Some(Line { class, name: label, values: &series.values })
         });
         let lines: Vec<Line<'_>> = lines.collect();
         if lines.len() < figures.len() {

@@ -133,7 +133,7 @@ impl Values for Numbers {
 impl Column<Numbers> {
     /// Returns the next row's number, or `None` if it is null.
     pub(super) fn number(&mut self) -> Result<Option<u64>, String> {
-        Ok(self.advance()?.map(|place| self.values.values[place]))
+        Ok(self.advance()?.map(|position| self.values.values[position]))
     }
 }
 
@@ -141,9 +141,9 @@ impl Column<Numbers> {
 #[derive(Default)]
 pub(super) struct Texts {
     bytes: Vec<u8>,
-    places: Vec<(u32, u32)>,
+    ranges: Vec<(u32, u32)>,
     dictionary: Vec<u8>,
-    dictionary_places: Vec<(u32, u32)>,
+    dictionary_ranges: Vec<(u32, u32)>,
     is_in_dictionary: bool,
     /// The dictionary index of each value, if the page is dictionary-encoded.
     indices: Vec<u32>,
@@ -157,22 +157,22 @@ const UNKNOWN: u32 = u32::MAX;
 
 impl Values for Texts {
     fn set_dictionary(&mut self, bytes: Vec<u8>, count: usize) -> Option<()> {
-        self.dictionary_places.clear();
+        self.dictionary_ranges.clear();
         self.codes.clear();
         self.dictionary = bytes;
-        decode::plain_texts(&self.dictionary, 0, count, &mut self.dictionary_places)
+        decode::plain_texts(&self.dictionary, 0, count, &mut self.dictionary_ranges)
     }
 
     fn set_page(&mut self, bytes: Vec<u8>, start: usize, count: usize, encoding: Encoding) -> Option<()> {
-        self.places.clear();
+        self.ranges.clear();
         self.bytes = bytes;
         self.is_in_dictionary = encoding == Encoding::Dictionary;
         match encoding {
-            Encoding::Plain => decode::plain_texts(&self.bytes, start, count, &mut self.places),
+            Encoding::Plain => decode::plain_texts(&self.bytes, start, count, &mut self.ranges),
             Encoding::Delta => None,
             Encoding::Dictionary => {
                 self.indices = indices(&mut Thrift(self.bytes.get(start..)?), count)?;
-                let texts = self.dictionary_places.len();
+                let texts = self.dictionary_ranges.len();
                 self.indices.iter().all(|&index| (index as usize) < texts).then_some(())
             }
         }
@@ -180,15 +180,15 @@ impl Values for Texts {
 }
 
 impl Texts {
-    fn text(&self, place: usize) -> Result<&str, String> {
-        std::str::from_utf8(self.bytes(place)).map_err(|_| "a string is not UTF-8".into())
+    fn text(&self, position: usize) -> Result<&str, String> {
+        std::str::from_utf8(self.bytes(position)).map_err(|_| "a string is not UTF-8".into())
     }
 
-    fn bytes(&self, place: usize) -> &[u8] {
+    fn bytes(&self, position: usize) -> &[u8] {
         let ((start, end), bytes) = if self.is_in_dictionary {
-            (self.dictionary_places[self.indices[place] as usize], &self.dictionary)
+            (self.dictionary_ranges[self.indices[position] as usize], &self.dictionary)
         } else {
-            (self.places[place], &self.bytes)
+            (self.ranges[position], &self.bytes)
         };
         &bytes[start as usize..end as usize]
     }
@@ -197,13 +197,13 @@ impl Texts {
 impl Column<Texts> {
     /// Returns the next row's text, which is empty if it is null.
     pub(super) fn text(&mut self) -> Result<&str, String> {
-        let Some(place) = self.advance()? else { return Ok("") };
-        self.values.text(place)
+        let Some(position) = self.advance()? else { return Ok("") };
+        self.values.text(position)
     }
 
     /// Returns the next row's bytes, which are empty if it is null.
     pub(super) fn bytes(&mut self) -> Result<&[u8], String> {
-        Ok(self.advance()?.map_or(&[], |place| self.values.bytes(place)))
+        Ok(self.advance()?.map_or(&[], |position| self.values.bytes(position)))
     }
 
     /// Maps the next row's text to a code with `code_of`, which is called once for each dictionary entry and epoch.
@@ -212,19 +212,19 @@ impl Column<Texts> {
         epoch: u64,
         mut code_of: impl FnMut(&str) -> Result<u32, String>,
     ) -> Result<u32, String> {
-        let Some(place) = self.advance()? else { return code_of("") };
+        let Some(position) = self.advance()? else { return code_of("") };
         let values = &mut self.values;
         if !values.is_in_dictionary {
-            return code_of(values.text(place)?);
+            return code_of(values.text(position)?);
         }
         if values.epoch != epoch || values.codes.is_empty() {
             values.codes.clear();
-            values.codes.resize(values.dictionary_places.len(), UNKNOWN);
+            values.codes.resize(values.dictionary_ranges.len(), UNKNOWN);
             values.epoch = epoch;
         }
-        let index = values.indices[place] as usize;
+        let index = values.indices[position] as usize;
         if values.codes[index] == UNKNOWN {
-            values.codes[index] = code_of(values.text(place)?)?;
+            values.codes[index] = code_of(values.text(position)?)?;
         }
         Ok(values.codes[index])
     }

@@ -13,13 +13,13 @@ pub(super) fn plain(reader: &mut Thrift<'_>, count: usize, values: &mut Vec<u64>
 }
 
 /// Decodes length-prefixed strings in the `PLAIN` encoding, as ranges in `bytes`.
-pub(super) fn plain_texts(bytes: &[u8], start: usize, count: usize, places: &mut Vec<(u32, u32)>) -> Option<()> {
+pub(super) fn plain_texts(bytes: &[u8], start: usize, count: usize, ranges: &mut Vec<(u32, u32)>) -> Option<()> {
     let mut reader = Thrift(bytes.get(start..)?);
     for _ in 0..count {
         let length = reader.length()?;
         let start = bytes.len() - reader.0.len();
         reader.take(length)?;
-        places.push((u32::try_from(start).ok()?, u32::try_from(start + length).ok()?));
+        ranges.push((u32::try_from(start).ok()?, u32::try_from(start + length).ok()?));
     }
     Some(())
 }
@@ -144,15 +144,15 @@ mod tests {
     proptest! {
         #[test]
         fn arbitrary_bytes_decode_to_the_requested_count_or_fail(bytes: Vec<u8>, width in 0_u32..=32, count in 0_usize..5000) {
-            let (mut small, mut large, mut places) = (Vec::new(), Vec::new(), Vec::new());
+            let (mut small, mut large, mut ranges) = (Vec::new(), Vec::new(), Vec::new());
             if hybrid(&mut Thrift(&bytes), width, count, &mut small).is_some() {
                 prop_assert_eq!(small.len(), count);
             }
             if delta(&mut Thrift(&bytes), count, &mut large).is_some() {
                 prop_assert_eq!(large.len(), count);
             }
-            if plain_texts(&bytes, 0, count, &mut places).is_some() {
-                prop_assert!(places.iter().all(|&(start, end)| start <= end && end as usize <= bytes.len()));
+            if plain_texts(&bytes, 0, count, &mut ranges).is_some() {
+                prop_assert!(ranges.iter().all(|&(start, end)| start <= end && end as usize <= bytes.len()));
             }
         }
     }

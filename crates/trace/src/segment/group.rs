@@ -38,19 +38,19 @@ impl Group {
     pub(super) fn open(
         file: &Bytes,
         group: &RowGroupMetaData,
-        places: &ColumnIndices,
+        column_indices: &ColumnIndices,
         projection: Projection,
     ) -> Result<Self, String> {
         fn open<V: Values>(
             file: &Bytes,
             group: &RowGroupMetaData,
-            place: Option<usize>,
+            position: Option<usize>,
         ) -> Result<Option<Column<V>>, String> {
-            place.map(|place| Column::open(file, group.column(place))).transpose()
+            position.map(|position| Column::open(file, group.column(position))).transpose()
         }
-        let place = |index: usize| projection.has(index).then_some(places.all[index]);
-        let numbers = |index| open::<Numbers>(file, group, place(index));
-        let texts = |index| open::<Texts>(file, group, place(index));
+        let position = |index: usize| projection.has(index).then_some(column_indices.all[index]);
+        let numbers = |index| open::<Numbers>(file, group, position(index));
+        let texts = |index| open::<Texts>(file, group, position(index));
         Ok(Self {
             rows_left: group.num_rows() as usize,
             id: numbers(0)?,
@@ -65,7 +65,7 @@ impl Group {
             goal: numbers(9)?,
             bytes: numbers(10)?,
             text: texts(11)?,
-            body: open::<Texts>(file, group, places.body.filter(|_| projection.has(COLUMNS.len())))?,
+            body: open::<Texts>(file, group, column_indices.body.filter(|_| projection.has(COLUMNS.len())))?,
         })
     }
 
@@ -144,11 +144,11 @@ fn name(column: &mut Option<Column<Texts>>, batch: &mut Batch) -> Result<u32, St
 }
 
 fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
-    let place = column.code(0, |name| {
-        let place = Kind::ALL.iter().position(|kind| kind.name() == name);
-        place.map(|place| place as u32).ok_or_else(|| format!("unknown event kind {:?}", cut(name)))
+    let position = column.code(0, |name| {
+        let position = Kind::ALL.iter().position(|kind| kind.name() == name);
+        position.map(|position| position as u32).ok_or_else(|| format!("unknown event kind {:?}", cut(name)))
     })?;
-    Ok(Kind::ALL[place as usize])
+    Ok(Kind::ALL[position as usize])
 }
 
 /// Truncates a text for an error message.

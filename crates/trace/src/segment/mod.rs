@@ -97,8 +97,8 @@ impl Projection {
     pub(crate) const STATES: Self = Self(Self::CAUSES.0 | 1 << 3 | 1 << 4 | 1 << 7);
 
     /// Whether the set includes the column at this index in [`COLUMNS`].
-    const fn has(self, place: usize) -> bool {
-        self.0 >> place & 1 == 1
+    const fn has(self, index: usize) -> bool {
+        self.0 >> index & 1 == 1
     }
 }
 

@@ -64,7 +64,7 @@ impl SegmentInfo {
     fn of<R: ChunkReader + 'static>(footer: &Footer<R>) -> Self {
         let groups = footer.file.metadata().row_groups();
         // Without statistics, a row group may span any time.
-        let span = groups.iter().map(|group| match group.column(footer.places.all[1]).statistics() {
+        let span = groups.iter().map(|group| match group.column(footer.column_indices.all[1]).statistics() {
             Some(Statistics::Int64(times)) => (
                 times.min_opt().map_or(0, |&time| time.max(0) as u64),
                 times.max_opt().map_or(u64::MAX, |&time| time.max(0) as u64),
@@ -115,7 +115,7 @@ impl SegmentReader {
     }
 
     fn open_group(&self, metadata: &RowGroupMetaData, projection: Projection) -> Result<Group, String> {
-        Group::open(&self.bytes, metadata, &self.footer.places, projection)
+        Group::open(&self.bytes, metadata, &self.footer.column_indices, projection)
     }
 
     /// Skips the next `rows` events.
@@ -145,7 +145,7 @@ impl SegmentReader {
 
     /// Like `read`, for at most `events_max` events.
     pub(crate) fn read_some(&mut self, batch: &mut Batch, events_max: usize) -> Result<(), String> {
-        batch.clear_for_more();
+        batch.clear_events();
         while batch.is_empty() {
             if let Some(group) = &mut self.group
                 && group.read(batch, events_max)? > 0
@@ -163,7 +163,7 @@ impl SegmentReader {
 /// A file's parsed footer, with the indices of the trace's columns.
 struct Footer<R: ChunkReader> {
     file: SerializedFileReader<R>,
-    places: ColumnIndices,
+    column_indices: ColumnIndices,
 }
 
 /// The index of each of the trace's columns in a file.
@@ -184,41 +184,42 @@ impl<R: ChunkReader + 'static> Footer<R> {
             return Err(format!("a footer of {length} bytes; the limit is {FOOTER_BYTES_MAX}"));
         }
         let file = SerializedFileReader::new(reader).map_err(plain)?;
-        let places = places(&file)?;
-        if !file.metadata().row_groups().iter().all(|group| is_valid(group, &places)) {
+        let column_indices = column_indices(&file)?;
+        if !file.metadata().row_groups().iter().all(|group| is_valid(group, &column_indices)) {
             return Err("the footer is damaged".into());
         }
-        Ok(Self { file, places })
+        Ok(Self { file, column_indices })
     }
 }
 
 /// Finds the trace's columns. The file may have them in any order, and may have additional columns.
-fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<ColumnIndices, String> {
+fn column_indices<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<ColumnIndices, String> {
     let schema = file.metadata().file_metadata().schema_descr();
-    let place = |Column { name, shape, .. }: &Column| {
-        let Some(place) = schema.columns().iter().position(|column| column.path().parts() == [*name]) else {
+    let position = |Column { name, shape, .. }: &Column| {
+        let Some(position) = schema.columns().iter().position(|column| column.path().parts() == [*name]) else {
             return Ok(None);
         };
-        let column = schema.column(place);
+        let column = schema.column(position);
         let physical = if matches!(shape, Shape::Text | Shape::Bytes) { Physical::BYTE_ARRAY } else { Physical::INT64 };
         if column.physical_type() != physical || column.max_rep_level() > 0 || column.max_def_level() > 1 {
             return Err(format!("not a trace segment: the column {name} has the wrong type"));
         }
-        Ok(Some(place))
+        Ok(Some(position))
     };
     let mut all = [0; COLUMNS.len()];
     for (found, column) in all.iter_mut().zip(&COLUMNS) {
-        *found = place(column)?.ok_or_else(|| format!("not a trace segment: the column {} is missing", column.name))?;
+        *found =
+            position(column)?.ok_or_else(|| format!("not a trace segment: the column {} is missing", column.name))?;
     }
-    Ok(ColumnIndices { all, body: place(&BODY)? })
+    Ok(ColumnIndices { all, body: position(&BODY)? })
 }
 
 /// Whether the row group's counts are safe to pass to the Parquet library.
-fn is_valid(group: &RowGroupMetaData, places: &ColumnIndices) -> bool {
+fn is_valid(group: &RowGroupMetaData, column_indices: &ColumnIndices) -> bool {
     let columns = group.columns();
     (0..=ROWS_MAX).contains(&group.num_rows())
-        && places.all.iter().chain(&places.body).all(|&place| {
-            columns.get(place).is_some_and(|chunk| {
+        && column_indices.all.iter().chain(&column_indices.body).all(|&position| {
+            columns.get(position).is_some_and(|chunk| {
                 let start = chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset());
                 start >= 0 && chunk.compressed_size() >= 0
             })

@@ -20,10 +20,10 @@ impl Thrift<'_> {
     pub(super) fn read(&mut self) -> Option<Struct> {
         let (mut whole, mut field) = (Struct::default(), 0);
         while let Some(kind) = self.field(&mut field)? {
-            let place = usize::try_from(field).ok().filter(|&place| place < FIELDS);
-            match (kind, place) {
-                (Kind::Int, Some(place)) => whole.ints[place] = Some(self.signed()?),
-                (Kind::Struct, Some(place)) => whole.inner = Some((place, self.ints()?)),
+            let index = usize::try_from(field).ok().filter(|&index| index < FIELDS);
+            match (kind, index) {
+                (Kind::Int, Some(index)) => whole.ints[index] = Some(self.signed()?),
+                (Kind::Struct, Some(index)) => whole.inner = Some((index, self.ints()?)),
                 _ => self.skip(kind, DEPTH_MAX)?,
             }
         }
@@ -33,7 +33,7 @@ impl Thrift<'_> {
     fn ints(&mut self) -> Option<[Option<i64>; FIELDS]> {
         let (mut ints, mut field) = ([None; FIELDS], 0);
         while let Some(kind) = self.field(&mut field)? {
-            match usize::try_from(field).ok().and_then(|place| ints.get_mut(place)) {
+            match usize::try_from(field).ok().and_then(|index| ints.get_mut(index)) {
                 Some(int) if kind == Kind::Int => *int = Some(self.signed()?),
                 _ => self.skip(kind, DEPTH_MAX)?,
             }
@@ -167,8 +167,8 @@ mod tests {
         let mut reader = Thrift(&bytes);
         let page = reader.read().unwrap();
         assert_eq!((page.ints[1], page.ints[2], page.ints[3]), (Some(0), Some(80), Some(60)));
-        let (place, details) = page.inner.unwrap();
-        assert_eq!((place, details[1], details[2], details[3]), (5, Some(10), Some(8), None));
+        let (index, details) = page.inner.unwrap();
+        assert_eq!((index, details[1], details[2], details[3]), (5, Some(10), Some(8), None));
         assert_eq!(reader.0, [0xff], "trailing bytes are not consumed");
         for end in 0..bytes.len() - 1 {
             assert!(Thrift(&bytes[..end]).read().is_none(), "cut at {end}");

@@ -51,7 +51,8 @@ impl Progress {
         if !matches!(event.kind, Kind::Progress | Kind::Done | Kind::Started | Kind::Restarted | Kind::Crashed) {
             return 0;
         }
-        let (was_unmet, is_unmet) = if event.kind == Kind::Progress { self.move_target(event) } else { (false, false) };
+        let (was_unmet, is_unmet) =
+            if event.kind == Kind::Progress { self.update_target(event) } else { (false, false) };
         let peer = self.peers.entry(event.peer);
         let now = peer.after(event.kind).with_target(was_unmet, is_unmet);
         let before = std::mem::replace(peer, now);
@@ -71,7 +72,7 @@ impl Progress {
     }
 
     /// Updates a peer's target. Returns whether the target was unmet before the update, and whether it is unmet after.
-    fn move_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
+    fn update_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
         let index = self.targets.iter().position(|(name, _)| name == event.name);
         let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);
         if known.is_none() && self.tracked >= TARGETS_MAX {
@@ -129,12 +130,13 @@ impl Progress {
         }
         let done_at = |(peer, is_done): (PeerId, bool)| (self.done_at.get(peer).copied().filter(|_| is_done), peer);
         let mut peers: Vec<(Option<Instant>, PeerId)> = self.seen().map(done_at).collect();
-        let place = |&(done, peer): &(Option<Instant>, PeerId)| (std::cmp::Reverse(done.unwrap_or(Instant::MAX)), peer);
+        let sort_key =
+            |&(done, peer): &(Option<Instant>, PeerId)| (std::cmp::Reverse(done.unwrap_or(Instant::MAX)), peer);
         if peers.len() > count {
-            peers.select_nth_unstable_by_key(count, place);
+            peers.select_nth_unstable_by_key(count, sort_key);
             peers.truncate(count);
         }
-        peers.sort_unstable_by_key(place);
+        peers.sort_unstable_by_key(sort_key);
         peers.into_iter().map(|(done, peer)| Slow { peer: peer.0, done_s: done.map(Instant::as_secs_f64) }).collect()
     }
 }

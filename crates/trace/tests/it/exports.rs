@@ -70,9 +70,9 @@ impl RunBuilder {
         let end = RunFile { outcome: Some(Outcome::Completed), virtual_seconds: 0.5, ..recorder.file().clone() };
         recorder.finish(end).unwrap();
         // The generated name contains the current time, and golden files need a fixed one.
-        let stays = runs.path().join("a-flood-42");
-        fs::rename(folder, &stays).unwrap();
-        (runs, Run::at(&stays).unwrap())
+        let fixed_path = runs.path().join("a-flood-42");
+        fs::rename(folder, &fixed_path).unwrap();
+        (runs, Run::at(&fixed_path).unwrap())
     }
 }
 
@@ -200,7 +200,7 @@ fn shiviz_vector_clocks_increment_by_one_and_respect_causality() {
 }
 
 #[test]
-fn graphml_counts_by_link() {
+fn graphml_has_message_counts_for_each_link() {
     let (_runs, run) = scenario().record();
     let text = exported(&run, Format::Graphml);
     let graph = roxmltree::Document::parse(&text).unwrap();

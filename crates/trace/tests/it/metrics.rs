@@ -175,11 +175,11 @@ proptest! {
         for (row, record) in table.records().enumerate() {
             let record = record.unwrap();
             prop_assert!((record[0].parse::<f64>().unwrap() - row as f64 * metrics.dt).abs() < 1e-9);
-            for (place, series) in metrics.series.iter().enumerate() {
+            for (index, series) in metrics.series.iter().enumerate() {
                 match series.values[row] {
-                    None => prop_assert_eq!(&record[place + 1], ""),
+                    None => prop_assert_eq!(&record[index + 1], ""),
                     Some(value) => {
-                        let reported: f64 = record[place + 1].parse().unwrap();
+                        let reported: f64 = record[index + 1].parse().unwrap();
                         prop_assert!((reported - value).abs() <= value.abs() * 1e-9, "{}: {} for {}", series.id, reported, value);
                     }
                 }
@@ -188,30 +188,30 @@ proptest! {
     }
 
     #[test]
-    fn an_injected_difference_is_found_at_its_position(seeds in seeds(200), place: prop::sample::Index, what in 0..4_u8) {
+    fn an_injected_difference_is_found_at_its_position(seeds in seeds(200), index: prop::sample::Index, what in 0..4_u8) {
         let left = events(&seeds);
         prop_assume!(!left.is_empty());
-        let place = place.index(left.len());
+        let index = index.index(left.len());
         let mut right = left.clone();
         match what {
-            0 => right[place].text.push('!'),
-            1 => right[place].bytes += 1,
-            2 => right.truncate(place),
-            _ => right[place].name = Cow::Borrowed("other"),
+            0 => right[index].text.push('!'),
+            1 => right[index].bytes += 1,
+            2 => right.truncate(index),
+            _ => right[index].name = Cow::Borrowed("other"),
         }
         let folder = tempfile::tempdir().unwrap();
         let [one, other] = [&left, &right].map(|events| record(folder.path(), events, Mode::Sim));
         let comparison = compare(&one, &other);
         let difference = comparison.difference.unwrap();
-        prop_assert_eq!((comparison.aligned, comparison.same, difference.n), (Aligned::Events, place as u64, place as u64));
-        prop_assert_eq!(difference.left.as_ref(), left.get(place));
-        prop_assert_eq!(difference.right.as_ref(), right.get(place));
-        prop_assert_eq!(&difference.before, &left[place.saturating_sub(5)..place]);
+        prop_assert_eq!((comparison.aligned, comparison.same, difference.n), (Aligned::Events, index as u64, index as u64));
+        prop_assert_eq!(difference.left.as_ref(), left.get(index));
+        prop_assert_eq!(difference.right.as_ref(), right.get(index));
+        prop_assert_eq!(&difference.before, &left[index.saturating_sub(5)..index]);
         prop_assert_eq!(compare(&one, &one).difference, None);
     }
 
     #[test]
-    fn a_comparison_with_a_real_run_finds_a_peers_first_differing_step(seeds in seeds(200), place: prop::sample::Index, shift in 1..1000_u64) {
+    fn a_comparison_with_a_real_run_finds_a_peers_first_differing_step(seeds in seeds(200), index: prop::sample::Index, shift in 1..1000_u64) {
         // Different times, sizes and texts must not count as a difference.
         let left = events(&seeds);
         let mut right = left.clone();
@@ -227,15 +227,15 @@ proptest! {
         let same = compare(&one, &record(folder.path(), &right, Mode::Processes));
         prop_assert_eq!((same.aligned, same.same, &same.difference), (Aligned::Peers, steps.len() as u64, &None));
 
-        let place = *place.get(&steps);
-        right[place].name = Cow::Borrowed("other");
+        let index = *index.get(&steps);
+        right[index].name = Cow::Borrowed("other");
         let other = record(folder.path(), &right, Mode::Processes);
         let comparison = compare(&one, &other);
         let difference = comparison.difference.unwrap();
-        prop_assert_eq!(difference.left.map(|event| event.id), Some(left[place].id));
-        prop_assert_eq!(difference.right.map(|event| event.id), Some(left[place].id));
+        prop_assert_eq!(difference.left.map(|event| event.id), Some(left[index].id));
+        prop_assert_eq!(difference.right.map(|event| event.id), Some(left[index].id));
         let before: Vec<EventId> =
-            steps.iter().filter(|&&step| step < place && left[step].peer == left[place].peer).map(|&step| left[step].id).collect();
+            steps.iter().filter(|&&step| step < index && left[step].peer == left[index].peer).map(|&step| left[step].id).collect();
         prop_assert_eq!(difference.n as usize, before.len());
         let reported: Vec<EventId> = difference.before.iter().map(|event| event.id).collect();
         prop_assert_eq!(&reported, &before[before.len().saturating_sub(5)..]);

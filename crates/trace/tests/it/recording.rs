@@ -99,7 +99,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(4000))]
 
     #[test]
-    fn no_change_to_a_segment_makes_its_reader_panic(
+    fn reading_a_corrupted_segment_never_panics(
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4), 1..6),
         in_footer: bool,
     ) {
@@ -271,7 +271,7 @@ fn missing_and_malformed_runs_are_errors() {
 }
 
 #[test]
-fn the_newest_run_comes_first() {
+fn runs_are_listed_newest_first() {
     let runs = tempfile::tempdir().unwrap();
     let names: Vec<PathBuf> = (0..12).map(|_| record(runs.path(), &[])).collect();
     let listed: Vec<PathBuf> = list(runs.path()).into_iter().map(|listed| listed.folder).collect();

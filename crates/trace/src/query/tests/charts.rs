@@ -60,15 +60,17 @@ fn a_chart_is_reconstructed_from_entries_and_exits() {
     assert_eq!(now(chart), [("on", 1), ("red", 0), ("green", 1), ("off", 1)]);
     let parents: Vec<Option<&str>> = chart.states.iter().map(|state| state.parent.as_deref()).collect();
     assert_eq!(parents, [None, Some("on"), Some("on"), None]);
-    let ways: Vec<_> = chart
+    let transitions: Vec<_> = chart
         .transitions
         .iter()
-        .map(|way| (way.from.as_str(), way.to.as_str(), way.count, way.triggers.as_slice()))
+        .map(|transition| {
+            (transition.from.as_str(), transition.to.as_str(), transition.count, transition.triggers.as_slice())
+        })
         .collect();
     let triggers = [("push".to_string(), 1), ("tick".to_string(), 2)];
-    assert_eq!(ways[0], ("on", "off", 1, &[("cut".to_string(), 1)][..]));
-    assert_eq!(ways[1], ("red", "green", 3, &[triggers[1].clone(), triggers[0].clone()][..]));
-    assert_eq!(ways[2], ("green", "red", 1, &[("tick".to_string(), 1)][..]));
+    assert_eq!(transitions[0], ("on", "off", 1, &[("cut".to_string(), 1)][..]));
+    assert_eq!(transitions[1], ("red", "green", 3, &[triggers[1].clone(), triggers[0].clone()][..]));
+    assert_eq!(transitions[2], ("green", "red", 1, &[("tick".to_string(), 1)][..]));
     let of =
         |peer: u32| charts.peers[&peer].iter().map(|(chart, state)| format!("{chart}.{state}")).collect::<Vec<_>>();
     assert_eq!((of(1), of(2)), (vec!["lights.on".into(), "lights.green".into()], vec!["lights.off".to_string()]));
@@ -109,9 +111,9 @@ fn a_published_chart_adds_unvisited_states_and_transitions() {
     chart.publish(&published.state("broken").transition("red", "broken", "stone"));
     assert_eq!(now(&chart), [("on", 3), ("red", 3), ("green", 0), ("broken", 0)]);
     assert_eq!(chart.states[2].parent.as_deref(), Some("on"));
-    let way = &chart.transitions[0];
-    assert_eq!((way.from.as_str(), way.to.as_str(), way.count), ("red", "broken", 0));
-    assert_eq!(way.triggers, [("stone".to_string(), 0)]);
+    let transition = &chart.transitions[0];
+    assert_eq!((transition.from.as_str(), transition.to.as_str(), transition.count), ("red", "broken", 0));
+    assert_eq!(transition.triggers, [("stone".to_string(), 0)]);
 }
 
 #[test]
@@ -119,9 +121,9 @@ fn the_ancestors_of_an_active_state_are_active() {
     let mut list = EventList::default();
     let cause = Some(list.write(0, 1, Kind::Started, "", None));
     list.write(1, 1, Kind::Entered, "red", cause);
-    let said = Some(list.write(2, 1, Kind::Indicated, "tick", None));
-    list.write(2, 1, Kind::Exited, "red", said);
-    list.write(2, 1, Kind::Entered, "green", said);
+    let indication = Some(list.write(2, 1, Kind::Indicated, "tick", None));
+    list.write(2, 1, Kind::Exited, "red", indication);
+    list.write(2, 1, Kind::Entered, "green", indication);
     let (_runs, run, _) = recorded(&list.0, 1);
     let mut charts = run.charts(None);
     assert_eq!(charts.charts[0].transitions[0].triggers, [("tick".to_string(), 1)]);

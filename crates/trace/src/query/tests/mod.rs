@@ -29,9 +29,9 @@ fn recorded(events: &[Event], segments: usize) -> (TempDir, Run, Vec<Event>) {
         let mut batch = Batch::default();
         let length = events.len().div_ceil(segments).max(1);
         // Peers report in batches, so each peer's events are in order but offset from those of other peers.
-        let own = events.iter().enumerate().filter(|(place, event)| {
+        let own = events.iter().enumerate().filter(|(index, event)| {
             let late = event.id.peerid() as usize % 3 * (length / 3);
-            ((place + late) / length).min(segments - 1) == number
+            ((index + late) / length).min(segments - 1) == number
         });
         own.for_each(|(_, event)| batch.push(event));
         batch.sort();

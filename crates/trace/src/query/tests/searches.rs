@@ -36,7 +36,7 @@ fn followed(
     any: bool,
 ) -> Vec<(EventId, Option<EventId>)> {
     let firsts = events.iter().enumerate().filter(|(_, event)| matches(first, event));
-    let pairs = firsts.map(|(place, event)| {
+    let pairs = firsts.map(|(index, event)| {
         let follows = |later: &&Event| {
             let same = later.id.peerid() == event.id.peerid();
             let is_after = if same { count(later.id) > count(event.id) } else { any && later.time > event.time };
@@ -44,7 +44,7 @@ fn followed(
                 && within.is_none_or(|within| later.time.as_nanos() - event.time.as_nanos() <= within)
                 && matches(second, later)
         };
-        (event.id, events[place..].iter().find(follows).map(|later| later.id))
+        (event.id, events[index..].iter().find(follows).map(|later| later.id))
     });
     pairs.collect()
 }
@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn a_number_matches_only_a_whole_peer_of_a_relation() {
+fn a_number_must_match_a_related_peer_exactly() {
     let knows = |peer: u32, count, text: &str| {
         let mut event = Event::new(EventId::new(peer, count), Instant::ZERO, PeerId(peer.into()), Kind::Related);
         (event.name, event.text) = ("finger".into(), text.into());

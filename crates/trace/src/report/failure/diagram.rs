@@ -8,7 +8,7 @@ use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 
 use super::select::{Evidence, Message};
-use super::{describe, operation_words, time_words};
+use super::{describe, format_operation, format_time};
 use crate::export::xml;
 
 const WIDTH: f64 = 720.0;
@@ -68,7 +68,7 @@ impl<'a> Diagram<'a> {
             let left = self.x(operation.invoked.1);
             let width = (operation.completed.map_or(RIGHT, |(_, time)| self.x(time)) - left).max(3.0);
             let open = if operation.completed.is_none() { " open" } else { "" };
-            let words = operation_words(operation);
+            let words = format_operation(operation);
             let short: String = words.chars().take(((RIGHT - LEFT) / LETTER) as usize).collect();
             let text_left = (left + 4.0).min(RIGHT - LETTER * short.chars().count() as f64).max(LEFT);
             write!(f, r#"<g class="operation {}{open}" data-event="{event}">"#, self.colour(Some(row)))?;
@@ -163,7 +163,7 @@ impl Display for Diagram<'_> {
                 r#"<text x="{:.1}" y="{}" text-anchor="{anchor}">{}</text>"#,
                 self.x(time),
                 bottom + 14.0,
-                time_words(time)
+                format_time(time)
             )?;
         }
         self.operations(f)?;

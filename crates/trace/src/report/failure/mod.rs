@@ -83,18 +83,18 @@ fn section(violation: &Violation, evidence: &Evidence) -> String {
             html,
             "<li{class} data-event=\"{}\"><time>{}</time> {}</li>",
             event.0,
-            time_words(time),
+            format_time(time),
             xml(&text)
         );
     }
     html + "</ol></section>\n"
 }
 
-fn time_words(time: Instant) -> String {
+fn format_time(time: Instant) -> String {
     format!("{:.3} s", time.as_secs_f64())
 }
 
-fn operation_words(Operation { id, text, result, completed, .. }: &Operation) -> String {
+fn format_operation(Operation { id, text, result, completed, .. }: &Operation) -> String {
     format!("#{id} {text} → {}", if completed.is_some() { result } else { "no reply" })
 }
 
