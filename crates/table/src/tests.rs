@@ -39,7 +39,7 @@ fn decimal_commas_do_not_separate_cells() {
 }
 
 #[test]
-fn quotes_hold_separators_quotes_and_line_breaks() {
+fn quoted_cells_may_contain_separators_quotes_and_line_breaks() {
     let text = b"\"a,\"\"b\"\"\",\"c\r\nd\"\n\"So\" it is,5\" disk\n";
     assert_eq!(rows(text).unwrap(), [["a,\"b\"", "c\nd"], ["\"So\" it is", "5\" disk"]]);
 }
