@@ -1,4 +1,4 @@
-//! The tracker's route in the lab: the overlay's nodes and links, cut down to what the page can show.
+//! The lab's HTTP route for a tracker: the overlay's nodes and links, truncated to what the page can show.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -16,7 +16,6 @@ const SAMPLES: usize = 3;
 /// Maximum number of pairs in flight. The oldest is dropped first.
 const IN_FLIGHT_MAX: usize = 64;
 
-/// The estimated bandwidth to other nodes.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct BandwidthEstimates {
     /// Recent samples in kbit/s, newest first.

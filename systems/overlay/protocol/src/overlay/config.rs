@@ -40,7 +40,7 @@ pub struct Config {
     pub probes: Option<usize>,
     /// Open membership: whether nodes learned from others are candidates too. One contact then suffices to join.
     pub open: bool,
-    /// Number of nodes, the last ones, that multiply their announced link costs by `exaggeration`.
+    /// Number of cheaters: the highest-numbered nodes, which multiply their announced link costs by `exaggeration`.
     pub cheaters: u32,
     /// The factor by which cheaters inflate their link costs.
     pub exaggeration: f64,

@@ -31,7 +31,6 @@ pub struct Distances {
     sum: u64,
 }
 
-/// The measurements of one node.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Distance {
     /// Recent one-way delays in microseconds.

@@ -175,7 +175,6 @@ impl Game {
         each.collect()
     }
 
-    /// Announces a node's links.
     fn announce(&mut self, node: usize) {
         let player = &self.players[node];
         let cost = |&to: &usize| (to, self.measured[node][to] * player.exaggerates);

@@ -1,4 +1,4 @@
-//! Records the utility of each of a node's links in the trace. The page shows each note with its link.
+//! Records the utility of each of a node's links in the trace. The lab shows each note next to its link.
 
 use std::cell::OnceCell;
 use std::fmt;

@@ -58,7 +58,7 @@ const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 /// during connection setup are too long, and so are those that other nodes announced.
 const WARM_UP_EPOCHS: u64 = 10;
 
-/// Backoff of a stable node: the number of times that it measures and rewires while its stable time doubles.
+/// Backoff of a stable node: how many times it measures and rewires per doubling of its time without changes.
 const REWIRINGS_PER_DOUBLING: u64 = 4;
 
 /// Maximum interval between rewirings, in epochs. Must be a power of two.
@@ -340,7 +340,6 @@ impl Overlay {
         }
     }
 
-    /// Reports progress.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let goal = cx.config.steady + cx.config.parcels;
         let current = self.calm.min(cx.config.steady) + self.traffic.over;
@@ -350,7 +349,6 @@ impl Overlay {
         }
     }
 
-    /// Ends an epoch.
     fn epoch(&mut self, cx: &mut Context<'_, Self>) {
         self.age += 1;
         self.calm += 1;

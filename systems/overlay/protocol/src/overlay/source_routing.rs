@@ -23,7 +23,6 @@ const INITIAL_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Number of received packets remembered for deduplication.
 const SEEN_MAX: usize = 4_096;
 
-/// Maximum path length.
 const HOPS_MAX: usize = 64;
 
 /// The hops of a packet, ending with the receiver.

@@ -10,7 +10,6 @@ use rumormill_sim::{Checks, Report, Settings, Simulation, StopRule};
 
 use super::*;
 
-/// A scenario: an overlay, its parameters and its faults.
 struct Scenario {
     seed: u64,
     peers: u32,

@@ -22,7 +22,6 @@ pub struct StreamId {
 pub(super) enum Frame {
     /// Requests a stream to the named service.
     Open(StreamId, String),
-    /// Accepts the stream.
     Accept(StreamId),
     /// Refuses the stream, with a reason.
     Refuse(StreamId, String),

@@ -11,7 +11,6 @@ pub const WINDOW: u64 = 1 << 20;
 /// The receiver sends a window update after this many bytes have been read.
 const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 
-/// One endpoint of a stream.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Stream {
     /// The node with the other endpoint.

@@ -1,4 +1,4 @@
-//! The tracker's configuration. The values are those of egoTracker's API document, whose names are given with each.
+//! The tracker's configuration. The values come from egoTracker's API document; each comment gives the name used there.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Returns the silence after which a node is suspected. It is then removed if it fails the probes.
+    /// Returns how long a node may be silent before it is suspected. A suspect that fails its probes is removed.
     #[must_use]
     pub fn silence(&self) -> Duration {
         self.epoch * 3

@@ -385,7 +385,6 @@ mod tests {
         Link { source: node(one), target: node(other), cost: Cost(cost) }
     }
 
-    /// Pins the wire format of each kind of line.
     #[test]
     fn each_packet_has_its_exact_wire_format() {
         let hash = "0123456789abcdef0123456789abcdef01234567";

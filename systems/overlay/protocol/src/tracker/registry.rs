@@ -153,7 +153,8 @@ impl Tracker {
         Reply::done()
     }
 
-    /// Handles a failure report. Only reports from members' hosts count, and only a node's own removes it immediately.
+    /// Handles a failure report. Only reports from members' hosts count, and a node is removed immediately only if it
+    /// reports itself.
     pub fn mark_remove(&mut self, node: &Node, by: Option<Node>, from: &str, now: Instant) {
         let is_local = |other: &Node| other.host() == from;
         if by.as_ref() == Some(node) && is_local(node) {

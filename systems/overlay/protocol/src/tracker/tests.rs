@@ -69,7 +69,7 @@ fn live_nodes_stay_and_crashed_nodes_are_removed_despite_false_reports() {
                     reported.remove(&number);
                 }
                 if rng.chance(0.1) {
-                    // Never the reporter itself, because that report would remove it.
+                    // A node never reports itself here, because that would remove it.
                     let victim = (number + rng.below(9)) % 10 + 1;
                     let line = format!("RMV@{}@{}", node(victim), node(number));
                     tracker.hear(&line, &format!("10.0.0.{}", if rng.chance(0.5) { number } else { 99 }), at(now));

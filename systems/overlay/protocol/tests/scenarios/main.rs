@@ -1,4 +1,4 @@
-//! Simulations over many seeds with faults: the properties hold, and injected bugs are found.
+//! Simulations of the router under faults.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod router;

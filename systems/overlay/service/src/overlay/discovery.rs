@@ -53,7 +53,6 @@ impl TrackerClient {
     }
 }
 
-/// The state of peer discovery through a tracker.
 struct Discovery {
     tracker: TrackerClient,
     me: Name,

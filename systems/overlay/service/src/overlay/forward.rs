@@ -18,7 +18,6 @@ use rumormill_service::tcp;
 /// Maximum number of concurrent connections per forwarded port. Further ones wait.
 const CONNECTIONS_MAX: usize = 512;
 
-/// Timeout for connecting to an exposed port.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A local port that is forwarded to another node.

@@ -44,7 +44,8 @@ struct Inner {
     settings: Settings,
     endpoints: Arc<Endpoints>,
     forwards: Forwards,
-    /// Also numbers streams. Ids start at the wall-clock time, so that no incarnation repeats one.
+    /// Pending requests. Their ids also number streams, and start at the wall-clock time so that none repeats after a
+    /// restart.
     calls: PendingRequests<Indication>,
     discovery: Mutex<Option<JoinHandle<()>>>,
 }

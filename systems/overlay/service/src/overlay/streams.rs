@@ -15,7 +15,6 @@ use tokio::sync::{mpsc, watch};
 /// An event for a stream's local endpoint.
 #[derive(Debug)]
 pub(super) enum StreamEvent {
-    /// The other endpoint accepted the stream.
     Opened,
     /// The next bytes.
     Data(Vec<u8>),
@@ -25,7 +24,6 @@ pub(super) enum StreamEvent {
     Broken(String),
 }
 
-/// A node's stream endpoints.
 #[derive(Default)]
 pub(super) struct Endpoints(Mutex<BTreeMap<StreamId, Sender>>);
 

@@ -1,4 +1,5 @@
-//! The protocol itself: the wiring that it converges to, compared with the message-free game, and its message load.
+//! Runs the overlay protocol, compares its final wiring with that of the message-free game, and measures its message
+//! load.
 
 use std::collections::BTreeMap;
 

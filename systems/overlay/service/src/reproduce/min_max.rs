@@ -1,4 +1,4 @@
-//! Overlays in which each node minimizes its maximum distance: Table 2.2 of the dissertation.
+//! Overlays in which each node minimizes its maximum distance: Table 2.2 of Smaragdakis's dissertation.
 
 use std::sync::Arc;
 

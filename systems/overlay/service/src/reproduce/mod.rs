@@ -94,7 +94,7 @@ fn compared(title: &str, setting: &str) -> Table {
     Table::new(title, &columns)
 }
 
-/// Adds the claim that our values are near the paper's to a table that has any of the paper's.
+/// If the table has published values, adds the claim that the measured values are close to them.
 fn claim_agreement(table: &mut Table) {
     let ratios = table
         .rows
@@ -106,7 +106,7 @@ fn claim_agreement(table: &mut Table) {
     }
 }
 
-/// Adds a row to such a table. The papers lack some values.
+/// Adds a row to a table from [`compared`]. `paper` is `None` if no value was published.
 fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, paper: Option<f64>) {
     let (paper, ratio) = match paper {
         Some(paper) => (paper.into(), (ours / paper).into()),

@@ -1,4 +1,5 @@
-//! A newcomer's cost by its wiring policy, on overlays built with other policies: Figure 3 of the journal paper.
+//! A newcomer's cost by its wiring policy, on overlays built with other policies: Figure 3 of Smaragdakis et al., ToN
+//! 2011.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -1,4 +1,4 @@
-//! The number of link-disjoint paths between nodes: Figure 11 of the journal paper.
+//! The number of link-disjoint paths between nodes: Figure 11 of Smaragdakis et al., ToN 2011.
 
 use std::collections::BTreeSet;
 

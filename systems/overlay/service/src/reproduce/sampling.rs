@@ -1,4 +1,4 @@
-//! The cost of a newcomer that samples only some of the nodes: Figure 3.7 of the dissertation.
+//! The cost of a newcomer that samples only some of the nodes: Figure 3.7 of Smaragdakis's dissertation.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! The number of nodes that a newcomer reaches by Gnutella-style scoped flooding. The dissertation gives the maximum
-//! gain from choosing links for that purpose.
+//! The number of nodes that a newcomer reaches by Gnutella-style scoped flooding. Smaragdakis's dissertation gives the
+//! maximum gain from choosing links for that purpose.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The social cost of overlays on three networks, relative to best response: Table I of the journal paper.
+//! The social cost of overlays on three networks, relative to best response: Table I of Smaragdakis et al., ToN 2011.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

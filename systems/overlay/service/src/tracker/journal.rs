@@ -56,7 +56,7 @@ pub enum What {
     },
 }
 
-/// The line that marks a start. A later format keeps its field `format`.
+/// The line that marks a restart. Future formats must keep the `format` field.
 #[derive(Serialize, Deserialize)]
 struct Restart {
     format: u32,
@@ -84,7 +84,7 @@ pub enum JournalError {
         /// The folder.
         folder: PathBuf,
     },
-    /// A newer program wrote it.
+    /// The journal was written in a newer format.
     #[error("{} has format {found}, and this program reads up to {FORMAT}; upgrade it", path.display())]
     NewerFormat {
         /// The file.
@@ -104,7 +104,6 @@ pub enum JournalError {
     },
 }
 
-/// A journal that is open for appending.
 pub(super) struct Journal {
     path: PathBuf,
     file: File,
@@ -195,8 +194,8 @@ impl Journal {
         Ok((tracker, journal))
     }
 
-    /// Appends a line, after which the tracker has this state. Nodes announce themselves repeatedly, so a tracker whose
-    /// disk is full continues.
+    /// Appends a line; `tracker` is the state after it. A failed write, as on a full disk, is not fatal, because nodes
+    /// announce themselves repeatedly.
     pub(super) fn write(&mut self, line: &impl Serialize, tracker: &Tracker) {
         let written = self.append(line, tracker);
         if let (Err(error), false) = (&written, self.is_failing) {

@@ -1,5 +1,5 @@
-//! Nodes' connections: a request line, a response, and usually a close. A silent or malformed client does not block
-//! others.
+//! Serves connections from nodes: a request line, a response, and usually a close. A silent or malformed client does
+//! not block others.
 
 use std::collections::BTreeMap;
 use std::io;

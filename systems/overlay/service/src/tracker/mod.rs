@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 use clock::Clock;
 use journal::{Entry, Journal, What};
 
-/// Begins the line with which a node sends the token. It has no reply if the token is right.
+/// The prefix of the line that carries the access token. A valid token gets no reply.
 pub(crate) const AUTH: &str = "AUTH@";
 
 /// The reply to a node that has not sent the token.
@@ -66,7 +66,6 @@ pub struct Server {
     tasks: Vec<JoinHandle<()>>,
 }
 
-/// The state that the tracker's tasks share.
 struct Shared {
     tracker: Mutex<(Tracker, Option<Journal>)>,
     clock: Clock,

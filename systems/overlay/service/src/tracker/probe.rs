@@ -12,7 +12,6 @@ use tokio::time::{interval, timeout};
 use super::Shared;
 use super::journal::What;
 
-/// Maximum number of concurrent probes.
 const CONCURRENT_PROBES_MAX: usize = 64;
 
 /// The line that a node must echo.

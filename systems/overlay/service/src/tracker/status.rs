@@ -32,7 +32,6 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 
 struct Overlay {
     /// The nodes, ordered by address.
     nodes: Vec<Member>,
-    /// Their links.
     links: Vec<Cost>,
     /// Recently removed nodes, each with the seconds since its removal and its events.
     gone: Vec<(Node, f64, Vec<RecentEvent>)>,
@@ -43,7 +42,6 @@ struct Overlay {
 /// An event's age in seconds, the event, and the node that reported it, if that was another node.
 type RecentEvent = (f64, Event, Option<String>);
 
-/// A node of the overlay.
 #[derive(Debug, Serialize)]
 struct Member {
     node: Node,

@@ -284,7 +284,7 @@ impl Offers {
     }
 }
 
-/// Returns the binomial coefficient of `of` and `count`. On overflow, the result is merely large.
+/// Returns the binomial coefficient "`of` choose `count`". On overflow, the result is large but inexact.
 fn combinations(of: u64, count: u64) -> u64 {
     (0..count.min(of)).fold(1_u64, |ways, nth| ways.saturating_mul(of - nth) / (nth + 1))
 }
@@ -296,7 +296,6 @@ mod tests {
 
     use super::*;
 
-    /// Returns a random cost matrix.
     fn random_matrix(seed: u64, candidates: usize, objective: Objective) -> Offers {
         let mut rng = Rng::new(seed);
         let (destinations, weights) = ((0..12).collect(), (0..12).map(|_| rng.unit()).collect());

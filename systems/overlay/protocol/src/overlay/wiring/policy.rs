@@ -20,7 +20,7 @@ pub trait Policy: Debug + Send + Sync {
 pub struct BestResponse {
     /// The quantity to minimize.
     pub objective: Objective,
-    /// The node rewires only if that saves more than this fraction of its cost: BR(ε). The papers' system uses 0.1.
+    /// The node rewires only if that saves more than this fraction of its cost: BR(ε). EGOIST uses 0.1.
     pub epsilon: f64,
     /// An even number of links donated to cycles through all nodes, which keep the overlay connected under churn.
     /// HybridBR donates 2.
@@ -84,7 +84,7 @@ fn donated(view: &View<'_>, links: usize) -> Vec<usize> {
     donated
 }
 
-/// Uses as few links as bring every node within a target cost.
+/// Uses the fewest links that keep every node within a target cost.
 #[derive(Clone, Debug, PartialEq)]
 pub struct VariableDegree {
     /// The maximum cost to the farthest node.

@@ -1,4 +1,5 @@
-//! Samples candidate neighbors when there are too many nodes to measure (EGOIST, section 5; dissertation, section 3.5).
+//! Samples candidate neighbors when there are too many nodes to measure (EGOIST, section 5; Smaragdakis's dissertation,
+//! section 3.5).
 
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};

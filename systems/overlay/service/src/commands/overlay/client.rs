@@ -39,12 +39,10 @@ impl Client {
         self.0.json(&format!("/v1/explain/{}", escaped(node)))
     }
 
-    /// Forwards a local port to another node.
     pub(super) fn forward(&self, wanted: &Forward) -> Result<Forward, ClientError> {
         self.0.parsed(self.0.tell("/v1/forwards", wanted)?)
     }
 
-    /// Closes a forwarded port.
     pub(super) fn unforward(&self, listen: SocketAddr) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/forwards/{listen}"))
     }

@@ -15,7 +15,6 @@ use route::Route;
 
 use rumormill_cli::{CommandResult, Exit, output};
 
-/// Runs an `overlay` subcommand.
 pub(super) fn overlay(command: &OverlayCommand) -> CommandResult {
     match command {
         OverlayCommand::Node(args) => node::node(args),
@@ -129,7 +128,6 @@ fn describe_forward(forward: &Forward, route: &Route) -> String {
     format!("{} forwards to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
 }
 
-/// Abbreviates a node's name.
 fn short(name: &str) -> &str {
     name.get(..6).unwrap_or(name)
 }
