@@ -14,15 +14,15 @@ pub struct Config {
     /// Timeout of a direct ping, after which indirect pings start. It should exceed a typical round trip, and is at
     /// most half the period so that the indirect pings have the other half.
     pub ping_timeout: Duration,
-    /// Number of indirect pings, the paper's k. 0 to 16, by default 3.
+    /// Number of indirect pings, k in the SWIM paper. 0 to 16, by default 3.
     pub indirect: usize,
     /// Whether the suspicion mechanism is on. Without it, an unanswered probe declares its target failed immediately.
     pub suspicion: bool,
     /// Suspicion timeout in periods per doubling of the group size. 1 to 100, by default 3. It must allow the suspicion
     /// to reach the member, and its refutation to reach all others.
     pub suspicion_factor: u32,
-    /// Retransmit multiplier, the paper's λ: an update is sent this many times per doubling of the group size. 1 to 20,
-    /// by default 3.
+    /// Retransmit multiplier, λ in the SWIM paper: an update is sent this many times per doubling of the group size. 1
+    /// to 20, by default 3.
     #[doc(alias = "retransmit_multiplier")]
     pub spread: u32,
     /// Maximum number of updates piggybacked on one message. 1 to [`PIGGYBACK_MAX`], by default 8.

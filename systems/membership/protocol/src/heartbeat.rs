@@ -15,7 +15,6 @@ use super::{Body, Config, Cx, Detector, Membership, Timer};
 /// Number of checks for late heartbeats per protocol period.
 const CHECKS_PER_PERIOD: u32 = 4;
 
-/// The state of the heartbeat detector.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Heartbeats {
     /// The successors that expect this member's heartbeats.

@@ -56,7 +56,6 @@ use table::Table;
 /// The disk key of the incarnation number.
 const KEY: &[u8] = b"incarnation";
 
-/// Maximum number of contacts kept.
 const CONTACTS_MAX: usize = 64;
 
 /// Number of periods for which a member counts as new after joining.
@@ -137,7 +136,7 @@ pub enum Request {
         /// The peers to join through, of which the first 64 are kept. Empty for the first member of a group.
         contacts: Vec<PeerId>,
     },
-    /// Leaves the group and announces that.
+    /// Leaves the group and announces the departure.
     Leave,
 }
 
@@ -225,7 +224,8 @@ impl Protocol for Membership {
             Body::Heartbeat { again } => self.heartbeat(cx, from, again),
             Body::Gossip => {}
         }
-        // Tell a sender that is listed as failed or left, so that it can refute that. Replies to other messages do so.
+        // Notify a sender listed as failed or left, so that it can refute the claim. These messages get no reply that
+        // could carry the update.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
         if is_silent && self.table.get(from).is_some_and(|standing| !standing.status.is_live()) {
             self.send(cx, from, Body::Gossip);

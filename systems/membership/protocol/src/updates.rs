@@ -135,7 +135,7 @@ impl Membership {
         self.handle_update(cx, cx.me, MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }));
     }
 
-    /// Suspects a peer that did not respond to this member itself.
+    /// Suspects a peer that this member's own failure detector found unresponsive.
     pub(super) fn suspect_unresponsive(&mut self, cx: Cx<'_, '_>, peer: PeerId) {
         let Some(MemberState { incarnation, status }) = self.table.get(peer) else { return };
         if !status.is_live() {

@@ -11,7 +11,7 @@ use crate::{Config, Detector, Lifeguard, PhiConfig};
 pub struct SwimConfig {
     /// The configuration of the membership layer.
     pub membership: Config,
-    /// Number of neighbors, from the first one on, that a peer uses as contacts.
+    /// Number of neighbors that a peer uses as contacts, taken from the start of its list.
     pub contacts: usize,
     /// The expected number of members at the end of the run.
     pub remaining: u64,

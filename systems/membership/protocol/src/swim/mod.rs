@@ -40,7 +40,7 @@ struct Reported {
 pub enum Timer {
     /// A timer of the membership layer.
     Member(super::Timer),
-    /// Stability timer: the peer is done if the number of changes of its member count still has this value.
+    /// Stability timer, with the version of the member count. The peer is done if the count has not changed since.
     Calm(u32),
 }
 
@@ -49,7 +49,7 @@ pub enum Timer {
 pub enum Request {
     /// `join`: rejoins the group.
     Join,
-    /// `leave`: leaves the group and announces that.
+    /// `leave`: leaves the group and announces the departure.
     Leave,
 }
 

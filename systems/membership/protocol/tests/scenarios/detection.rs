@@ -1,4 +1,4 @@
-//! Reproduces the papers' measurements as trends with bounds: failure detection time and message load.
+//! Checks failure detection time and message load against the results of the SWIM and phi accrual papers.
 
 use rumormill_core::Value;
 use rumormill_core::plan::{DiskFate, Fault, Peers};
@@ -48,7 +48,7 @@ fn mean(numbers: impl IntoIterator<Item = f64>) -> f64 {
     numbers.iter().sum::<f64>() / numbers.len() as f64
 }
 
-/// SWIM without suspicion, as analyzed in section 3 of the paper.
+/// SWIM without suspicion, as analyzed in section 3 of the SWIM paper.
 fn base(peers: u32) -> Scenario {
     Scenario::new(peers, 0).lifeguard(false).flag("suspicion", false)
 }
@@ -71,7 +71,7 @@ fn the_time_to_first_detection_is_independent_of_the_group_size() {
     }
 }
 
-/// A failure is disseminated to all members in O(log N) periods (section 4.1).
+/// A failure is disseminated to all members in O(log N) periods (SWIM, section 4.1).
 #[test]
 fn dissemination_takes_logarithmic_time() {
     for (peers, most) in [(16, 6.0), (64, 8.0), (256, 10.0)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
@@ -83,7 +83,8 @@ fn dissemination_takes_logarithmic_time() {
     }
 }
 
-/// In each period a member sends one ping, one ack and occasional indirect probes, at any group size (section 3.2).
+/// In each period a member sends one ping, one ack and occasional indirect probes, at any group size (SWIM, section
+/// 3.2).
 #[test]
 fn the_load_per_member_is_independent_of_the_group_size() {
     let rates: Vec<f64> = [16, 64, 256]

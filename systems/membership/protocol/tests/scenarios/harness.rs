@@ -13,7 +13,6 @@ use rumormill_sim::{Checks, Report, Settings, Simulation, StopRule};
 /// The protocol period of all scenarios, in seconds.
 pub const PERIOD: f64 = 1.0;
 
-/// A scenario: a group of peers, its parameters and its faults.
 #[derive(Clone)]
 pub struct Scenario {
     pub peers: u32,

@@ -35,7 +35,6 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
     sizes.iter().flat_map(|&(peers, runs)| (0..runs).map(move |run| of(peers, run))).collect()
 }
 
-/// Returns the table of detection times.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "First detection of a crash, in protocol periods",
@@ -100,7 +99,6 @@ fn alike(means: &[(f64, f64)]) -> bool {
     !means.iter().any(|one| means.iter().any(|other| differ(one, other)))
 }
 
-/// Returns the table of message loads.
 pub(super) fn load_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
         "Messages sent per peer and period",

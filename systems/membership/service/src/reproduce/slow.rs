@@ -5,7 +5,7 @@ use super::setting::Setting;
 use super::tally::Tally;
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// The factor by which Lifeguard must at least reduce false positives. The paper reports more than 50.
+/// The factor by which Lifeguard must at least reduce false positives. The Lifeguard paper reports more than 50.
 const REDUCTION_MIN: f64 = 10.0;
 
 const PEERS: u32 = 32;

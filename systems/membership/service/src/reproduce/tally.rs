@@ -22,7 +22,7 @@ pub(super) struct Tally {
     down: BTreeMap<u64, usize>,
     /// Messages sent since `BEGIN`.
     pub(super) sent: u64,
-    /// False positives about healthy peers, and below about slow peers.
+    /// Numbers of false positives about healthy peers and about slow peers.
     pub(super) false_about_healthy: u64,
     pub(super) false_about_slow: u64,
 }
