@@ -1,4 +1,4 @@
-//! An application on a community, and the protocol that runs both.
+//! The interface of community applications, and the protocol that runs one together with its community.
 
 use std::collections::VecDeque;
 
@@ -13,17 +13,18 @@ pub trait Application {
     /// The message types.
     const TYPES: &'static [MessageType];
 
-    /// Called at each start, after [`Application::on_event`] has had an [`Event::Accepted`] for each stored active record.
+    /// Called at each start, after [`Application::on_event`] has received an [`Event::Accepted`] for each stored active
+    /// record.
     fn on_start(&mut self, member: &mut Member<'_, '_>) {
         let _ = member;
     }
 
-    /// Called after each step of the walk.
+    /// Called after each step of the peer discovery walk.
     fn on_step(&mut self, member: &mut Member<'_, '_>) {
         let _ = member;
     }
 
-    /// Called for each event, also for those that the member's own stored records cause.
+    /// Called for each event, including those caused by the member's own stored records.
     fn on_event(&mut self, member: &mut Member<'_, '_>, event: &Event) {
         let _ = (member, event);
     }
@@ -39,12 +40,12 @@ pub struct CommunityPeer<A> {
 }
 
 impl<A: Application> CommunityPeer<A> {
-    /// A peer that has yet to start.
+    /// Creates a peer that has not started yet.
     pub fn new(application: A) -> Self {
         Self { application, community: Community::default() }
     }
 
-    /// Runs `action` as the local member, and then passes the events that follow to the application and the layer above.
+    /// Runs `action` as the local member, and then passes the resulting events to the application and the layer above.
     pub fn act<T>(&mut self, cx: &mut Context<'_, Self>, action: impl FnOnce(&mut A, &mut Member<'_, '_>) -> T) -> T {
         let (Self { application, community }, mut result) = (self, None);
         let mut events =

@@ -16,15 +16,15 @@ pub struct Config {
     pub master: Master,
     /// Distinguishes the communities of one master, and names the community's graph in the lab. Usually empty.
     pub name: &'static str,
-    /// The peers to walk to when no other is known. With [`Master::Peer`], that peer is one too.
+    /// The peers to contact when no other is known. A [`Master::Peer`] is also a bootstrap peer.
     pub bootstrap: Vec<PeerId>,
-    /// The time between two steps of the walk, to which all other times are proportional. Dispersy's is 5 s.
+    /// The interval between steps of the random walk; all other durations scale with it. Dispersy uses 5 s.
     pub step: Duration,
     /// How records are synchronized.
     pub sync: SyncMethod,
     /// Whether an introduced peer is asked to open its NAT.
     pub has_puncturing: bool,
-    /// A bug for a search to find.
+    /// The injected bug, if any, for a fault search to find.
     #[doc(hidden)]
     pub bug: Option<InjectedBug>,
     /// The parameters of the run, for the application.
@@ -86,7 +86,8 @@ impl Config {
         })
     }
 
-    /// The configuration of a run, whose master is peer 1, from the optional `step`, `sync`, `puncturing` and `bug`.
+    /// Reads a run's configuration from the optional parameters `step`, `sync`, `puncturing` and `bug`. Peer 1 is the
+    /// master.
     ///
     /// # Errors
     /// As [`Config::new`], and when a parameter is invalid.

@@ -1,8 +1,8 @@
 //! The records of one member, and the rules by which they are admitted, undone and removed.
 //!
 //! A stored record is *active* while it is permitted and not undone. Only active records are synchronized. An inactive
-//! record has no effect on any other, except that it fills its sequence number. So members that have the same active records
-//! decide alike, and the first active record that a member lacks is always admitted.
+//! record has no effect on any other, except that it fills its sequence number. Members with the same active records
+//! therefore make the same decisions, and the first active record that a member lacks is always admitted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +31,7 @@ pub struct Database {
     pub(crate) changes: Vec<(Change, Record)>,
 }
 
-/// A group of records that compete for a limited number of places.
+/// A group of competing records, of which only a limited number are kept.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
     /// An author, a type and a sequence number. The oldest record wins.
@@ -196,7 +196,7 @@ impl Database {
         self.changes.retain(|(change, _)| *change == Change::Deleted);
     }
 
-    /// Stores a record, and evaluates it and all that it can affect.
+    /// Stores a record, then evaluates it and every record that it can affect.
     pub(crate) fn insert(&mut self, record: &Record) {
         let (key, Some(author)) = (record.key(), record.author()) else { return };
         self.records.insert(key, (record.clone(), false));

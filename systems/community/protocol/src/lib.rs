@@ -1,8 +1,8 @@
-//! A community database after Dispersy, the engine of the Tribler network.
+//! A community database modeled on Dispersy, the engine of the Tribler network.
 //!
 //! Members sign [`Record`]s of declared [`MessageType`]s, find each other by a random walk, and reconcile their
-//! [`Database`]s. Whether a record is permitted depends only on the records before it in global time, so all members decide
-//! alike, whatever the order of arrival. Write an [`Application`], and run it as a [`CommunityPeer`].
+//! [`Database`]s. Whether a record is permitted depends only on the records before it in global time, so all members
+//! make the same decisions, whatever the order of arrival. Write an [`Application`], and run it as a [`CommunityPeer`].
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod application;
@@ -31,6 +31,6 @@ pub use record::{Body, Record};
 pub struct Member<'a, 'cx> {
     /// The community's state.
     pub community: &'a mut Community,
-    /// The current activation. Begin disk keys of your own with `app/`.
+    /// The context of the current activation. Prefix the application's disk keys with `app/`.
     pub cx: &'a mut rumormill_core::Context<'cx, Community>,
 }

@@ -1,4 +1,4 @@
-//! The names of members and communities.
+//! Identifiers of members and communities.
 
 use std::fmt;
 use std::str::FromStr;

@@ -67,7 +67,7 @@ pub struct Introduction {
     pub destination: PeerId,
     /// The sender's address in its own network.
     pub lan: PeerId,
-    /// Whether the sender has found itself behind a symmetric NAT.
+    /// Whether the sender has detected that it is behind a symmetric NAT.
     pub is_symmetric: bool,
     /// In a response: the internal and the external address of another peer.
     pub introduced: Option<[PeerId; 2]>,

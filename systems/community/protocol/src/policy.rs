@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The highest id of an application's message type. The ids above belong to the community and to IPv8.
+/// The highest id of an application's message type. Higher ids are reserved for the community protocol and IPv8.
 pub(crate) const ID_MAX: u8 = 199;
 
 /// A type of message. All members of a community must declare the same types.
@@ -48,7 +48,7 @@ pub enum Resolution {
     /// Public or linear, as last set by [`Member::set_public`](crate::Member::set_public) before the message's global
     /// time.
     Dynamic {
-        /// Whether it is public until then.
+        /// Whether the type is public before the first setting.
         starts_public: bool,
     },
 }
@@ -58,9 +58,9 @@ pub enum Resolution {
 pub enum Distribution {
     /// All messages.
     FullSync,
-    /// All messages, and each member's are accepted in sequence-number order.
+    /// All messages. Each member's messages are accepted in sequence-number order.
     Sequenced,
-    /// This number of the newest messages of each member, or of each pair of members.
+    /// Only the newest N messages of each member, or of each pair of members.
     Last(u16),
     /// None. A message is sent once, and may be lost.
     Direct,
@@ -78,7 +78,7 @@ pub enum Destination {
     },
 }
 
-/// A member's right regarding one message type.
+/// A permission that a member holds for one message type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Permission {
@@ -110,7 +110,7 @@ impl Permission {
 }
 
 impl MessageType {
-    /// A type that a member signs, that is public and fully synchronized, and that is pushed to ten candidates.
+    /// Creates a type with the default policies: member-signed, public, fully synchronized, pushed to ten candidates.
     #[must_use]
     pub const fn new(id: u8, name: &'static str) -> Self {
         Self {
@@ -124,31 +124,31 @@ impl MessageType {
         }
     }
 
-    /// Sets who signs it.
+    /// Sets the authentication policy.
     #[must_use]
     pub const fn authentication(self, authentication: Authentication) -> Self {
         Self { authentication, ..self }
     }
 
-    /// Sets who may create it.
+    /// Sets the resolution policy.
     #[must_use]
     pub const fn resolution(self, resolution: Resolution) -> Self {
         Self { resolution, ..self }
     }
 
-    /// Sets which of its messages are stored.
+    /// Sets the distribution policy.
     #[must_use]
     pub const fn distribution(self, distribution: Distribution) -> Self {
         Self { distribution, ..self }
     }
 
-    /// Sets where a new message is sent.
+    /// Sets the destination policy.
     #[must_use]
     pub const fn destination(self, destination: Destination) -> Self {
         Self { destination, ..self }
     }
 
-    /// Sets the check of payloads.
+    /// Sets the payload validator.
     #[must_use]
     pub const fn check(self, check: fn(&[u8]) -> bool) -> Self {
         Self { check, ..self }
@@ -163,7 +163,7 @@ pub(crate) fn find(types: &'static [MessageType], id: u8) -> Option<&'static Mes
     types.iter().find(|kind| kind.id == id)
 }
 
-/// Checks that the ids are unique and that each type's policies fit together.
+/// Checks that the ids are unique and that each type's policies are compatible.
 pub(crate) fn validate(types: &[MessageType]) -> Result<(), String> {
     types.iter().try_for_each(|kind| {
         let why = match (kind.authentication, kind.distribution) {

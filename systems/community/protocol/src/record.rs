@@ -14,7 +14,7 @@ use crate::policy::{self, Authentication, Distribution, MessageType, Resolution}
 use crate::sync::Key;
 use crate::{CommunityId, Dropped, MemberKey};
 
-/// The maximum size of a payload, with which a record still fits into one Ethernet frame.
+/// Maximum size of a payload, chosen so that a record fits in one Ethernet frame.
 pub const PAYLOAD_MAX: usize = 1024;
 
 /// The highest global time.
@@ -58,7 +58,7 @@ pub enum Body {
         kind: u8,
         /// The [bits](crate::Permission::bit) of the permissions.
         permissions: u8,
-        /// Whether it authorizes.
+        /// True for an authorize, false for a revoke.
         is_granted: bool,
     },
     /// Undoes an earlier record, which need not have arrived.
@@ -116,7 +116,7 @@ pub fn header(community: CommunityId, id: u8) -> Vec<u8> {
 pub struct Draft<'a> {
     /// Its type.
     pub kind: &'a MessageType,
-    /// The members that sign it: as many as its type's authentication has.
+    /// The signers, as many as the type's authentication policy requires.
     pub members: &'a [MemberKey],
     /// Its global time.
     pub time: u64,
@@ -150,7 +150,7 @@ impl Draft<'_> {
     }
 }
 
-/// Returns the bytes of the proof that consists of these records.
+/// Encodes a proof of double signing from the two conflicting records.
 pub(crate) fn proof(community: CommunityId, member: MemberKey, [one, other]: [&Record; 2]) -> Vec<u8> {
     let length = (one.bytes().len() as u16).to_be_bytes();
     [&header(community, PROOF.id), &member.0[..], &length, one.bytes(), other.bytes()].concat()
@@ -286,7 +286,7 @@ impl Record {
         &self.0.body
     }
 
-    /// Returns its place in the total order of records.
+    /// Returns its key in the total order of records.
     #[must_use]
     pub fn key(&self) -> Key {
         self.0.key

@@ -15,7 +15,7 @@ pub(crate) struct Timeline {
     pub types: &'static [MessageType],
     /// The injected bug: of entries with equal global time, the last to arrive decides.
     pub has_no_tie_break: bool,
-    /// Each entry's value, and how many were added before it.
+    /// Each entry's value and insertion order.
     entries: BTreeMap<(Subject, Key), (bool, u64)>,
     added: u64,
 }

@@ -1,7 +1,7 @@
 //! The walker's candidates: the peers that a member knows, and the choice of the next one to walk to.
 //!
-//! Time is counted in tenths of a step, so a wrong clock does no harm. With Dispersy's step of 5 s the lifetimes are its
-//! 57.5 s and 27.5 s.
+//! Time is counted in tenths of a step, so a wrong clock does no harm. With Dispersy's step of 5 s the lifetimes match
+//! Dispersy's 57.5 s and 27.5 s.
 
 use std::collections::BTreeMap;
 
@@ -137,14 +137,14 @@ impl Walker {
         self.candidates.get(&peer)?.summary()
     }
 
-    /// The median of the global times of more than five verified candidates.
+    /// Returns the median global time of the verified candidates, if more than five have reported one.
     pub(crate) fn median_time(&self) -> Option<u64> {
         let mut times: Vec<u64> = self.verified().filter_map(|last| Some(last.summary?.time)).collect();
         times.sort_unstable();
         (times.len() > 5).then(|| times[(times.len() - 1) / 2])
     }
 
-    /// Returns this peer's external address by its candidates' votes, and whether they see different ports of it.
+    /// Returns this peer's external address as voted by its candidates, and whether they observe different ports.
     #[must_use]
     pub fn external_address(&self) -> Option<(PeerId, bool)> {
         let mut votes: Vec<PeerId> = self.verified().map(|last| last.destination).collect();
@@ -167,7 +167,7 @@ impl Walker {
         self.entry(peer).is_discovered = true;
     }
 
-    /// Advances the time to the next step, and returns by how many tenths. The first steps are shorter.
+    /// Advances the time to the next step, and returns the elapsed tenths of a step. The first steps are shorter.
     pub(crate) fn advance(&mut self) -> u64 {
         let is_starting = self.now < FAST_STEPS * FAST_STEP && self.active().count() <= 15;
         let tenths = if is_starting { FAST_STEP } else { STEP };

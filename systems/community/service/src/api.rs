@@ -191,7 +191,7 @@ impl Api {
     }
 }
 
-/// The first key of the global time in an id.
+/// Parses an entry id, and returns the lowest key with its global time.
 fn first_key(field: &'static str, id: &str) -> Result<Key, Problem> {
     let time = id.split_once('-').and_then(|(time, _)| time.parse().ok());
     let time = time.ok_or_else(|| Problem::bad(field, format!("{id:?} is not an id such as 12-3fa9c01b77d2")))?;

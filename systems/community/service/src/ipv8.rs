@@ -1,8 +1,8 @@
 //! The wire format of IPv8, for IPv4 and Curve25519 keys.
 //!
-//! Introductions and punctures are IPv8's messages; a [`Summary`] travels in their extra bytes. A single record is an IPv8
-//! packet as it is. All other messages have the id 200 and are encoded with postcard, and only members that have sent a
-//! summary get them.
+//! Introductions and punctures are IPv8's messages; a [`Summary`] travels in their extra bytes. A single record is
+//! already an IPv8 packet. All other messages have the id 200 and are encoded with postcard, and only members that have
+//! sent a summary get them.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -44,7 +44,7 @@ pub struct Ipv8 {
 }
 
 impl Ipv8 {
-    /// The codec of a node that has this address in its own network.
+    /// Creates the codec for a node with this LAN address.
     #[must_use]
     pub fn new(lan_ip: Ipv4Addr) -> Self {
         Self { lan_ip }
@@ -134,7 +134,7 @@ pub fn decode(community: CommunityId, from: SocketAddrV4, datagram: &[u8]) -> Re
     }
 }
 
-/// Reads a message of the walk, from its global time on.
+/// Parses the fields of a peer discovery message, starting at its global time.
 fn fields(id: u8, from: SocketAddrV4, member: MemberKey, mut rest: &[u8]) -> Option<Message> {
     take::<8>(&mut rest)?;
     let is_new_style = id <= NEW_REQUEST;
@@ -179,7 +179,7 @@ fn fields(id: u8, from: SocketAddrV4, member: MemberKey, mut rest: &[u8]) -> Opt
     })
 }
 
-/// An IPv6 address reads as no address.
+/// Parses an address. An IPv6 address is treated as absent.
 fn take_address(bytes: &mut &[u8], has_type: bool) -> Option<PeerId> {
     match if has_type { take(bytes)? } else { [1] } {
         [1] => take(bytes).map(|[a, b, c, d, e, f]| PeerId::from_bytes([0, 0, a, b, c, d, e, f])),

@@ -29,7 +29,8 @@ impl<A: Application> Deref for Node<A> {
 }
 
 impl<A: Application + Send + 'static> Node<A> {
-    /// Starts a member on its own thread. Read or drop its events: it waits while too many are unread.
+    /// Starts a member on its own thread. Read its events or drop the receiver: the member blocks while too many are
+    /// unread.
     ///
     /// # Errors
     /// When the folder cannot be used or is in use, or the socket cannot be opened.
@@ -44,7 +45,7 @@ impl<A: Application + Send + 'static> Node<A> {
         started.await.map(|(node, events)| (Self(node), events))
     }
 
-    /// Acts as the member, and returns the result when its writes are durable.
+    /// Runs an action as the local member, and returns the result once its writes are durable.
     ///
     /// # Errors
     /// When the node has stopped.

@@ -8,7 +8,7 @@ use crate::member::MemberId;
 use crate::sync::Key;
 use crate::{MemberKey, Record};
 
-/// The limits on records that wait for a key, and on those that wait for anything else. Beyond them the oldest is
+/// Maximum numbers of records that wait for a key, and for any other dependency. On overflow the oldest record is
 /// evicted, and synchronization fetches it again.
 pub(super) const UNIDENTIFIED_MAX: usize = 128;
 pub(super) const RECORDS_MAX: usize = 384;
@@ -50,7 +50,7 @@ impl Delayed {
         self.records.len() + self.unidentified.len()
     }
 
-    /// Returns whether a record was evicted.
+    /// Delays a record. Returns whether another was evicted.
     pub fn add(&mut self, wait: Wait, waiting: Waiting) -> bool {
         self.records.insert(waiting.record.key(), (wait, waiting));
         let is_full = self.records.len() > RECORDS_MAX;
@@ -58,7 +58,7 @@ impl Delayed {
         oldest.flatten().and_then(|key| self.records.remove(&key)).is_some()
     }
 
-    /// Returns whether a record was evicted.
+    /// Delays a record whose author's key is unknown. Returns whether another was evicted.
     pub fn add_unidentified(&mut self, member: MemberId, bytes: &Bytes, step: u64) -> bool {
         if bytes.len() > BYTES_MAX {
             return true;
@@ -67,7 +67,7 @@ impl Delayed {
         self.unidentified.len() > UNIDENTIFIED_MAX && self.unidentified.pop_front().is_some()
     }
 
-    /// Removes the records that waited for this key.
+    /// Removes and returns the records that were waiting for this key.
     pub fn identify(&mut self, member: MemberKey) -> Vec<Bytes> {
         let (id, mut records) = (member.id(), Vec::new());
         self.unidentified.retain_mut(|(wanted, bytes, _)| {
@@ -97,7 +97,7 @@ impl Delayed {
         self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
     }
 
-    /// Begins a step, and returns how many records have waited for too long.
+    /// Starts a step: drops the expired records and returns their number.
     pub fn expire(&mut self, step: u64) -> usize {
         let before = self.count();
         self.requested.clear();

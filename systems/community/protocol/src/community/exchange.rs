@@ -1,4 +1,4 @@
-//! The steps of the walk, and the synchronization that follows an introduction.
+//! Peer discovery by random walk, and the synchronization that follows an introduction.
 
 use rumormill_core::{Bytes, PeerId};
 
@@ -7,7 +7,7 @@ use crate::record::TIME_MAX;
 use crate::sync::{ANSWER_BYTES, Parts, Query, Session};
 use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 
-/// The maximum size of the records in one message, unless it has only one.
+/// Maximum total size of the records in one message. A single record may exceed it.
 const DATAGRAM_BYTES: usize = 1400;
 
 /// The number of steps after which a session yields to another peer, and after which an unanswered session ends.
@@ -68,7 +68,7 @@ impl Community {
             return self.count(Dropped::Unsolicited);
         }
         let Some(summary) = summary else { return };
-        // Without this, a newcomer could never accept records that are separated by more than the margin.
+        // Follow the peer's clock, or a newcomer could never cross a gap in global time larger than `TIME_MARGIN`.
         self.time = summary.time.clamp(self.time, self.time + TIME_MARGIN).min(TIME_MAX);
         self.clock_checks += u64::from(summary.time <= self.time);
         if summary.fingerprint == self.database.index().fingerprint() {

@@ -18,7 +18,8 @@ use crate::walker::{Category, STEP, Walker};
 use crate::{CommunityId, Config, Database, Master, MemberKey, Message, Record};
 pub use publish::PublishError;
 
-/// Disk keys. A record's key continues with its global time and hash; its value is its author's key and its bytes.
+/// Disk keys. A record is stored under this prefix, its global time and its hash. The value holds the author's key and
+/// the encoded record.
 const RECORDS: &[u8] = b"record/";
 const CLOCK: &[u8] = b"clock";
 const CANDIDATES: &[u8] = b"candidates";
@@ -38,7 +39,7 @@ pub struct Community {
     key: MemberKey,
     database: Database,
     walker: Walker,
-    /// The Lamport clock, and the highest time that this member may have used according to its disk.
+    /// The Lamport clock. `reserved` is the persisted upper bound on the times that this member has used.
     time: u64,
     reserved: u64,
     steps: u64,
@@ -63,7 +64,7 @@ pub enum Event {
     Undone(Record),
     /// A member asks for this member's [signature](crate::Member::countersign).
     SignatureRequest {
-        /// The asking peer.
+        /// The requesting peer.
         from: PeerId,
         /// The record, with its author's signature.
         record: Record,
@@ -187,21 +188,21 @@ fn disk_key(record: &Record) -> Vec<u8> {
 }
 
 impl Community {
-    /// Returns its id.
+    /// Returns the community's id.
     #[must_use]
     pub fn id(&self) -> CommunityId {
         self.id
     }
 
-    /// Returns the local member.
+    /// Returns the local member's key.
     #[must_use]
     pub fn key(&self) -> MemberKey {
         self.key
     }
 
-    /// Returns how often an introduction has shown that this member's global time is not behind the sender's.
+    /// Returns how many introductions have shown that this member's global time is not behind the sender's.
     ///
-    /// A revocation undoes what has a later global time, so wait for this number to grow before publishing one.
+    /// A revocation undoes records with a later global time, so wait for this number to grow before publishing one.
     #[must_use]
     pub fn clock_checks(&self) -> u64 {
         self.clock_checks
@@ -213,13 +214,13 @@ impl Community {
         self.time
     }
 
-    /// Returns the records.
+    /// Returns the record database.
     #[must_use]
     pub fn database(&self) -> &Database {
         &self.database
     }
 
-    /// Returns the candidates.
+    /// Returns the walker, which holds the candidates.
     #[must_use]
     pub fn walker(&self) -> &Walker {
         &self.walker
@@ -280,7 +281,7 @@ impl Community {
         }
     }
 
-    /// Writes and reports the database's changes.
+    /// Persists the database's changes and reports them as events.
     fn commit(&mut self, cx: &mut Cx<'_>) {
         for (change, record) in std::mem::take(&mut self.database.changes) {
             match change {
@@ -315,7 +316,7 @@ impl Community {
     }
 }
 
-/// The state as the lab shows it. It cannot be read back.
+/// Serializes the state for display in the lab. It cannot be deserialized.
 impl Serialize for Community {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         #[derive(Serialize)]

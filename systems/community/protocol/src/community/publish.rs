@@ -1,4 +1,4 @@
-//! The local member's own records.
+//! Creates and publishes the local member's records.
 
 use rumormill_core::PeerId;
 
@@ -18,7 +18,7 @@ pub enum PublishError {
     /// The type is not declared.
     #[error("the community has no message type with the id {0}")]
     UnknownType(u8),
-    /// The type needs another method.
+    /// Records of this type must be created with a different method.
     #[error("the policies of this message type require Member::{0}")]
     WrongMethod(&'static str),
     /// The payload is too long.
@@ -64,7 +64,8 @@ impl Member<'_, '_> {
         Ok(record)
     }
 
-    /// Signs a record of a type with two members, and asks the second one, which is at `peer`. The request may be lost.
+    /// Signs a double-member record and requests the signature of `second`, which runs at `peer`. The request may be
+    /// lost.
     pub fn request_signature(&mut self, kind: u8, payload: &[u8], peer: PeerId, second: MemberKey) -> Published {
         let kind = self.declared(kind, "request_signature")?;
         let record = self.community.create(self.cx, kind, &[self.community.key, second], payload)?;
@@ -93,7 +94,7 @@ impl Member<'_, '_> {
         self.issue(&record::REVOKE, &grant(member, kind, permissions))
     }
 
-    /// Undoes a stored record of the application. For another member's, this needs [`Permission::Undo`].
+    /// Undoes a stored record of the application. Undoing another member's record needs [`Permission::Undo`].
     pub fn undo(&mut self, target: &Record) -> Published {
         let author = target.author().ok_or(PublishError::Invalid)?;
         self.issue(&record::UNDO, &[&[target.kind().id][..], &author.0, &target.time().to_be_bytes()].concat())

@@ -79,7 +79,7 @@ impl Community {
         window.is_some_and(|window| !window.is_fresh(record.time()))
     }
 
-    /// Offers an authentic record to the database, and delays it if need be.
+    /// Passes an authenticated record to the database, and delays it if a dependency is missing.
     fn admit(&mut self, cx: &mut Cx<'_>, waiting: Waiting, is_new: bool) {
         let record = &waiting.record;
         let (author, kind) = (record.author().unwrap_or_default(), record.kind().id);

@@ -1,4 +1,4 @@
-//! The rules of the database, with records that arrive in chosen orders.
+//! Tests of the database's rules under different arrival orders.
 
 use rumormill_core::testing::{Effect, EffectOf, TestHost, TestPeer};
 use rumormill_core::{Host, Rng};
@@ -107,7 +107,7 @@ fn deliver_all(peers: &mut [Peer], from: usize, effects: Vec<EffectOf<CommunityP
     seen
 }
 
-/// Members 1 and 2, after the second has walked to the first.
+/// Returns members 1 and 2 after member 2 has requested an introduction from member 1.
 fn pair() -> [Peer; 2] {
     let mut peers = [peer(1), peer(2)];
     let effects = peers[1].timer(());
@@ -142,7 +142,7 @@ fn an_undo_needs_permission_and_may_arrive_before_its_target() {
     assert_eq!(dropped(&peer), [(Dropped::Superseded, 1)]);
 }
 
-/// Evaluates a history from scratch, for comparison: the keys of the permitted records about `LINEAR`.
+/// Reference model: evaluates a history from scratch and returns the keys of the permitted records about `LINEAR`.
 fn permitted(mut history: Vec<Record>) -> Vec<crate::sync::Key> {
     history.sort_by_key(Record::key);
     let mut rights = BTreeMap::from([(key(1), 15)]);

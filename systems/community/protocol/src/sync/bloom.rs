@@ -39,7 +39,7 @@ impl BloomFilter {
 }
 
 impl Query {
-    /// Returns one round's query of a member whose global time is `now`.
+    /// Returns the query for one round. `now` is the member's global time.
     pub fn bloom(index: &Index, now: u64, rng: &mut Rng) -> Self {
         let count = index.count();
         // The pivot's age is exponentially distributed, with a mean of half of the global time.

@@ -14,7 +14,7 @@ pub struct Cost {
     pub bytes: u64,
 }
 
-/// Lets `ours` pull from `theirs` until it has `goal` keys, for records of `record_bytes` each.
+/// Pulls from `theirs` until `ours` has `goal` keys, and returns the cost. Each record counts as `record_bytes`.
 pub fn reconcile(
     ours: &mut Index,
     theirs: &Index,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of keys in a chunk. A lookup visits every chunk's sum, and the keys of one chunk.
 const CHUNK: usize = 1024;
 
-/// A record's place in the total order: by global time, then by kind, then by hash.
+/// A record's position in the total order: by global time, then by kind, then by hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "(u64, u8, Bytes)", into = "(u64, u8, Bytes)")]
 pub struct Key {
@@ -21,13 +21,13 @@ pub struct Key {
 }
 
 impl Key {
-    /// Below every record.
+    /// A key that sorts before every record.
     pub const MIN: Self = Self { time: 0, rank: 0, hash: [0; 32] };
-    /// Above every record.
+    /// A key that sorts after every record.
     pub const MAX: Self = Self { time: u64::MAX, ..Self::MIN };
     pub(crate) const RANK: u8 = 1;
 
-    /// After the grants of a global time, and before its other records.
+    /// Returns a key that sorts after the grants of a global time and before its other records.
     pub(crate) const fn at(time: u64) -> Self {
         Self { time, rank: Self::RANK, ..Self::MIN }
     }
@@ -46,7 +46,7 @@ impl Key {
     }
 }
 
-/// On the wire, a hash has no trailing zeros.
+/// The wire encoding omits a hash's trailing zeros.
 impl From<Key> for (u64, u8, Bytes) {
     fn from(key: Key) -> Self {
         let length = key.hash.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
@@ -66,7 +66,7 @@ impl std::fmt::Debug for Key {
     }
 }
 
-/// The hash of the sum of some keys' hashes, and of their number.
+/// The fingerprint of a set of keys: a hash of their count and the sum of their hashes.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint(pub [u8; 16]);
 
@@ -104,7 +104,7 @@ impl Index {
         self.chunks.iter().map(|chunk| chunk.keys.len()).sum()
     }
 
-    /// The chunk that has this key, or would get it.
+    /// Returns the index of the chunk that contains this key, or into which it would be inserted.
     fn chunk(&self, key: Key) -> usize {
         self.chunks.partition_point(|chunk| chunk.keys[0] <= key).saturating_sub(1)
     }
@@ -150,7 +150,7 @@ impl Index {
         self.position(lower)..self.position(upper.max(lower))
     }
 
-    /// The chunks that overlap these positions, each with its keys among them.
+    /// Returns the chunks that overlap these positions, each with its keys in the overlap.
     fn slices(&self, positions: Range<usize>) -> impl Iterator<Item = (&Chunk, &[Key])> {
         let starts =
             self.chunks.iter().scan(0, |end, chunk| Some((std::mem::replace(end, *end + chunk.keys.len()), chunk)));

@@ -32,7 +32,7 @@ const QUEUE_MAX: usize = 4096;
 /// A request for the records in a range that the sender lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Query {
-    /// The lowest key, and the first one after the range.
+    /// The inclusive lower bound and the exclusive upper bound.
     range: [Key; 2],
     have: Have,
 }
@@ -46,7 +46,7 @@ enum Have {
     Bloom(BloomFilter),
 }
 
-/// Adjacent ranges that end with a query's range: the lower bound and the responder's fingerprint of each.
+/// Adjacent subranges, each as (lower bound, responder's fingerprint). The last ends where the query's range does.
 pub type Parts = Vec<(Key, Fingerprint)>;
 
 fn listed(key: Key) -> Fingerprint {
@@ -123,7 +123,7 @@ impl Session {
     pub fn next_query(&mut self, index: &Index) -> Option<(u32, Query)> {
         let range = *self.queue.first().filter(|_| self.in_flight.len() < WINDOW)?;
         let positions = index.positions(range);
-        // An empty range is downloaded alone, so that its records arrive after those that they depend on.
+        // Download a locally empty range on its own, so that its records arrive after their dependencies.
         if !self.in_flight.is_empty() && (self.is_downloading || positions.is_empty()) {
             return None;
         }

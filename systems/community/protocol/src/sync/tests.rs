@@ -1,4 +1,4 @@
-//! The index, and both methods of reconciliation.
+//! Tests of the index and of both reconciliation methods.
 
 use std::collections::BTreeSet;
 

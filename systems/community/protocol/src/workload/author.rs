@@ -180,7 +180,7 @@ impl Workload {
     }
 }
 
-/// Sends each candidate one of two records with the same global time, and one that must be dropped.
+/// Sends up to four candidates one of two conflicting records with the same global time, plus an invalid record.
 fn cheat(member: &mut Member<'_, '_>) {
     let (own, id) = (member.community.key(), member.community.id());
     if member.community.database().is_blacklisted(own) {

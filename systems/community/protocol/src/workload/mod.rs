@@ -1,4 +1,5 @@
-//! The protocol of the experiment `community`: peers in several communities, with a random workload of every policy.
+//! The protocol of the experiment `community`: peers in several communities, with a random workload that covers every
+//! policy.
 
 mod author;
 mod properties;

@@ -10,7 +10,7 @@ use crate::{Body, Community, MemberKey, Permission, Record};
 
 type Verdict = Result<(), String>;
 
-/// Checks each community's members that are up, with their peer numbers.
+/// Runs `check` on the live members of each community, paired with their peer numbers.
 fn each(world: &World<'_, Communities>, check: fn(&[(u32, &Peer)]) -> Verdict) -> Verdict {
     (0..world.config.len()).try_for_each(|index| {
         let members = world.peers().filter_map(|peer| Some((peer.seat.peerid, peer.state.0[index].as_ref()?)));

@@ -28,7 +28,7 @@ fn is_message(entry: &Entry) -> bool {
     matches!(entry.kind.as_str(), "post" | "status" | "chat")
 }
 
-/// An entry on one line, so that no text can pass for another entry.
+/// Formats an entry on one line, so that its text cannot imitate another entry.
 fn line(entry: &Entry) -> String {
     let text = escape::terminal(&entry.text.replace('\n', "\\n")).to_string();
     format!("{:>16}  {:.8}  {:<9} {text}", entry.id, entry.author, entry.kind)
@@ -55,8 +55,8 @@ impl Client {
         self.show(&self.server.parsed(self.server.tell(path, body)?)?)
     }
 
-    /// Waits until a peer has shown that the node is not behind. If none does, warns that `posts` which the node has not
-    /// seen would be undone, and on a terminal asks whether to go on.
+    /// Waits until a peer confirms that the node's global time is not behind. Otherwise warns that unseen `posts` would
+    /// be undone, and on a terminal asks for confirmation.
     pub fn catch_up(&self, posts: &str) -> Result<(), Failure> {
         let (first, started) = (self.server.json::<Status>("/v1/community")?, Instant::now());
         while !first.candidates.is_empty() && started.elapsed() < CATCH_UP_TIMEOUT {
@@ -110,7 +110,7 @@ impl Client {
     pub fn follow(&self, all: bool) -> CommandResult {
         let mut from = self.server.json::<Status>("/v1/community")?.next_event;
         let mut changes: Vec<_> = self.entries(all)?.into_iter().map(|entry| (false, entry)).collect();
-        // An entry that arrives during the listing is in it, and is an event too.
+        // An entry that arrives during the listing appears both in the list and as an event.
         let mut listed: BTreeSet<String> = changes.iter().map(|(_, entry)| entry.id.clone()).collect();
         loop {
             for (undone, entry) in changes {

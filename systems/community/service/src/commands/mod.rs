@@ -16,7 +16,7 @@ use crate::board::Kind;
 use crate::{MemberKey, Permission};
 use client::Client;
 
-/// Where nodes listen by default: at the first port that is free.
+/// The default ports. A node listens on the first free one.
 const PORTS: std::ops::Range<u16> = 7600..7664;
 
 /// A peer-to-peer message board with signed messages and permissions, on IPv8's wire

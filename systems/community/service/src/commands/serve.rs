@@ -21,7 +21,7 @@ use crate::{Application as _, Config, Master, Node, api};
 
 const FILE: &str = "community.json";
 
-/// The contents of [`FILE`]. The folder's file `format` has their version.
+/// The contents of [`FILE`]. The format version is in the folder's `format` file.
 #[derive(Serialize, Deserialize)]
 struct Membership {
     community: String,
