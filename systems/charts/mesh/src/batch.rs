@@ -1,9 +1,9 @@
 //! Batching over links: messages published in quick succession are sent together and encrypted [once](envelope).
 //!
-//! Each token and each hand-off between threads has a fixed cost. The publisher therefore packs consecutive queued
-//! messages with the same routing key into one batch, which preserves their order. It never delays a message to fill a
-//! batch. Network keys apply to a batch as they do to a message: a batch is decrypted whole, or rejected whole and
-//! once.
+//! Each Fernet token and each hand-off between threads has a fixed cost. The publisher therefore packs consecutive
+//! queued messages with the same routing key into one batch, which preserves their order. It never delays a message to
+//! fill a batch. Network keys apply to a batch as they do to a message: a batch is decrypted whole, or rejected whole
+//! and once.
 //!
 //! **Bounds.** Messages per batch: [`MESSAGES_MAX`]. A batch of [`FULL`] bytes accepts no more.
 
@@ -13,7 +13,6 @@ use tokio::sync::mpsc::Receiver;
 use crate::publisher::Outgoing;
 use crate::{Keys, Links, ListenerEvent, Message, Network, Stamp, envelope};
 
-/// Maximum number of messages in a batch.
 pub(crate) const MESSAGES_MAX: usize = 64;
 
 /// Target size of a batch in bytes. Larger ones are no cheaper per message.
@@ -22,7 +21,7 @@ const FULL: usize = 32 << 10;
 /// Bytes reserved for a typical message.
 const TYPICAL_BYTES: usize = 384;
 
-/// A message as it is encoded in a batch, where its stamp follows it.
+/// The encoding of a message in a batch. The message's stamp follows it.
 #[derive(Serialize, Deserialize)]
 enum Encoded<'a> {
     Text(&'a str),

@@ -11,8 +11,8 @@ use crate::{ChartDescriptor, Keys};
 pub enum Message {
     /// An event on the mesh.
     Event {
-        /// The address of the sender's broker or machine. Python nodes stop communicating unless they know a broker
-        /// there.
+        /// The address of the sender's broker or machine. A Python node stops communicating if it knows no broker at
+        /// this address.
         from: String,
         /// The signal.
         signal: String,

@@ -11,13 +11,12 @@ use amqprs::{BasicProperties, FieldTable, FieldValue};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use rustls::pki_types::ServerName;
 
-/// The shortest heartbeat timeout, in seconds. amqprs sends at half of it, rounded down.
+/// The minimum heartbeat timeout, in seconds. amqprs sends heartbeats at half the timeout, rounded down.
 const HEARTBEAT_MIN: u16 = 2;
 
 /// The name of the AMQP header that carries a message's stamp.
 const STAMP: &str = "stamp";
 
-/// Returns the AMQP headers that carry this stamp.
 pub(crate) fn headers(stamp: &str) -> FieldTable {
     let mut headers = FieldTable::new();
     if let (Ok(name), Ok(stamp)) = (STAMP.try_into(), stamp.try_into()) {
@@ -55,7 +54,8 @@ impl Network {
         }
     }
 
-    /// Returns the routing key of a snoop network. On the mesh each sender has its own, and this pattern matches all.
+    /// Returns the routing key of a snoop network. For the mesh, where senders choose their own keys, returns a pattern
+    /// that matches every key.
     #[must_use]
     pub const fn key(self) -> &'static str {
         match self {
@@ -137,7 +137,6 @@ impl Broker {
         BrokerError::Connection { broker: self.to_string(), why: why.to_string() }
     }
 
-    /// The arguments for a new connection.
     pub(crate) fn arguments(&self) -> Result<OpenConnectionArguments, BrokerError> {
         let mut open = (*self.open).clone();
         if self.is_tls {
@@ -156,7 +155,7 @@ impl FromStr for Broker {
     fn from_str(text: &str) -> Result<Self, BrokerError> {
         let wrong = |why: String| BrokerError::Address(why);
         let authority = text.split_once("://").and_then(|(_, rest)| rest.split(['/', '?', '#']).next());
-        // Otherwise a part of the password could be taken for the port, and be printed.
+        // Reject an unescaped password: part of it could be parsed as the port and printed.
         if authority.is_some_and(|authority| authority.matches('@').count() != text.matches('@').count()) {
             return Err(wrong("write /, ?, # and @ in a password as %2F, %3F, %23 and %40".into()));
         }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::publisher::{self, Outgoing};
 use crate::{Broker, Network, WAITING_MAX, descriptor};
 
-/// How long the other brokers wait for a connected broker whose queue is full.
+/// How long a connected broker with a full queue may delay publishing to the other brokers.
 const FULL_QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The brokers that a node uses.
@@ -75,7 +75,6 @@ pub(crate) async fn run_publisher(brokers: Brokers, network: Network, mut next: 
     }
 }
 
-/// The outgoing queue of one broker.
 struct BrokerQueue {
     broker: String,
     sender: Sender<Outgoing>,

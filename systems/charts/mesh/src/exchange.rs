@@ -69,7 +69,7 @@ pub enum Message {
         topics: Vec<Topic>,
         /// The latest version of the receiver's subscriptions that the sender knows.
         seen: u64,
-        /// Whether a reply is requested, which it is until the receiver has confirmed `version`.
+        /// Whether the sender requests a reply. Set until the receiver has confirmed `version`.
         asks: bool,
     },
     /// Peer list: other peers that the sender knows.
@@ -263,7 +263,7 @@ impl Exchange {
         self.report(cx);
     }
 
-    /// Reports how many messages all subscribers have acknowledged, once that has advanced enough.
+    /// Reports how many messages all subscribers have acknowledged, once the count has grown by `ACK_EVERY`.
     fn report_acknowledged(&mut self, cx: &mut Context<'_, Self>) {
         let first = self.peers.values().filter_map(|known| known.due.front()).min();
         let through = first.map_or(self.said, |first| first - 1);
@@ -384,7 +384,8 @@ impl Launch for Exchange {
         }
     }
 
-    /// `subscribe light.*` and `publish light.east GO`, on network 0. The second word of each pair is its former name.
+    /// Parses `subscribe light.*` and `publish light.east GO`, for network 0. The commands' former names are also
+    /// accepted.
     fn request(text: &str) -> Option<Request> {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };

@@ -22,7 +22,6 @@ const HOSTS: &str = ".miros_rabbitmq_hosts.json";
 /// Maximum number of bytes read from a file.
 const BYTES_MAX: u64 = 1 << 20;
 
-/// The lifetime of the cache, in minutes.
 const CACHE_MINUTES: u64 = 30;
 
 /// This machine and the other machines that have a broker, with miros-rabbitmq's field names.
@@ -84,8 +83,8 @@ struct Hosts {
 
 impl Lan {
     /// Finds brokers with the port and credentials of `broker`. It uses the cache file in `folder` if any node, Rust or
-    /// Python, wrote that in the last half hour. Otherwise it probes this machine's [neighbors](Search::Neighbors) and
-    /// writes the cache. The hosts in the folder's hosts file are always probed.
+    /// Python, wrote the file in the last half hour. Otherwise it probes this machine's [neighbors](Search::Neighbors)
+    /// and writes the cache. The hosts in the folder's hosts file are always probed.
     ///
     /// # Errors
     /// If a file cannot be read or written.
@@ -187,7 +186,7 @@ fn write_cache(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Re
     .map_err(|error| LanError::File { path: path.clone(), why: format!("cannot write: {error}") })
 }
 
-/// Returns the configured hosts, of which there are none if the file is missing.
+/// Returns the configured hosts, or an empty list if the hosts file is missing.
 fn named(folder: &Path) -> Result<Vec<String>, LanError> {
     let path = folder.join(HOSTS);
     let hosts = match read(&path) {

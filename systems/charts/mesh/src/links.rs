@@ -110,7 +110,6 @@ impl Links {
     }
 }
 
-/// A local listener's subscription.
 pub(crate) struct Subscription {
     links: Links,
     number: u64,
@@ -118,7 +117,7 @@ pub(crate) struct Subscription {
 }
 
 impl Subscription {
-    /// The next batch with its routing key; `None` once this end has stopped.
+    /// Returns the next batch with its routing key, or `None` once the links have stopped.
     pub(crate) async fn next(&mut self) -> Option<(String, Bytes)> {
         self.incoming.recv().await
     }

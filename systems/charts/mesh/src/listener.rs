@@ -93,7 +93,7 @@ impl Listener {
         }
     }
 
-    /// Returns the next event, or `None` if the listener's task has ended, which it does not do by itself.
+    /// Returns the next event, or `None` if the listener's task has ended. The task never ends on its own.
     pub async fn next(&mut self) -> Option<ListenerEvent> {
         loop {
             if let Some(incoming) = self.next.next() {
@@ -146,7 +146,6 @@ async fn receive_from_broker(broker: Broker, network: Network, pattern: String, 
     }
 }
 
-/// Receives over direct links.
 async fn receive_from_links(links: Links, network: Network, pattern: String, keys: Keys, sender: Sender<Received>) {
     let mut subscription = links.subscribe(network, &pattern).await;
     let mut next = Some(ListenerEvent::Here.into());

@@ -260,7 +260,7 @@ impl<D: Send + 'static> Running<D> {
         Instant::ZERO + self.begun.elapsed()
     }
 
-    /// Converts a listener event to an event for the machine, if it is one.
+    /// Converts a listener event to a statechart event, if it carries one.
     fn on_listener_event(&mut self, incoming: ListenerEvent, routing_key: &str) -> Option<Taken> {
         if let ListenerEvent::Said(_, Some(stamp)) = &incoming
             && !self.is_new(stamp)
@@ -269,7 +269,7 @@ impl<D: Send + 'static> Running<D> {
         }
         let name = &self.settings.name;
         match incoming {
-            // By miros-rabbitmq's convention, a payload with the node's name marks its own message.
+            // By miros-rabbitmq's convention, a node ignores an event whose payload is its own name.
             ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
             ListenerEvent::Said(Message::Event { from, signal, payload }, stamp) => {
                 let now = SystemTime::now();

@@ -4,7 +4,6 @@
 //! Python a pickle can execute code. Values of other types are not inspected (Python, Lib/pickletools.py, protocols 2
 //! to 5).
 
-/// A supported pickled value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Pickled {
     Text(String),

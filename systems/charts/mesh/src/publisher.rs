@@ -187,7 +187,7 @@ async fn send(
                 }
                 (progressed, is_blocked) = (Instant::now(), false);
             }
-            // amqprs does not ask for `connection.blocked`, so missing confirms are the only sign.
+            // amqprs does not request `connection.blocked`, so missing confirms are the only sign of blocking.
             () = sleep_until(progressed + CONFIRM_TIMEOUT), if !is_blocked && !unconfirmed.is_empty() => {
                 is_blocked = true;
                 tracing::warn!(%broker, "no messages are confirmed: the broker hangs, or blocks publishers; check its memory and disk alarms");

@@ -26,7 +26,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A notification from the broker about a channel.
 pub(crate) enum Notice {
-    /// Publisher confirm for this delivery tag, or if the flag is set for all tags up to it.
+    /// Publisher confirm: the delivery tag, and whether it also confirms all earlier tags.
     Confirmed(u64, bool),
     /// The channel or its consumer has ended, for this reason.
     Ended(String),
@@ -51,7 +51,7 @@ impl Session {
         channel.register_callback(Callback(notify)).await.map_err(|error| broker.error(error))?;
         let mut session =
             Self { connection, channel, notices, broker: broker.clone(), network, binding: Default::default() };
-        // Every client must declare it with the same flags.
+        // Every client must declare the exchange with the same flags.
         let declared =
             session.channel.exchange_declare(ExchangeDeclareArguments::new(network.exchange(), "topic")).await;
         declared.map_err(|error| session.failure(error))?;
@@ -80,7 +80,7 @@ impl Session {
             let queue = QueueDeclareArguments::exclusive_server_named().arguments(arguments).finish();
             let (queue, ..) = self.channel.queue_declare(queue).await?.unwrap_or_default();
             self.channel.queue_bind(QueueBindArguments::new(&queue, self.network.exchange(), pattern)).await?;
-            // The prefetch count bounds what waits here.
+            // The prefetch count bounds the number of messages buffered locally.
             self.channel.basic_qos(BasicQosArguments::new(0, WAITING_MAX as u16, false)).await?;
             let consume = BasicConsumeArguments::new(&queue, "").manual_ack(true).finish();
             self.binding = (queue, pattern.into());
@@ -108,8 +108,8 @@ async fn connect(broker: &Broker, mut arguments: OpenConnectionArguments) -> Res
         let (user, host) = (broker.user(), arguments.get_virtual_host());
         return Err(format!("the virtual host {host:?} does not exist, or the user {user:?} has no permission for it"));
     }
-    // A broker refuses a login by closing the socket. A handshake that offers no password shows whether it gets that
-    // far.
+    // A broker refuses a login by closing the socket. To tell that from other failures, retry without a password and
+    // check whether the handshake reaches authentication.
     match open(arguments.credentials(SecurityCredentials::new_external())).await {
         Ok(Err(Error::ConnectionOpenError(why))) if why.contains("authentication") && !error.contains("refused") => {
             Err(format!("the broker refused the login; check the password of the user {:?}", broker.user()))

@@ -15,7 +15,8 @@ pub struct Stamp {
     /// The name of the sending chart.
     pub by: String,
     /// A hybrid logical clock (Kulkarni et al., 2014) in microseconds since 1970. It exceeds the time of every message
-    /// that the chart has sent or received, except those more than an hour ahead. With `by`, it identifies the message.
+    /// that the chart has sent or received, except those more than an hour ahead. Together with `by`, it identifies the
+    /// message.
     pub time: u64,
     /// The message that caused this one, if any.
     pub cause: Option<Cause>,

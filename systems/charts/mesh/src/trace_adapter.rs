@@ -211,7 +211,7 @@ impl TraceAdapter {
         });
     }
 
-    /// Emits the sending and delivery of a message once, and returns the delivery event.
+    /// Emits a message's send and delivery events, unless already emitted. Returns the delivery event.
     fn deliver(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
         let [by, signal] = [&cause.by, &cause.signal].map(|text| truncate(text, NAME_CHARS_MAX).to_string());
         let cause = Cause { by, time: cause.time, signal };
@@ -219,7 +219,7 @@ impl TraceAdapter {
         if let Some((_, event)) = heard.into_iter().find(|(known, _)| *known == cause) {
             return Some(*event);
         }
-        // Clock skew must not put the sending after the delivery.
+        // Clock skew must not order the send event after the delivery.
         let sent_at = cause.time.min(time);
         if !self.register(&cause.by, sent_at, out) {
             return None;
@@ -270,7 +270,6 @@ fn time_of(now: SystemTime, stamp: Option<&Stamp>) -> u64 {
     stamp.map_or_else(|| micros(now), |stamp| stamp.time.min(micros(now).saturating_add(AHEAD_MAX)))
 }
 
-/// Truncates a text to `chars_max` characters.
 fn truncate(text: &str, chars_max: usize) -> &str {
     text.char_indices().nth(chars_max).map_or(text, |(end, _)| &text[..end])
 }

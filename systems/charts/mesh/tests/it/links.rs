@@ -25,7 +25,7 @@ async fn wait_for_peers(links: &Links, others: usize) {
     timeout(TIMEOUT, count.wait_for(|count| *count == others)).await.expect("timed out waiting for peers").unwrap();
 }
 
-/// A chart that publishes each payload twice over, under `doubled`.
+/// A chart that answers each payload `x` by publishing `[x, x]` under `doubled`.
 fn doubler() -> Chart<(), Value> {
     let doubling = State::new("doubling").on("DOUBLE").hook(|cx, event: &Event<Value>| {
         let doubled = json!([event.payload, event.payload]);
@@ -34,7 +34,6 @@ fn doubler() -> Chart<(), Value> {
     Chart::build("doubler").state(doubling).begin("doubling").unwrap()
 }
 
-/// Waits for the next event.
 async fn wait_for_event(listener: &mut Listener) -> ListenerEvent {
     timeout(TIMEOUT, listener.next()).await.expect("timed out waiting for an event").unwrap()
 }

@@ -28,7 +28,7 @@ async fn disconnect_reason(url: String, keys: &Keys) -> String {
     .await
 }
 
-/// Publishes until the listener receives it.
+/// Publishes `text` repeatedly until the listener receives it.
 async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str) {
     let message = Message::Text(text.into());
     let publish = async {
@@ -50,7 +50,7 @@ async fn clients_recover_from_broker_reconfiguration_or_report_the_cause() {
     );
     let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    // RabbitMQ depends on OpenSSL, so without it the test is skipped below.
+    // OpenSSL is missing only if RabbitMQ, which depends on it, is too. The test is then skipped below.
     let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
     let Some(rabbit) = Rabbit::configured(&config).await else { return };
     let mut log = tempfile::NamedTempFile::new().unwrap();

@@ -57,7 +57,7 @@ impl PythonChart {
 
     fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &NetworkKeys) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        // A broker cache, so that it scans for no others, and one host that it probes.
+        // Give Python a broker cache, so that it does not scan the network, and one host to probe.
         let known = json!({"addresses": ["127.0.0.1"], "amqp_urls": [], "time_out_in_minutes": 30});
         let files = [("lan_cache", known), ("hosts", json!({"hosts": ["127.0.0.1"]}))];
         for (name, json) in files {
@@ -235,7 +235,7 @@ async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
     assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
     compare_objects(&rabbit);
 
-    // The test of brokers covers a restart without Python.
+    // `broker.rs` already covers a restart without Python, so only full runs continue.
     if !rumormill_test_kit::is_full() {
         return;
     }

@@ -32,7 +32,7 @@ impl Rabbit {
         Self::configured("").await
     }
 
-    /// Starts one with these lines as its `rabbitmq.conf`.
+    /// Like `start`, with `config` as the broker's `rabbitmq.conf`.
     pub async fn configured(config: &str) -> Option<Self> {
         if !Path::new(PROGRAMS).exists() {
             rumormill_test_kit::skip("there is no RabbitMQ; `cargo xtask test` installs it");
@@ -48,7 +48,7 @@ impl Rabbit {
         Some(rabbit)
     }
 
-    /// Returns the command for one of its programs, such as `rabbitmqctl`.
+    /// Returns the command for a RabbitMQ tool, such as `rabbitmqctl`.
     pub fn program(&self, name: &str) -> Command {
         let (at, [inner, names]) = (self.folder.path(), self.inner.map(|port| port.to_string()));
         let paths = [

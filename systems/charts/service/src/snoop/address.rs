@@ -10,10 +10,8 @@ use tempfile::TempDir;
 
 use rumormill_cli::temp_dir;
 
-/// The address of a statechart network.
 #[derive(Clone, Debug)]
 pub(super) enum Address {
-    /// A broker.
     Broker(Box<Broker>),
     /// Some of the programs that are connected by direct links.
     Programs(Vec<Contact>),
@@ -33,7 +31,7 @@ pub(super) enum AddressError {
 }
 
 impl Address {
-    /// Starts snooping at this address. The caller must keep the temporary directory for as long as the snoop.
+    /// Starts snooping at this address. The caller must keep the temporary directory while the snoop runs.
     pub(super) async fn snoop(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
         let (transport, folder) = match self {
             Self::Broker(broker) => (Transport::from(Broker::clone(broker)), None),

@@ -279,12 +279,12 @@ async fn listen(args: &SnoopArgs, keys: Keys) -> CommandResult {
     Ok(ended)
 }
 
-/// Notifies when the reader of standard output has gone, as `head` does.
+/// Notifies when the reader of standard output closes the pipe, as `head` does.
 fn when_output_closes() -> Arc<Notify> {
     let closed = Arc::new(Notify::new());
     let notify = Arc::clone(&closed);
     std::thread::spawn(move || {
-        // Errors and hang-ups are reported without being asked for.
+        // `poll` reports errors and hang-ups even with an empty event mask.
         if rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&std::io::stdout(), PollFlags::empty())], None)).is_ok()
         {
             notify.notify_one();
