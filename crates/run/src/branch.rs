@@ -22,7 +22,7 @@ pub struct Branched {
     pub parent: Parent,
     /// The branch time. The new run goes at full speed until then.
     pub at: Duration,
-    /// The number of manual faults in its plan.
+    /// The number of manual faults in the new run's plan.
     pub by_hand: u32,
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId, Kind};
 
-/// How long an event waits for its cause, which may never arrive if the process is paused or has dropped it.
+/// How long an event waits for its cause. The cause may never arrive if its process is paused or dropped the event.
 const WAIT: Duration = Duration::from_secs(3);
 
 /// The maximum number of buffered events.
@@ -21,7 +21,7 @@ const SENDS_KEPT: usize = 1 << 19;
 #[derive(Default)]
 pub(crate) struct CausalOrder {
     peers: BTreeMap<u32, Lane>,
-    /// The cause that each blocked peer waits for, and that peer.
+    /// Pairs of an awaited cause and the peer that is blocked on it.
     blocked: BTreeSet<(EventId, u32)>,
     waiting: usize,
     /// Send times: the current generation, then the previous one.
@@ -29,7 +29,7 @@ pub(crate) struct CausalOrder {
     now: Instant,
 }
 
-/// One peer's events, whose ids increase.
+/// One peer's events, in increasing order of id.
 #[derive(Default)]
 struct Lane {
     /// Buffered events with their arrival times.
@@ -63,7 +63,7 @@ impl CausalOrder {
                 let may_wait = self.now.since(*arrived) < WAIT && self.waiting <= WAITING_MAX;
                 if let Some(cause) = first.cause.filter(|cause| cause.peerid() != peer && cause.peerid() != 0) {
                     let lane = self.peers.get(&cause.peerid());
-                    // A cause that has arrived is always waited for.
+                    // The timeout does not apply if the cause is already buffered.
                     let has_arrived = lane.and_then(|lane| lane.waiting.back()).is_some_and(|(_, it)| it.id >= cause);
                     let is_dropped = lane.and_then(|lane| lane.waiting.front()).is_some_and(|(_, it)| it.id > cause);
                     if lane.and_then(|lane| lane.last) < Some(cause) && !is_dropped && (may_wait || has_arrived) {

@@ -37,7 +37,7 @@ pub struct Search<'a> {
 pub struct Effort {
     /// The wall time after which no further run starts.
     pub time_budget: Option<Duration>,
-    /// Whether an experiment with a nemesis is also branched at moments of rare coverage.
+    /// Whether the search also branches from rarely covered states. Applies only to experiments with a nemesis.
     pub is_guided: bool,
 }
 
@@ -63,13 +63,13 @@ pub struct Found {
     pub inconclusive: Option<Inconclusive>,
     /// The failures by cause. There is more than one only if all seeds are tried.
     pub causes: Vec<Cause>,
-    /// The names of the properties that were checked. Those that had nothing to check are in the summary.
+    /// The names of the checked properties. Properties that held vacuously are listed in the summary.
     pub checked: Vec<String>,
-    /// The faults in the plans of the seeds that were run and completed.
+    /// The total number of faults planned for the seeds that completed.
     pub faults_planned: u64,
-    /// How many of them were applied. A run that completes early does not reach its later faults.
+    /// The number of planned faults that were applied. A run that completes early does not reach its later faults.
     pub faults_applied: u64,
-    /// Events, branches and coverage.
+    /// Statistics on events, branches and coverage.
     pub summary: Summary,
 }
 
@@ -95,7 +95,7 @@ pub struct Failure {
     pub violation: Option<Violation>,
     /// The error of the shrunk run if its outcome is `failed`, or what it was waiting for at its time limit.
     pub error: Option<String>,
-    /// If it was found in a branch of a passing seed, the branch time in seconds.
+    /// The branch time in seconds, if the failure was found in a branch of a passing seed.
     pub branched_at_s: Option<f64>,
     /// The experiment file of the shrunk run.
     pub file: PathBuf,
@@ -113,7 +113,7 @@ pub struct Failure {
     pub minimal: bool,
     /// The faults and the events that led to the failure, one on each line.
     pub explanation: Vec<String>,
-    /// The source line that replays it as a test. Rust reads a JSON file beside the experiment file.
+    /// A line of code that replays the failure as a test. In Rust, it reads a JSON file next to the experiment file.
     pub test: String,
 }
 
@@ -168,8 +168,8 @@ impl Prepared {
 }
 
 impl Workbench {
-    /// Runs an order with every seed of a range, and some seeds twice. The first run that does not complete is
-    /// shrunk and saved. `progress` is called after each run, from any thread.
+    /// Runs a request with every seed in a range, repeating some seeds to detect nondeterminism. The first run that
+    /// does not complete is shrunk and saved. `progress` is called after each run, from any thread.
     ///
     /// # Errors
     /// When the request is invalid, or the file cannot be written.

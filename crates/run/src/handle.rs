@@ -140,7 +140,7 @@ impl RunController {
         self.control.stop();
     }
 
-    /// The speed of a simulation. Real processes have none.
+    /// Returns the speed of a simulation, or `None` for real processes.
     #[must_use]
     pub fn speed(&self) -> Option<Speed> {
         self.control.lock().speed

@@ -111,7 +111,7 @@ impl Running {
             } else {
                 Err(InjectError::Wrong { field: "fault".into(), why: SUPPORTED.into() })
             };
-            // The requester may have gone.
+            // The requester may have stopped waiting.
             _ = answer.send(result);
         }
         Ok(())

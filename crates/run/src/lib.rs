@@ -101,7 +101,7 @@ impl Workbench {
 
     /// Starts a run on its own thread. Later errors are reported in the run file.
     ///
-    /// An adaptive plan is first simulated once, so that the run and its recording have the concrete faults.
+    /// An adaptive plan is simulated once in advance, so that the run and its recording contain concrete faults.
     ///
     /// # Errors
     /// When the recording cannot be created or the thread cannot be spawned. Nothing is left behind.

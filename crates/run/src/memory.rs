@@ -1,4 +1,4 @@
-//! The memory that this process may use: the machine's, and the limit of each control group that it is in (Linux only).
+//! Reads the memory limits of this process: those of the machine and of each enclosing cgroup (Linux only).
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,7 @@ impl Memory {
 
 /// The file names of one version of the kernel's memory controller.
 struct Controller {
-    /// Its entry in the second column of `/proc/self/cgroup`, and its folder below `/sys/fs/cgroup`.
+    /// The controller's name in the second column of `/proc/self/cgroup`, and its folder in `/sys/fs/cgroup`.
     name: &'static str,
     limit: &'static str,
     usage: &'static str,
@@ -65,7 +65,7 @@ fn pools_below(root: &Path) -> Vec<Memory> {
     for line in read("proc/self/cgroup").lines() {
         let &[_, names, path] = &line.splitn(3, ':').collect::<Vec<_>>()[..] else { continue };
         for controller in CONTROLLERS.iter().filter(|controller| names.split(',').any(|name| name == controller.name)) {
-            // Every ancestor's limit applies too. A container sees its own group at the top, whatever the path says.
+            // Every ancestor's limit applies too. In a container, the root is its own cgroup, regardless of the path.
             let top = root.join("sys/fs/cgroup").join(controller.name);
             let groups = Path::new(path.trim_start_matches('/')).ancestors();
             pools.extend(groups.filter_map(|group| controller.read(&top.join(group))));
@@ -75,7 +75,7 @@ fn pools_below(root: &Path) -> Vec<Memory> {
 }
 
 impl Controller {
-    /// The pool of the group in this folder; none when it has no limit.
+    /// Reads the pool of the cgroup in this folder. Returns `None` if the cgroup has no limit.
     fn read(&self, group: &Path) -> Option<Memory> {
         let number = |file| fs::read_to_string(group.join(file)).ok()?.trim().parse::<u64>().ok();
         // Without a limit, version 2 writes "max" and version 1 a number just below 2^63.
@@ -86,7 +86,7 @@ impl Controller {
     }
 }
 
-/// The number after `name` in a text of lines such as `MemTotal: 4096 kB`.
+/// Parses the number after `name` from lines such as `MemTotal: 4096 kB`.
 fn field(text: &str, name: &str) -> Option<u64> {
     text.lines().find_map(|line| {
         let mut words = line.split_whitespace();

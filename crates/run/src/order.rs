@@ -25,11 +25,11 @@ pub struct Order {
     pub mode: Mode,
     /// The seed of all randomness.
     pub seed: u64,
-    /// Threads of a simulation; the result is the same for any number.
+    /// The number of simulation threads, which does not affect the result.
     pub threads: u32,
     /// The speed of a simulation.
     pub speed: Speed,
-    /// The runs folder in which to record it, or `None` for no recording.
+    /// The folder in which to record the run, or `None` for no recording.
     pub record: Option<PathBuf>,
     /// Overrides the experiment's list of properties to check. `*` selects all.
     pub check: Option<Vec<String>>,

@@ -48,7 +48,7 @@ impl Running {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
                 let timed = injected.map(|at| Timed { at, fault });
                 timed.iter().for_each(|timed| self.note_fault(timed));
-                // The requester may have gone.
+                // The requester may have stopped waiting.
                 let _ = answer.send(timed);
             }
             if self.control.is_stopped() {
@@ -104,7 +104,7 @@ struct Pace {
     speed: Speed,
     /// The run goes at full speed until this time.
     from: Instant,
-    /// The wall-clock time at which it reached `from`.
+    /// The wall-clock time at which the run reached `from`.
     began: Option<Wall>,
     until: Instant,
     slice: Duration,

@@ -16,10 +16,10 @@ use rumormill_experiment::{Problem, Problems};
 /// The maximum number of runs in a sweep: points times seeds.
 pub const RUNS_MAX: u64 = 20_000;
 
-/// Gauges are not collected if any point has more peers, because the sweep would take several times as long.
+/// Gauges are skipped if any point exceeds this peer count, because they would make the sweep several times slower.
 const MEASURED_PEERS_MAX: u32 = 2_000;
 
-/// The units of measures.
+/// The units that a metric can have.
 pub(crate) const UNITS: [&str; 6] = ["", "s", "events", "messages", "bytes", "share"];
 
 /// A request for a parameter sweep.
@@ -29,7 +29,7 @@ pub struct Sweep {
     pub order: Order,
     /// The parameter to vary.
     pub parameter: String,
-    /// Its values.
+    /// The values to try.
     pub points: Vec<serde_json::Value>,
     /// The seeds to run for each value.
     pub seeds: RangeInclusive<u64>,
@@ -50,7 +50,7 @@ pub struct Swept {
     pub seeds: [u64; 2],
     /// The results for each value, in the requested order.
     pub points: Vec<Point>,
-    /// Names of all measures.
+    /// The names of all metrics.
     pub measures: Vec<String>,
     /// Whether the sweep was cancelled before all runs finished.
     pub cancelled: bool,
@@ -60,7 +60,7 @@ pub struct Swept {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Point {
-    /// The value.
+    /// The parameter's value.
     pub value: serde_json::Value,
     /// The number of runs requested.
     pub runs: u64,
@@ -98,7 +98,7 @@ pub struct Measure {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct RunOfSweep {
-    /// The index of its point.
+    /// The index of the run's parameter value in the sweep's points.
     pub point: usize,
     /// Its seed.
     pub seed: u64,
@@ -156,7 +156,7 @@ impl Workbench {
         self.sweep_in_turns(sweep, (0, 1), threads, &progress, cancel)
     }
 
-    /// Runs every `step`th run of a sweep, from number `first`.
+    /// Executes every `step`th run of a sweep, starting at index `first`.
     pub(crate) fn sweep_in_turns(
         &self,
         sweep: &Sweep,

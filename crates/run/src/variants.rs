@@ -16,7 +16,7 @@ use super::Resolved;
 /// The maximum number of runs that shrinking tries.
 pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
 
-/// The counts that shrinking reduces. It leaves others alone, because a smaller quorum, say, would be a bug of its own.
+/// The count parameters that shrinking may reduce. Reducing others, such as a quorum size, could introduce a new bug.
 const SIZES: [&str; 4] = ["peers", "clients", "calls", "operations"];
 
 /// The maximum number of saved files whose names differ only in a numeric suffix.
@@ -46,9 +46,9 @@ impl Size {
     }
 }
 
-/// One experiment with several sets of values.
+/// One experiment, resolved with several sets of parameter values.
 pub(super) struct Variants {
-    /// The seeds alternate among these.
+    /// The variants that the search cycles through from seed to seed.
     searched: Vec<Resolved>,
     /// Variants derived by shrinking.
     derived: Mutex<Vec<Resolved>>,
@@ -70,7 +70,7 @@ impl Variants {
         found.unwrap_or_else(|| self.of_seed(settings.seed)).clone()
     }
 
-    /// The settings for each simpler value of a parameter.
+    /// Returns the shrinking candidates for these settings. Each simplifies the value of one parameter.
     pub(super) fn smaller(&self, settings: &Settings) -> Vec<Settings> {
         let (current, mut all) = (self.of_settings(settings), Vec::new());
         let derived = &mut *self.derived.lock().unwrap_or_else(PoisonError::into_inner);
@@ -125,7 +125,7 @@ fn simpler(parameter: &Parameter, value: &serde_json::Value) -> Vec<serde_json::
     }
 }
 
-/// Saves a counterexample as an experiment, and beside it as the input of `testing::replay`.
+/// Saves a counterexample as an experiment file, along with the JSON file that `testing::replay` reads.
 pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -> Result<PathBuf, Problem> {
     let (name, seed) = (&resolved.experiment.name, found.settings.seed);
     let ends = match found.report.violations.first() {

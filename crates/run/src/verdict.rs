@@ -13,7 +13,7 @@ use rumormill_trace::Violation;
 use super::start::{End, EventSinks, Running};
 use crate::checks::recorded;
 
-/// The virtual time between checks for a stop request during the second run.
+/// The virtual time between checks for a stop request while a run is replayed to locate a violation.
 const SLICE: Duration = Duration::from_millis(100);
 
 impl Running {

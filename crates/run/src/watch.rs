@@ -14,11 +14,11 @@ const PEERS_MAX: u32 = 2_000;
 const TRIAL_MAX: Duration = Duration::from_millis(1_500);
 
 impl Workbench {
-    /// Returns the speed at which this simulation takes 10 to 25 seconds. It runs it once, unrecorded, to find out.
+    /// Returns the speed at which this simulation plays in 10 to 25 seconds, based on an unrecorded trial run.
     #[must_use]
     pub fn watchable_speed(&self, resolved: &Resolved) -> Speed {
         let is_small = resolved.order.mode == Mode::Sim && resolved.setup.peers <= PEERS_MAX;
-        // The real run reports a panic.
+        // Ignore a panic here, because the actual run will report it.
         let seconds = is_small.then(|| rumormill_sim::catch_panic(|| self.virtual_seconds(resolved)).ok()?).flatten();
         Speed::Times(seconds.map_or(1.0, speed_for))
     }

@@ -1,4 +1,4 @@
-//! A branch equals its parent up to the branch point and applies the requested change from there.
+//! Tests that a branch equals its parent up to the branch point, and applies the requested change from there.
 
 use rumormill_core::plan::Peers;
 use rumormill_core::trace::Event;

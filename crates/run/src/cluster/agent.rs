@@ -1,4 +1,4 @@
-//! The agent: this program on another host, where it runs shards or peers for a coordinator.
+//! The agent: a copy of this program on another host, which runs shards or peers for a coordinator.
 
 use std::io;
 use std::path::Path;
@@ -22,7 +22,7 @@ use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 /// The coordinator's first message.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Task {
-    /// Run the shards whose numbers follow, each on this many threads or on all cores. The job is in JSON.
+    /// Run shards of the JSON-encoded `job`. Later messages carry the shard numbers. `threads` defaults to all cores.
     Shards { job: String, threads: Option<u32>, bundle: Bundle, remote_python: Option<String> },
     /// Run peers.
     Peers { bundle: Bundle, python: Option<Interpreter>, remote_python: Option<String> },
@@ -37,16 +37,16 @@ pub(super) enum Report {
 }
 
 impl Workbench {
-    /// Serves the coordinator that has started this process, until that closes the connection or falls silent.
+    /// Serves the coordinator that started this process, until the connection closes or times out.
     ///
     /// # Errors
-    /// When no coordinator has started it, or the job's files cannot be stored.
+    /// When no coordinator started this process, or the job's files cannot be stored.
     pub fn serve_as_agent(&self) -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let served = runtime.block_on(async {
             let mut channel = attach().await?;
             let scratch = ScratchFolder::new()?;
-            // The coordinator gives up if another host fails.
+            // The coordinator disconnects without sending a task if another host fails.
             let Ok(task) = channel.receiver.recv::<Task>().await else { return Ok(()) };
             let (Task::Shards { bundle, .. } | Task::Peers { bundle, .. }) = &task;
             bundle.unpack(scratch.path())?;
@@ -58,7 +58,7 @@ impl Workbench {
                     self.serve_shards(channel, job, scratch.path(), threads.unwrap_or_else(cores)).await;
                 }
                 Task::Peers { python, remote_python, .. } => {
-                    // Real peers are not replayed, so another version will do.
+                    // Real peers are not replayed, so a different Python version is acceptable.
                     let python = remote_python.or_else(|| python?.find_equivalent(None).ok());
                     let localize = |parameters: &mut Parameters| relocate(parameters, scratch.path(), python.clone());
                     serve_peers(channel, self.peer.binary.clone(), localize).await
@@ -78,7 +78,7 @@ impl Workbench {
             let (workbench, job, copy, (done, result)) =
                 (self.clone(), job.clone(), copy.to_owned(), oneshot::channel());
             RUNS.store(0, Ordering::Relaxed);
-            // It is never cancelled: the process exits instead.
+            // The thread is never cancelled: the process exits instead.
             std::thread::spawn(move || {
                 let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
                 let never = AtomicBool::new(false);
@@ -97,7 +97,7 @@ impl Workbench {
                 };
                 sender.send(&Report::Done(result)).await;
             };
-            // The coordinator sends nothing before it has the result.
+            // The coordinator sends nothing until it has the result, so `recv` returns only on a disconnect.
             tokio::select! {
                 biased;
                 () = work => {}
@@ -107,7 +107,7 @@ impl Workbench {
     }
 }
 
-/// Points the parameter that names a run's program to the copy of its folder, and adds this host's interpreter.
+/// Redirects the run's program to its unpacked copy, and adds this host's Python interpreter to the parameters.
 fn relocate(parameters: &mut Parameters, copy: &Path, python: Option<String>) {
     if let Some(Value::Text(text)) = parameters.0.get_mut(PROGRAM_PARAMETER)
         && let Ok(mut program) = serde_json::from_str::<Program>(text)

@@ -1,7 +1,7 @@
 //! Runs a job's shards as a Slurm job array, through a folder on a shared file system.
 //!
-//! The folder has `job.json`, a copy of this program and of the job's files, and for each shard a log, its progress and
-//! its result in `shards/`.
+//! The folder contains `job.json` and copies of this executable and the job's files. `shards/` holds each shard's log,
+//! progress and result.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,7 +21,7 @@ use crate::Workbench;
 const FILE: &str = "job.json";
 const PROGRAM: &str = "rumormill";
 
-/// The exit code of a task whose node does not have the folder.
+/// The exit code of a task whose node cannot access the job's folder.
 const NO_FOLDER: u32 = 75;
 
 const POLL_EVERY: Duration = Duration::from_millis(200);
@@ -30,7 +30,7 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 /// The bounds of the interval for polling Slurm's controller, which grows with the job's age.
 const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
-/// A job's folder.
+/// A Slurm job array and its folder on the shared file system.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Array {
     #[serde(skip)]
@@ -41,14 +41,14 @@ pub struct Array {
     id: Option<String>,
 }
 
-/// Why [`Array::follow`] has returned.
+/// Why [`Array::follow`] returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Followed {
     /// No shard is missing.
     Complete,
     /// Slurm has no more tasks, but shards are missing.
     Ended,
-    /// A node does not see the folder.
+    /// A compute node cannot access the job's folder.
     NotShared,
     /// The user cancelled the job.
     Cancelled,
@@ -66,7 +66,7 @@ impl Workbench {
             let folder = tempfile::Builder::new().prefix(&format!("{}-", job.name())).tempdir_in(parent)?;
             fs::create_dir(folder.path().join("shards"))?;
             bundle.unpack(&folder.path().join("files"))?;
-            // A build replaces the program with a new file, so a link keeps this one.
+            // A rebuild replaces the executable with a new file, so a hard link preserves the current build.
             let program = folder.path().join(PROGRAM);
             fs::hard_link(&self.peer.binary, &program).or_else(|_| fs::copy(&self.peer.binary, &program).map(drop))?;
             io::Result::Ok(parent.join(folder.keep().file_name().unwrap_or_default()))
@@ -106,7 +106,7 @@ impl Array {
     /// Opens a job's folder.
     ///
     /// # Errors
-    /// When it is none, or another build created it.
+    /// When the folder does not contain a job, or a different build created it.
     pub fn open(folder: &Path) -> Result<Self, Problems> {
         let wrong = |why: &dyn std::fmt::Display| {
             Problem::new(format!("{} is not a job's folder: {FILE}: {why}", folder.display()))
@@ -127,19 +127,19 @@ impl Array {
         rumormill_fs::replace(&path, text).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
     }
 
-    /// The folder.
+    /// The job's folder on the shared file system.
     #[must_use]
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// The copy of the job's files.
+    /// The folder that holds a copy of the job's files.
     #[must_use]
     pub fn files(&self) -> PathBuf {
         self.folder.join("files")
     }
 
-    /// The job.
+    /// The job that this array runs.
     #[must_use]
     pub fn job(&self) -> &Job {
         &self.job
@@ -151,13 +151,13 @@ impl Array {
         &self.cluster
     }
 
-    /// Slurm's number of the last submission.
+    /// The Slurm job id of the last submission.
     #[must_use]
     pub fn id(&self) -> Option<&str> {
         self.id.as_deref().map(slurm::number)
     }
 
-    /// The command that cancels the last submission, on its own cluster.
+    /// The command that cancels the last submission on the cluster to which it was submitted.
     #[must_use]
     pub fn cancel_command(&self) -> Vec<String> {
         ["scancel".into()].into_iter().chain(self.id.iter().flat_map(|id| slurm::cancel_arguments(id))).collect()
@@ -167,7 +167,7 @@ impl Array {
         self.folder.join("shards").join(format!("{number}.{extension}"))
     }
 
-    /// Whether any shard has written its result. A folder that cannot be listed may have one.
+    /// Whether any shard has written its result. Conservatively true if the folder cannot be listed.
     #[must_use]
     pub fn has_results(&self) -> bool {
         let is_result = |entry: fs::DirEntry| entry.path().extension().is_some_and(|it| it == EXTENSION);
@@ -182,11 +182,11 @@ impl Array {
         String::from_utf8_lossy(&log[log.len().saturating_sub(2_000)..]).trim().into()
     }
 
-    /// Submits these shards. They are cancelled when the returned value is dropped or this process dies, unless it is
-    /// disarmed.
+    /// Submits these shards. Unless the returned watchdog is disarmed, it cancels them when it is dropped or this
+    /// process dies.
     ///
     /// # Errors
-    /// When Slurm refuses them.
+    /// When Slurm rejects the submission.
     pub fn submit(&mut self, shards: &[u32]) -> Result<Watchdog, Problems> {
         let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
         let folder = quoted(&std::path::absolute(&self.folder).map_err(problem)?.to_string_lossy());
@@ -203,7 +203,7 @@ impl Array {
         self.save().map(|()| watchdog)
     }
 
-    /// Cancels the tasks that are left.
+    /// Cancels the remaining tasks.
     pub fn cancel(&self) {
         self.id.iter().for_each(|id| slurm::cancel(id));
     }
@@ -224,7 +224,7 @@ impl Array {
         }
     }
 
-    /// Collects results until none is missing or nothing more can come. It waits through an outage of Slurm's controller.
+    /// Collects results until all have arrived or the array has ended. Keeps waiting if Slurm's controller is down.
     ///
     /// # Errors
     /// When Slurm would never start the job, or `squeue` is missing.

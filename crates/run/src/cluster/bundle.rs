@@ -29,13 +29,13 @@ pub(super) fn file_of(experiment: &Experiment) -> Option<PathBuf> {
     experiment.path.as_ref()?.canonicalize().ok()
 }
 
-/// An experiment's program, if it is `cargo run`.
+/// Returns the invocation of an experiment's program if its command is `cargo run`.
 fn crate_of(experiment: &Experiment) -> Option<Invocation> {
     let Program { command, folder, .. } = experiment.program()?;
     Some(Invocation { command, folder, environment: Vec::new() }).filter(Invocation::is_cargo_run)
 }
 
-/// The Rust files in a folder, in a fixed order.
+/// Recursively appends the Rust files in a folder to `found`, sorted by name.
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     let mut entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
     entries.sort_by_key(fs::DirEntry::file_name);
@@ -47,8 +47,8 @@ fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// The files that an experiment names with any of these values: its data, those in its program's command, and a crate's
-/// sources.
+/// Returns the files that an experiment references under any of these parameter sets: data files, files on its
+/// program's command line, and the sources of a `cargo run` program.
 fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
     let Some(folder) = file_of(experiment).and_then(|file| Some(file.parent()?.to_path_buf())) else {
         return Vec::new();
@@ -66,7 +66,7 @@ fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
     named
 }
 
-/// A hash of an experiment's text and of the files that it names, wherever they are.
+/// Hashes an experiment's source and the contents of the files that it references. Their paths are not hashed.
 pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Result<String> {
     let mut hash = blake3::Hasher::new();
     hash.update(experiment.source.as_bytes());
@@ -99,7 +99,7 @@ impl Bundle {
         while let Some(path) = pending.pop() {
             let named =
                 |error: io::Error| io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()));
-            // A dangling link is left out.
+            // Skip dangling symlinks.
             let Ok(about) = path.metadata() else { continue };
             (bytes, visited) = (bytes + if about.is_file() { about.len() } else { 0 }, visited + 1);
             if bytes > BYTES_MAX || visited > FILES_MAX {

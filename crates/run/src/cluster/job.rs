@@ -25,14 +25,14 @@ pub enum Work {
         is_guided: bool,
         /// Whether the seeds after a failing one are tried too.
         all: bool,
-        /// The wall time of each shard.
+        /// The wall-clock time limit of each shard.
         time_budget: Option<Duration>,
     },
     /// A sweep. Its runs are assigned to the shards round-robin.
     Sweep {
-        /// The parameter that changes.
+        /// The parameter to vary.
         parameter: String,
-        /// Its values.
+        /// The values to try.
         points: Vec<serde_json::Value>,
     },
 }
@@ -63,10 +63,10 @@ pub(crate) fn interpreter_of(experiment: &Experiment) -> Option<Interpreter> {
 }
 
 impl Workbench {
-    /// Checks a search or a sweep, and describes it as a job of one shard.
+    /// Validates a search or a sweep, and returns it as a job with a single shard.
     ///
     /// # Errors
-    /// When it could not run on this machine either.
+    /// When the request is invalid, by the same rules as for a local run.
     pub fn job(&self, order: &Order, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
         let experiment = self.gallery.find(&order.experiment)?;
         let Order { values, mode, check, time_limit, peers_per_process, .. } = order.clone();
@@ -93,8 +93,8 @@ impl Workbench {
         Ok(job)
     }
 
-    /// Builds the job's order for this machine. It takes the first unchanged copy of the experiment: by the name that
-    /// the user gave, the original file, or the one in the unpacked bundle `copy`.
+    /// Builds the job's run request for this machine. Uses the first experiment that matches the job's fingerprint,
+    /// trying the name that the user gave, then the original path, then the unpacked bundle `copy`.
     pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         if job.build != ours {
@@ -123,19 +123,19 @@ impl Workbench {
 }
 
 impl Job {
-    /// The job in this many shards. Some may be empty.
+    /// Splits the job into `shards` shards, some of which may be empty.
     #[must_use]
     pub fn in_shards(self, shards: u32) -> Self {
         Self { shards: shards.clamp(1, SHARDS_MAX), ..self }
     }
 
-    /// The number of its shards.
+    /// The number of shards.
     #[must_use]
     pub fn shards(&self) -> u32 {
         self.shards
     }
 
-    /// The number of its seeds, or of a sweep's runs.
+    /// The number of seeds in a search, or of runs in a sweep.
     #[must_use]
     pub fn runs(&self) -> u64 {
         let points = if let Work::Sweep { points, .. } = &self.work { points.len() as u64 } else { 1 };
@@ -155,7 +155,7 @@ impl Job {
         name.replace(|letter: char| !letter.is_alphanumeric() && letter != '_', "-").trim_start_matches('-').into()
     }
 
-    /// The seeds of a search's shard, which is numbered from 1, if it has any.
+    /// Returns the seeds of a search's shard (1-based), or `None` if the shard is empty.
     pub(super) fn seeds_of(&self, shard: u32) -> Option<RangeInclusive<u64>> {
         let (first, count) = (u128::from(*self.seeds.start()), u128::from(self.seeds.end() - self.seeds.start()) + 1);
         let [start, end] =
@@ -163,7 +163,7 @@ impl Job {
         (start < end).then(|| start as u64..=(end - 1) as u64)
     }
 
-    /// Makes this process use the job's Python version, because the same seed can give a different run under another.
+    /// Selects the job's Python version for this process, because a seed's run can differ between versions.
     pub(super) fn select_python(&self, named: Option<&str>) -> Result<(), Problems> {
         let Some(wanted) = &self.python else { return Ok(()) };
         let advice =
@@ -182,7 +182,7 @@ impl Job {
         Some(Sweep { order, parameter, points, seeds: self.seeds.clone() })
     }
 
-    /// Every combination of values that it runs.
+    /// Returns every combination of parameter values that the job runs.
     fn all_values(&self, experiment: &Experiment) -> Vec<Values> {
         let Work::Sweep { parameter, points } = &self.work else { return experiment.variants(&self.values) };
         let with =

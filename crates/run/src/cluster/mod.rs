@@ -1,8 +1,8 @@
 //! Searches, sweeps and real peers on other hosts.
 //!
-//! A [`Job`] is a search or a sweep in shards. Its shards run as a Slurm job [array](Array), on
-//! [agents](Workbench::run_on_agents), or [by hand](Workbench::run_shard), and their [`Results`] merge to what one
-//! machine would report. [`Workbench::on_cluster`] spreads the peers of a run over hosts.
+//! A [`Job`] is a search or a sweep split into shards. The shards run as a Slurm job [array](Array), on
+//! [agents](Workbench::run_on_agents), or [individually](Workbench::run_shard). Merging their [`Results`] gives the
+//! same report as a single machine. [`Workbench::on_cluster`] spreads the peers of a run over hosts.
 
 mod agent;
 mod array;

@@ -23,15 +23,15 @@ const TICK: Duration = Duration::from_millis(100);
 pub enum JobEvent<'a> {
     /// The number of runs so far.
     Progress(u64),
-    /// A line for the user.
+    /// A status message for the user.
     Note(&'a str),
     /// Slurm's controller has stopped answering, with this error. The coordinator keeps waiting.
     Outage(&'a str),
 }
 
 impl Workbench {
-    /// Runs the missing shards on one agent for each host, until none is missing or `cancel` is set. No agent is left
-    /// then. `copy` is as for [`Workbench::merge`].
+    /// Runs the missing shards on one agent per host, until all are complete or `cancel` is set. All agents have exited
+    /// on return. See [`Workbench::merge`] for `copy`.
     ///
     /// # Errors
     /// When an agent cannot be started, a shard cannot run, or all hosts are lost.

@@ -1,7 +1,7 @@
 //! Runs one shard, stores its result, and merges the results of a job.
 //!
-//! A shard's file has the line `rumormill shard 1`, a line of JSON with its job and its number, its result in postcard,
-//! and the BLAKE3 hash of all that.
+//! A shard file consists of the line `rumormill shard 1`, a JSON line with the job and shard number, the
+//! postcard-encoded result, and a BLAKE3 hash of the preceding bytes.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -38,13 +38,13 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// Whether one of its runs failed.
+    /// Whether any run in the shard failed.
     #[must_use]
     pub fn has_failure(&self) -> bool {
         self.payload.has_failure()
     }
 
-    /// Writes it to a file, atomically.
+    /// Atomically writes the shard's result to a file.
     ///
     /// # Errors
     /// When the file cannot be written.
@@ -55,10 +55,10 @@ impl Shard {
         rumormill_fs::replace(path, bytes).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
     }
 
-    /// Reads a file that this build has written.
+    /// Reads a shard file written by this build.
     ///
     /// # Errors
-    /// When it is unreadable, damaged, or of another build.
+    /// When the file is unreadable, corrupt, or from a different build.
     pub fn read(path: &Path) -> Result<Self, Problems> {
         let wrong = |why: &str| problem(format!("{}: {why}", path.display()));
         let bytes = std::fs::read(path).map_err(|error| wrong(&error.to_string()))?;
@@ -86,7 +86,7 @@ impl Payload {
     }
 }
 
-/// The results of a job's shards. Each counts once, however often it ran.
+/// The results of a job's shards. A shard that ran several times counts once.
 #[derive(Debug)]
 pub struct Results {
     pub(super) job: Job,
@@ -103,13 +103,13 @@ pub enum Merged {
 }
 
 impl Results {
-    /// No results of this job yet.
+    /// Creates an empty set of results for a job.
     #[must_use]
     pub fn new(job: Job) -> Self {
         Self { shards: vec![None; job.shards as usize], job }
     }
 
-    /// The results of the job that this shard belongs to.
+    /// Creates the results of this shard's job, containing only this shard.
     #[must_use]
     pub fn of(shard: Shard) -> Self {
         let mut results = Self::new(shard.job);
@@ -117,7 +117,7 @@ impl Results {
         results
     }
 
-    /// The job.
+    /// The job to which these results belong.
     #[must_use]
     pub fn job(&self) -> &Job {
         &self.job
@@ -126,9 +126,9 @@ impl Results {
     /// Adds a shard's result.
     ///
     /// # Errors
-    /// When it is of another job.
+    /// When the shard belongs to a different job.
     pub fn add(&mut self, shard: Shard) -> Result<(), Problems> {
-        // Each machine of a CI matrix may have its checkout elsewhere.
+        // Ignore the experiment's path, which may differ between the machines of a CI matrix.
         let mut job = shard.job;
         job.file.clone_from(&self.job.file);
         if let Some((theirs, ours)) = job.python.as_mut().zip(self.job.python.as_ref()) {
@@ -154,8 +154,8 @@ impl Results {
         }
     }
 
-    /// The shards that the result needs and that have not reported. A search that stops at its first failure needs
-    /// none after that.
+    /// Returns the required shards that have no result yet. A search that stops at its first failure does not require
+    /// the shards after the failing one.
     #[must_use]
     pub fn missing(&self) -> Vec<u32> {
         let stops = matches!(self.job.work, Work::Explore { all: false, .. });
@@ -175,11 +175,11 @@ impl Results {
 }
 
 impl Workbench {
-    /// Runs a job's shard, which is numbered from 1. `progress` is called after each run, from any thread. Returns `None`
-    /// if it was cancelled.
+    /// Runs one shard (1-based) of a job. `progress` is called after each run, from any thread. Returns `None` if the
+    /// shard was cancelled.
     ///
     /// # Errors
-    /// When the job is of another build, or its experiment has changed or cannot run.
+    /// When the job is from a different build, or its experiment has changed or cannot run.
     pub fn run_shard(
         &self,
         job: &Job,
@@ -191,7 +191,7 @@ impl Workbench {
         self.run_shard_from(job, number, None, threads, &progress, cancel)
     }
 
-    /// The same with the files in the unpacked bundle `copy`.
+    /// Like `run_shard`, but uses the files in the unpacked bundle `copy`.
     pub(super) fn run_shard_from(
         &self,
         job: &Job,
@@ -221,8 +221,8 @@ impl Workbench {
         Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.clone(), number, payload }))
     }
 
-    /// Merges the results of a job. A search's first failure is shrunk here, and saved in `failures`. `copy` is the
-    /// job's [copy](super::Array::files) of its files.
+    /// Merges the results of a job. A search's first failure is shrunk locally and saved in `failures`. `copy` is the
+    /// [folder](super::Array::files) that holds a copy of the job's files.
     ///
     /// # Errors
     /// When a shard is [missing](Results::missing), unless `cancel` is set; or when the experiment has changed.
@@ -246,7 +246,7 @@ impl Workbench {
             return Err(problem(message));
         }
         if matches!(job.work, Work::Explore { .. }) && shards.iter().flatten().any(Payload::has_failure) {
-            // The failure is run again here.
+            // The failing seed is rerun locally, which requires the job's Python version.
             job.select_python(None)?;
         }
         let (mut parts, mut runs) = (Vec::new(), Vec::new());

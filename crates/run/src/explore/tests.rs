@@ -20,7 +20,7 @@ enum Greeting {
     Tagged(Tagged),
 }
 
-/// The wire format is not self-describing, so it cannot decode this.
+/// An internally tagged enum, which the wire format cannot decode because it is not self-describing.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type")]
 enum Tagged {
@@ -106,7 +106,7 @@ fn explore(bug: &str, check: &str) -> Found {
     found
 }
 
-/// The property, peer and text of the violation in the shrunk run, and that run's peers.
+/// Returns `((property, violating peer, peer count), message)` for the violation in the shrunk run.
 fn violation(bug: &str) -> ((String, u32, u32), String) {
     let failure = explore(bug, "").failure.unwrap();
     let violation = failure.violation.unwrap();

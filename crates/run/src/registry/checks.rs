@@ -20,13 +20,13 @@ pub struct PropertyLine {
 /// The properties to check in a simulation.
 #[derive(Clone, Copy, Debug)]
 pub struct Checked<'a> {
-    /// Their names.
+    /// The property names.
     pub names: &'a [String],
     /// See [`Checks::exactly_from`](rumormill_sim::Checks::exactly_from).
     pub exactly_from: Option<u64>,
 }
 
-/// Appends the generic properties to a protocol's own, which take precedence by name.
+/// Appends the generic properties to a protocol's own. If names collide, the protocol's property wins.
 pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
     let general = general().into_iter().filter(|one| all.iter().all(|own: &Property<P>| own.name != one.name));
     let general: Vec<Property<P>> = general.collect();

@@ -50,7 +50,7 @@ impl Workbench {
     /// Returns the protocol of a recorded run.
     ///
     /// # Errors
-    /// When it is neither linked into this program nor named by a known experiment file, or does not start.
+    /// When the protocol is neither linked in nor declared by a known experiment file, or its program fails to start.
     pub fn protocol_of_run(&self, run: &RunFile) -> Result<Arc<dyn Runnable>, Problem> {
         self.find(&run.experiment, &run.protocol, &run.source)
     }

@@ -28,7 +28,7 @@ pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 #[derive(Clone, Default)]
 pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
-    /// The programs that experiment files have named in this process.
+    /// The external programs that this process has loaded from experiment files.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
     /// The callback for program warnings, and the warnings already reported.
     warn: Option<fn(&str)>,
@@ -55,16 +55,16 @@ impl Registry {
         inventory::iter::<Protocols>().fold(Self::empty(), |registry, protocols| (protocols.0)(registry))
     }
 
-    /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. It runs
-    /// on the runtimes that are compiled once for all protocols.
+    /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. The
+    /// protocol uses the type-erased runtimes, which are compiled only once.
     #[must_use]
     pub fn protocol<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
         self.protocols.insert(name, Arc::new(Entry::<P>::transparent(name)));
         self
     }
 
-    /// Like [`Registry::protocol`], for a state that is not `Clone` or not `Serialize`. Its runs cannot be rewound, and a
-    /// search branches by replay.
+    /// Like [`Registry::protocol`], for a state that is not `Clone` or not `Serialize`. Its runs cannot be rewound, and
+    /// a search branches by replay.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(mut self, name: &'static str) -> Self {
         self.protocols.insert(name, Arc::new(Entry::<P>::opaque(name)));
@@ -85,7 +85,7 @@ impl Registry {
         self
     }
 
-    /// Calls `warn` once with each warning of a program that is started, such as a misspelled handler.
+    /// Sets a callback for warnings from external programs, such as a misspelled handler. Each is reported once.
     #[must_use]
     pub fn on_warning(self, warn: fn(&str)) -> Self {
         Self { warn: Some(warn), ..self }
@@ -128,10 +128,10 @@ pub trait Runnable: Send + Sync {
     /// Validates the parameters by building a configuration from them.
     ///
     /// # Errors
-    /// When they are invalid.
+    /// When the parameters are invalid.
     fn check(&self, parameters: &Parameters) -> Result<(), ParameterError>;
 
-    /// A program's warnings about its own source.
+    /// Returns the warnings that an external program reported about its source code.
     fn warnings(&self) -> &[String] {
         &[]
     }
@@ -183,19 +183,19 @@ pub trait Runnable: Send + Sync {
     /// Returns the properties that can be checked.
     fn properties(&self) -> Vec<PropertyLine>;
 
-    /// The protocol for a search that checks the properties with these names.
+    /// Returns the protocol as the subject of a search that checks the named properties.
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let _ = names;
         None
     }
 
-    /// The program that runs the protocol, unless it is linked into this one.
+    /// Returns the external program that implements the protocol, or `None` for a linked-in protocol.
     fn program(&self) -> Option<&Program> {
         None
     }
 
-    /// The source line that replays a saved counterexample as a test, if it is not that of its [`Subject`]. `file` has no
-    /// extension.
+    /// Returns a line of code that replays a saved counterexample as a test, or `None` to use the default of the
+    /// protocol's [`Subject`]. `file` has no extension.
     fn test_line(&self, file: &std::path::Path) -> Option<String> {
         let _ = file;
         None
@@ -260,9 +260,9 @@ type NewRewinder<P> = fn(<P as rumormill_core::Protocol>::Config, Settings) -> R
 
 struct Entry<P: Simulate> {
     name: &'static str,
-    /// Creates a simulation that is neither recorded nor checked: this selects the engine.
+    /// Creates an unrecorded, unchecked simulation on either the type-erased or the monomorphized engine.
     unrecorded: Constructor<P>,
-    /// The same for one that is recorded.
+    /// Like `unrecorded`, for a recorded simulation.
     recorded: RecordedConstructor<P>,
     state_bytes: usize,
     rewinder: NewRewinder<P>,
@@ -313,7 +313,7 @@ pub enum PeerProcessError {
     /// The assignment names an unknown protocol.
     #[error("this program has no protocol \"{name}\"")]
     Protocol {
-        /// Its name.
+        /// The protocol's name.
         name: String,
     },
     /// The experiment's program did not start.

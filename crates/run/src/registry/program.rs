@@ -1,4 +1,4 @@
-//! A program that an experiment names, as a [`Runnable`].
+//! Implements [`Runnable`] for an experiment's external program.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -61,12 +61,12 @@ impl External {
 
     fn all(&self) -> Vec<Property<Remote>> {
         let mut all = checks::all(self.host.iter().flat_map(Host::properties).collect());
-        // Reports contain no deliveries.
+        // Programs with their own sockets do not report deliveries, so runtime properties cannot be checked.
         all.retain(|property| self.host.is_some() || !RUNTIME_PROPERTIES.contains(&property.name));
         all
     }
 
-    /// Replaces the simulator's advice about Rust's `Launch` for a Python protocol.
+    /// For a Python protocol, replaces advice about Rust's `Launch` trait with its Python equivalent.
     fn in_own_terms(&self, mut error: SettingsError) -> SettingsError {
         if let SettingsError::Value { why, .. } = &mut error
             && self.program.kind == ProgramKind::Python

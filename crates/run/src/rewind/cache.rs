@@ -36,11 +36,11 @@ type Run = Retrace<dyn Any>;
 
 /// The checkpoints of a run. Not generic, so that it is compiled once.
 struct Cache {
-    /// The size of a peer's state, without its heap.
+    /// The size of a peer's state, excluding heap allocations.
     state_bytes: usize,
-    /// The length of a state's encoding.
+    /// Returns the encoded length of a state.
     encoded_bytes: fn(&dyn Any) -> Option<usize>,
-    /// A state as a tree.
+    /// Converts a state to a tree for display.
     tree: fn(&dyn Any) -> Option<Tree>,
     /// Checkpoints in time order. The first is the initial state.
     checkpoints: Vec<Checkpoint>,
@@ -86,7 +86,6 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         self
     }
 
-    /// The number of checkpoints.
     #[cfg(test)]
     pub fn checkpoints(&self) -> usize {
         self.cache.checkpoints.len()
@@ -122,7 +121,7 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
 }
 
 impl Cache {
-    /// Advances the front and takes checkpoints until it has passed `at` or the run ends.
+    /// Advances `front`, taking checkpoints, until it has passed `at` or the run ends.
     fn reach(&mut self, at: At, latest: Instant) {
         while self.ended.is_none() && self.front.now() < latest && !has_passed(&self.front, at) {
             let until = match at {

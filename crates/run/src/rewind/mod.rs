@@ -1,7 +1,7 @@
 //! Time travel in a simulated run: its state at any time, and its encoded messages.
 //!
-//! None of this is recorded. A simulation is deterministic, so it is replayed from `run.json`, and checkpoints are kept
-//! along the way. Any time is a short replay from the nearest checkpoint.
+//! States and message bodies are not recorded. Simulations are deterministic, so the run is replayed from `run.json`,
+//! with periodic checkpoints. A query then needs only a short replay from the nearest checkpoint.
 
 mod cache;
 mod peer_view;
@@ -38,13 +38,13 @@ pub enum RewindError {
     /// The event does not exist, or has not happened yet.
     #[error("the run has no event {}", .event.0)]
     Event {
-        /// Its id.
+        /// The requested event.
         event: EventId,
     },
     /// The event has no message.
     #[error("event {} has no message", .event.0)]
     NoMessage {
-        /// Its id.
+        /// The requested event.
         event: EventId,
     },
 }

@@ -18,9 +18,9 @@ pub struct Seen {
     status: &'static str,
     activations: u32,
     clock: Clock,
-    /// Its state.
+    /// The peer's state.
     pub state: Tree,
-    /// Its state before its last activation.
+    /// The peer's state before its last activation.
     pub before: Option<Tree>,
     /// The dotted paths at which the two states differ.
     pub changed: Vec<String>,
@@ -74,7 +74,7 @@ impl Seen {
     /// The maximum length of each list: timers, messages, queued inputs and disk keys.
     pub const LISTED_MAX: usize = 100;
 
-    /// The time of the run at which this is the peer's state, in seconds.
+    /// The virtual time of this view, in seconds.
     #[must_use]
     pub const fn seconds(&self) -> f64 {
         self.t

@@ -58,7 +58,7 @@ fn the_state_at_any_time_is_that_of_a_fresh_run_stopped_there() {
         let mut rewinder = rewinder(&run);
         let mut rng = Rng::new(u64::from(threads));
         for round in rumormill_test_kit::seeds(0..100) {
-            // Every second time coincides with an event.
+            // Every other query uses the exact time of an event.
             let time = match round % 2 {
                 0 => Instant::from_nanos(rng.below(report.virtual_time.as_nanos() as u64)),
                 _ => events[rng.below(events.len() as u64) as usize].time,
