@@ -33,7 +33,6 @@ pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
     descriptions
 }
 
-/// Describes the stop condition.
 pub(super) fn stop(stop: &Stop) -> String {
     let limit = say(stop.time_limit);
     if stop.targets_met { format!("when all targets are met, or after {limit}") } else { format!("after {limit}") }

@@ -51,7 +51,7 @@ pub struct Experiment {
     pub about: String,
     /// The protocol's name in the registry, or that of its [program](Experiment::program).
     pub protocol: String,
-    /// The modes in which it can run; all of them by default.
+    /// The modes in which the experiment can run; all modes by default.
     pub modes: Vec<crate::Mode>,
     /// The parameters that the user can set.
     pub parameters: Vec<Parameter>,
@@ -131,14 +131,14 @@ impl Experiment {
         language::define(&self.file(), &self.source).ok()?.seed
     }
 
-    /// The file's `allow`: the gaps that do not make a search inconclusive.
+    /// The file's `allow`: the evidence gaps that do not make a search inconclusive.
     #[must_use]
     pub fn allowed_gaps(&self) -> Vec<rumormill_core::property::Gap> {
         language::define(&self.file(), &self.source).map(|definition| definition.allow).unwrap_or_default()
     }
 
-    /// The values among which the seeds of a search alternate: `chosen`, with each combination of the file's `explore`
-    /// for the other parameters.
+    /// Returns the parameter sets that a search cycles through from seed to seed. Each extends `chosen` with one
+    /// combination of the file's `explore` values for the remaining parameters.
     #[must_use]
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {
         let chosen = self.with_current_names(chosen);
@@ -152,7 +152,7 @@ impl Experiment {
         })
     }
 
-    /// The same values, with the former names of renamed parameters replaced by those that the file declares.
+    /// Returns `values` with deprecated parameter names replaced by the names that the file declares.
     #[must_use]
     pub fn with_current_names(&self, values: &Values) -> Values {
         rumormill_core::parameters::with_current_names(values, |name| self.parameter(name).is_some())

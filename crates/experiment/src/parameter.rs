@@ -161,7 +161,7 @@ fn text<'a>(value: &'a Json, expected: &str) -> Result<&'a str, Problem> {
     value.as_str().ok_or_else(|| Problem::new(format!("expected {expected}, not {value}")))
 }
 
-/// Returns an expression's source. A page may also send a plain number.
+/// Returns an expression's source. The lab's form may also send a plain number.
 fn expression_text(value: &Json) -> Result<String, Problem> {
     match value {
         Json::String(text) => Ok(text.clone()),

@@ -1,4 +1,4 @@
-//! A program that an experiment names in place of a registered protocol.
+//! An external program that an experiment runs in place of a registered protocol.
 
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
@@ -12,9 +12,9 @@ use crate::{Experiment, Written, language};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Program {
-    /// How it is run.
+    /// How the program is run.
     pub kind: ProgramKind,
-    /// The protocol's name in runs.
+    /// The protocol name under which runs are recorded.
     pub name: String,
     /// The program and its arguments, or the Python file alone.
     pub command: Vec<String>,
@@ -28,7 +28,7 @@ pub struct Program {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ProgramKind {
-    /// A class of the Python SDK, in lock step.
+    /// A protocol class written with the Python SDK, run in lock step.
     Python,
     /// Any program that speaks the lock-step protocol.
     LockStep,
@@ -37,22 +37,22 @@ pub enum ProgramKind {
 }
 
 impl Program {
-    /// Returns whether the text of an experiment names a program.
+    /// Whether this experiment source declares an external program.
     #[must_use]
     pub fn is_named_by(source: &str) -> bool {
         Self::named_by(source).is_some()
     }
 
     fn named_by(source: &str) -> Option<Self> {
-        // Evaluating a file takes longer than most runs.
+        // Try a substring search first, because evaluating a file takes longer than most runs.
         ["python", "lock_step", "program"].iter().find(|function| source.contains(**function))?;
         language::define("", source).ok()?.program
     }
 }
 
 impl Experiment {
-    /// Returns the program that the experiment names. Only a file on disk can name one: the same text from a recorded
-    /// run or a request gives `None`.
+    /// Returns the experiment's external program. Only a file on disk may declare one: the same source in a recorded
+    /// run or a request yields `None`.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
         let file = self.path.as_ref()?;
@@ -62,7 +62,7 @@ impl Experiment {
 }
 
 impl Written {
-    /// Makes the file name this program, for a file in `folder`.
+    /// Sets `program` as the protocol of the written file, which is to be saved in `folder`.
     #[must_use]
     pub fn naming(self, program: &Program, folder: &Path) -> Self {
         let words = program.command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(", ");

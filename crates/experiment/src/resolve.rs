@@ -55,7 +55,7 @@ pub struct Notes {
     pub printed: Vec<String>,
     /// Input that was accepted but looks wrong.
     pub warnings: Vec<String>,
-    /// The names of the data files that it read.
+    /// The names of the data files that the experiment read.
     pub files: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ impl Experiment {
         self.resolve_noting(chosen, &mut Notes::default())
     }
 
-    /// The notes from resolving the experiment with these values.
+    /// Returns the diagnostics from resolving the experiment with these values.
     #[must_use]
     pub fn notes(&self, chosen: &Values) -> Notes {
         let mut notes = Notes::default();

@@ -68,7 +68,7 @@ impl Expression {
         Ok(Self { source: source.into(), root, scope })
     }
 
-    /// Binds a variable other than `peerid`. Variables that the expression may not use are ignored.
+    /// Binds a variable other than `peerid`. Names that were not passed to `parse` are ignored.
     pub fn bind(&mut self, variable: &str, value: f64, whole: bool) {
         let number = if whole { Number::Int(value as i64) } else { Number::Float(value) };
         self.scope.bind(variable, number);

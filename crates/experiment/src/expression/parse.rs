@@ -16,7 +16,6 @@ pub(super) struct Spanned {
     pub(super) start: usize,
 }
 
-/// A node of the syntax tree.
 #[derive(Debug)]
 pub(super) enum Node {
     Number(Number),
@@ -352,7 +351,7 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    /// Reports a missing operand at the preceding token, which is the incomplete one.
+    /// Reports a missing operand. The error points at the preceding token, which needs that operand.
     fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
         let Some(before) = self.position.checked_sub(1).map(|position| self.tokens[position]) else {

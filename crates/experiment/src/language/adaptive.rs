@@ -48,7 +48,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         intercept(messages, during.map(time).transpose()?.map_or(Intercept::Hold, Intercept::HoldFor))
     }
 
-    /// Ends the hold of the same selection, or all holds.
+    /// Releases the messages held by a `hold` with the same selection, or all held messages by default.
     fn release<'v>(messages: Option<Value<'v>>) -> anyhow::Result<Data> {
         match messages {
             Some(messages) => intercept(messages, Intercept::Release),

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-/// Enough for a gallery, which the lab evaluates for every page.
+/// Large enough for a whole gallery, which the lab evaluates on every page load.
 const ENTRIES_MAX: usize = 128;
 /// Larger texts and results are not cached.
 const BYTES_MAX: usize = 256 << 10;

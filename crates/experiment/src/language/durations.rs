@@ -15,13 +15,13 @@ use starlark::values::{Heap, UnpackValue, Value};
 use super::bounded::native;
 use crate::units::{SPAN_MAX, span};
 
-/// The nanoseconds of a value that is a duration with a unit.
+/// Converts a duration string to nanoseconds. The string must have a unit.
 fn nanos(value: Value<'_>) -> Option<f64> {
     let is_like = |text: &&str| text.starts_with(|c: char| c.is_ascii_digit()) && text.ends_with(char::is_alphabetic);
     span(value.unpack_str().filter(is_like)?).ok().map(|span| span.as_nanos() as f64)
 }
 
-/// `left operator right`, if the operands are durations, or a duration and a factor.
+/// Evaluates `left operator right` if the operands are two durations, or a duration and a number.
 pub(super) fn apply<'v>(
     left: Value<'v>,
     operator: &str,
@@ -54,7 +54,8 @@ fn equals<'v>(left: Value<'v>, right: Value<'v>) -> starlark::Result<bool> {
     nanos(left).zip(nanos(right)).map_or_else(|| left.equals(right), |(left, right)| Ok(left == right))
 }
 
-/// Calls a standard function that orders values, by their length if all of them are durations.
+/// Calls a standard function such as `min` or `sorted`. If all values are durations and no `key` is given, they are
+/// compared as durations instead of as strings.
 fn ordering<'v>(
     name: &str,
     values: &[Value<'v>],

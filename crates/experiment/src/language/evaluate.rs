@@ -134,7 +134,7 @@ fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scena
     })
 }
 
-/// Whether a statement has a `return`. Adds the names of the functions that have none to `procedures`.
+/// Whether a statement contains a `return`. Also appends the name of each function without one to `procedures`.
 fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
     let mut found = matches!(statement.node, StmtP::Return(_));
     statement.visit_stmt(|inner| found |= has_return(inner, procedures));
@@ -187,7 +187,6 @@ fn run<R: Send>(
     evaluated.ok_or_else(|| file_problem("the file does not call experiment()").next(next))
 }
 
-/// Returns the built-in functions.
 fn globals() -> &'static Globals {
     static GLOBALS: OnceLock<Globals> = OnceLock::new();
     GLOBALS.get_or_init(|| {

@@ -22,7 +22,7 @@ const ELIF_MAX: usize = 100;
 /// Methods whose result can be much larger than their input.
 pub(super) const GROWING: [&str; 6] = ["join", "replace", "format", "extend", "rjust", "ljust"];
 
-/// Returns the text to parse. Refuses files that are too long or too deep, or that could take much memory at once.
+/// Returns the text to parse. Rejects files that are too long or too deeply nested, or could allocate excessively.
 pub(super) fn prepare(file: &str, source: &str, dialect: &Dialect) -> Result<String, Problem> {
     if source.len() > BYTES_MAX {
         let message = format!("the file has {} bytes; an experiment has at most {BYTES_MAX}", source.len());

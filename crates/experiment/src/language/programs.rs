@@ -1,4 +1,4 @@
-//! The built-in functions that name a program as the protocol.
+//! The built-in functions that declare an external program as the experiment's protocol.
 
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
@@ -11,7 +11,7 @@ use crate::{Program, ProgramKind};
 
 #[starlark_module]
 pub(super) fn functions(builder: &mut GlobalsBuilder) {
-    /// A class of the Python SDK: `file.py` or `file.py:Class`.
+    /// A protocol class written with the Python SDK: `file.py` or `file.py:Class`.
     fn python(
         file: &str,
         #[starlark(require = named)] folder: Option<&str>,
@@ -50,7 +50,7 @@ fn new(kind: ProgramKind, command: Vec<String>, [folder, name, timeout]: [Option
     Ok(Data(Datum::Program(Program { kind, name, command, folder, timeout })))
 }
 
-/// Returns the protocol's name, and the program if it is one.
+/// Returns the protocol's name and, for an external protocol, its program.
 pub(super) fn protocol(value: Value<'_>) -> anyhow::Result<(String, Option<Program>)> {
     match (value.unpack_str(), Data::from_value(value)) {
         (Some(name), _) => Ok((name.into(), None)),

@@ -140,7 +140,7 @@ pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
     Ok(faults)
 }
 
-/// The default seed, if there is one.
+/// Reads the optional default seed.
 pub(super) fn seed(value: Option<Value<'_>>) -> anyhow::Result<Option<u64>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(None) };
     let seed = u64::unpack_value(value).ok().flatten();

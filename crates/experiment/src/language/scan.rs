@@ -1,9 +1,8 @@
-//! Rewrites what Starlark's lexer refuses or cannot bound: tabs become spaces, and f-strings become calls of `_format`.
-//! Line numbers stay the same.
+//! Rewrites the source before lexing, preserving line numbers. Tabs, which Starlark rejects, become spaces. F-strings
+//! become calls of `_format`, which bounds their length.
 
 use crate::Problem;
 
-/// Returns the rewritten source.
 pub(super) fn scan(source: &str) -> Result<String, Problem> {
     let (mut out, mut rest) = (String::new(), source.trim_start_matches('\u{feff}'));
     let (mut depth, mut indents_with_tabs) = (0_usize, None);

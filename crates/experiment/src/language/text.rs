@@ -97,7 +97,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     }
 }
 
-/// `template % values`.
+/// Implements Python's `template % values`.
 pub(super) fn percent(template: &str, values: Value<'_>) -> anyhow::Result<String> {
     let single = [values];
     let mut values = TupleRef::from_value(values).map_or(&single[..], |tuple| tuple.content()).iter();

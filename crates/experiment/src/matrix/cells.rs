@@ -1,4 +1,4 @@
-//! Classifies the cells of a latency file as times, gaps or labels.
+//! Classifies the cells of a latency file as times, missing values or labels.
 
 use rumormill_table::{Notation, NumberError, Table};
 

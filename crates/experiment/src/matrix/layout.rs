@@ -1,4 +1,4 @@
-//! Finds the times and the sites' names among a file's titles, headers and labels.
+//! Detects the layout of a latency file, and extracts its round-trip times and site names.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ pub(super) struct Grid {
     pub(super) sites: usize,
     /// Empty unless the file names its sites.
     pub(super) names: Vec<String>,
-    /// In row-major order.
+    /// The round-trip times, in row-major order.
     pub(super) times: Vec<Option<Time>>,
 }
 
@@ -55,7 +55,7 @@ fn is_list(rows: &[Row]) -> bool {
         || rows.iter().all(|row| row.cells[1].text().is_some())
 }
 
-/// Numbers sort before names, and in numeric order.
+/// Returns a site's sort key. Numbers sort numerically, and before names.
 fn label(cell: &Cell) -> (Option<&str>, Option<u64>) {
     (cell.text(), cell.integer())
 }

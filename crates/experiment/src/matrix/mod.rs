@@ -57,10 +57,10 @@ fn unlikely_unit(mut times: Vec<f64>) -> Option<String> {
     Some(format!("the median round trip is {median} ms; if that is the wrong unit, add unit = \"{unit}\" to latency()"))
 }
 
-/// The text of a file that [`read`] turns into exactly this matrix. `names` may be empty.
+/// Formats a matrix so that [`read`] parses it back exactly. `names` may be empty.
 pub(crate) fn write(matrix: &Matrix, names: &[String]) -> String {
     let time = |&us: &u32| {
-        // Reading truncates to microseconds.
+        // `read` truncates to microseconds, so add half of one if floating-point error would round the value down.
         let ms = f64::from(us) / 1e3;
         format!("{:?}", if (ms * 1e3) as u32 == us { ms } else { (f64::from(us) + 0.5) / 1e3 })
     };
