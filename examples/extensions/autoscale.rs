@@ -1,6 +1,6 @@
 //! An autoscaler that adds and removes virtual nodes on a consistent-hashing ring (Karger et al., STOC 1997).
 //!
-//! Peer 1 is the load balancer and the controller. The others are workers, which host the virtual nodes in turn. The
+//! Peer 1 is the load balancer and the controller. The others are workers, assigned virtual nodes round-robin. The
 //! controller makes one change at a time, and waits until every worker has handed over the keys that it no longer owns.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,8 +14,8 @@ const PHASES: [u64; 4] = [40, 160, 100, 30];
 const PHASE_TICKS: u64 = 28;
 /// The requests per tick that a virtual node can serve.
 const CAPACITY: u64 = 25;
-/// A node is added above the first utilization, and removed if the others would then be below the second. The gap between the
-/// two, in percent, is the hysteresis.
+/// Utilization thresholds in percent. A node is added above `HIGH`, and removed if the remaining nodes would stay below
+/// `LOW`. The gap provides hysteresis.
 const HIGH: u64 = 80;
 const LOW: u64 = 60;
 
@@ -95,7 +95,7 @@ struct Change {
 }
 
 impl Change {
-    /// The keys that must move if all nodes get equal shares.
+    /// The number of keys that must move if all nodes get equal shares.
     fn ideal(&self, config: &Config) -> u64 {
         (config.keys / self.from.max(self.to)).into()
     }
@@ -106,12 +106,12 @@ impl Change {
 pub struct Autoscale {
     me: u32,
     ring: Ring,
-    // The controller's part.
+    // Controller state.
     tick: u64,
     changes: Vec<Change>,
-    /// The keys that each worker has moved, once it has completed the current epoch.
+    /// The number of keys moved by each worker that has completed the current epoch.
     reports: BTreeMap<PeerId, u64>,
-    // A worker's part.
+    // Worker state.
     keys: BTreeSet<u32>,
     moved: u64,
 }
@@ -172,7 +172,7 @@ impl Protocol for Autoscale {
                 cx.send(from, Message::Stored(epoch, keys));
                 self.show_worker(cx);
             }
-            // Only now may the sender forget the keys.
+            // The old owner may delete the keys only after the new owner has stored them.
             Message::Stored(epoch, keys) if epoch == self.ring.epoch => {
                 keys.iter().for_each(|key| _ = self.keys.remove(key));
                 cx.save(b"state", self);
@@ -222,7 +222,8 @@ impl Autoscale {
         cx.measure("ideal", self.changes.iter().map(|change| change.ideal(cx.config)).sum());
     }
 
-    /// A worker adopts a ring. The controller repeats it until the worker reports, so this also retransmits.
+    /// Adopts a new ring at a worker. The controller resends the ring until the worker reports completion, which also
+    /// makes the worker retransmit its keys.
     fn resize(&mut self, cx: &mut Context<'_, Self>, ring: Ring) {
         if ring != self.ring {
             self.moved = self.keys.iter().filter(|key| ring.owner(**key) != self.ring.owner(**key)).count() as u64;

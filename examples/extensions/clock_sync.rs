@@ -1,7 +1,8 @@
-//! Clock synchronization by Cristian's algorithm, the Berkeley algorithm or NTP's filter, with hybrid logical clocks on top.
+//! Clock synchronization by Cristian's algorithm, the Berkeley algorithm or NTP's filter, plus hybrid logical clocks.
 //!
-//! Each peer models an oscillator with an offset and a drift, and never reads `cx.now` otherwise. So `cx.now` is the true
-//! time, against which the page and the properties measure the error. Peer 1's oscillator is exact. Times are in microseconds.
+//! Each peer models an oscillator with an offset and a drift, and never reads `cx.now` otherwise. So `cx.now` is the
+//! true time, against which the page and the properties measure the error. Peer 1's oscillator is exact. Times are in
+//! microseconds.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,7 +12,7 @@ use rumormill::prelude::*;
 
 /// The longest time that a peer takes to answer a poll.
 const PROCESSING_MAX: Duration = Duration::from_millis(10);
-/// The samples from which NTP's filter chooses.
+/// The number of recent samples from which NTP's clock filter chooses.
 const FILTER: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +21,7 @@ enum Algorithm {
     Cristian,
     /// A master polls all clocks, and has everyone adopt their average (Gusella, Zatti, 1989).
     Berkeley,
-    /// Four timestamps exclude the processing time, and the best recent sample counts (RFC 5905).
+    /// Four timestamps cancel out the processing time, and the best recent sample is used (RFC 5905).
     Ntp,
 }
 
@@ -56,7 +57,7 @@ pub struct Sample {
     round_trip: i64,
     /// The oscillator's reading when the measurement began.
     taken: i64,
-    /// How far the agreed time is ahead of peer 1's oscillator; not zero only for Berkeley.
+    /// How far the agreed time is ahead of peer 1's oscillator; nonzero only for Berkeley.
     reference: i64,
 }
 
@@ -101,7 +102,7 @@ pub enum Timer {
 #[derive(Clone, Default, Serialize)]
 pub struct ClockSync {
     is_server: bool,
-    /// The modelled oscillator's faults, which the algorithms do not read, and its latest reading.
+    /// The oscillator's offset and drift, which are hidden from the algorithms, and its latest reading.
     offset: i64,
     drift_ppm: i64,
     oscillator: i64,
@@ -182,7 +183,7 @@ impl ClockSync {
         self.hlc.advance(self.physical, received);
     }
 
-    /// The corrected clock. It steps, and may step back; the hybrid logical clock never does.
+    /// The corrected clock. A correction can move it backwards, unlike the hybrid logical clock.
     fn clock(&self) -> i64 {
         self.oscillator + self.best.map_or(0, |best| best.offset)
     }
@@ -205,7 +206,7 @@ impl ClockSync {
         }
     }
 
-    /// The clock's distance from the agreed time and its bound, once it is synchronized.
+    /// Returns the clock's error against the agreed time, and the error bound; `None` until it is synchronized.
     fn error(&self, config: &Config, now: Instant) -> Option<(i64, i64)> {
         let best = self.best?;
         Some(((self.clock() - micros(now) - best.reference).abs(), best.bound(config, self.oscillator)))

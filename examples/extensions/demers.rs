@@ -1,4 +1,5 @@
-//! `rumormill reproduce demers`: the residue and traffic of rumor mongering on 1,000 sites, against the paper's tables.
+//! `rumormill reproduce demers`: compares the residue and traffic of rumor mongering on 1,000 sites with the tables of
+//! Demers et al. (PODC 1987).
 
 use rumormill::cli::reproduce::{Cell, Findings, Halt, Reproduction, Session, Table, Unit};
 use rumormill::sim::{Settings, Simulation, StopRule};

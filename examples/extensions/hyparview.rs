@@ -1,7 +1,7 @@
 //! HyParView, the membership protocol under `plumtree` (Leitão, Pereira, Rodrigues, DSN 2007).
 //!
-//! A peer keeps a small symmetric active view, and a larger passive view from which it replaces failed neighbors. The paper
-//! detects failures with TCP. Here the layer above sends heartbeats and calls [`HyParView::heard`].
+//! A peer keeps a small symmetric active view, and a larger passive view from which it replaces failed neighbors. The
+//! paper detects failures with TCP. Here the layer above sends heartbeats and calls [`HyParView::heard`].
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,12 @@ use rumormill::prelude::*;
 
 const ACTIVE_MAX: usize = 5;
 const PASSIVE_MAX: usize = 30;
-/// The length of a random walk, and the step at which a join enters a passive view.
+/// The length of a random walk, and the step at which the joining peer is added to a passive view.
 const WALK: u8 = 4;
 const PASSIVE_STEP: u8 = 2;
 const FAILURE_TICKS: u32 = 5;
 
-/// Peers are given by number.
+/// Membership messages, which identify peers by number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     Join,
@@ -40,7 +40,7 @@ pub enum Message {
 #[derive(Clone, Default, Serialize)]
 pub struct HyParView {
     me: u32,
-    /// Each neighbor's ticks of silence.
+    /// The active view: for each neighbor, the ticks since its last heartbeat.
     active: BTreeMap<u32, u32>,
     passive: Vec<u32>,
     #[serde(skip)]

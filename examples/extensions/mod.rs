@@ -1,4 +1,5 @@
-//! Ten short protocols to read and copy, each with its experiment. They use only the `rumormill` crate, whose program links them.
+//! Ten short protocols to read and copy, each with its experiment. They depend only on the `rumormill` crate, and are
+//! linked into its binary.
 
 mod autoscale;
 mod clock_sync;

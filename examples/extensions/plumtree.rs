@@ -1,8 +1,8 @@
 //! Plumtree on [HyParView](super::hyparview) (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
 //!
-//! A peer pushes payloads over its eager links, and only announces them over the others. The first broadcast floods, and
-//! each duplicate prunes its link, which leaves a tree. A peer that hears of a payload and does not get it grafts that link
-//! into the tree. Peer 1 is the source, and the contact through which the others join.
+//! A peer pushes payloads over its eager links, and only announces them over the others. The first broadcast floods,
+//! and each duplicate prunes its link, which leaves a tree. A peer that hears of a payload and does not get it grafts
+//! that link into the tree. Peer 1 is the source, and the contact through which the others join.
 
 #[path = "hyparview.rs"]
 mod hyparview;
@@ -15,10 +15,10 @@ use rumormill::prelude::*;
 use hyparview::HyParView;
 
 const TICK: Duration = Duration::from_millis(100);
-/// The ticks before the first broadcast, and between two.
+/// The number of ticks before the first broadcast, and between consecutive broadcasts.
 const WARM_UP_TICKS: u32 = 12;
 const BROADCAST_TICKS: u32 = 2;
-/// The ticks that a peer waits for an announced payload. They must exceed the delay through the tree.
+/// How many ticks a peer waits for an announced payload before grafting. Must exceed the delay through the tree.
 const GRAFT_TICKS: u32 = 3;
 /// The ticks without a new payload after which a peer joins again, because its part of the overlay may be cut off.
 const REJOIN_TICKS: u32 = 20;
@@ -35,7 +35,7 @@ pub struct Config {
 pub enum Message {
     /// A broadcast, and the sender's depth in the tree.
     Payload(u32, u32),
-    /// The sender has all broadcasts before this one. It is also the heartbeat, so a lost announcement is repeated.
+    /// The sender has all broadcasts below this number. Doubles as the heartbeat, so a lost announcement is repeated.
     Ihave(u32),
     Graft(u32),
     Prune,
@@ -56,13 +56,13 @@ pub struct Plumtree {
     /// Whether each link is eager.
     links: BTreeMap<u32, bool>,
     delivered: BTreeSet<u32>,
-    /// The first broadcast that is missing, and the latest such announcement of each neighbor.
+    /// The first broadcast that this peer lacks. `announced` holds the same number for each neighbor.
     next: u32,
     announced: BTreeMap<u32, u32>,
     ticks: u32,
     waiting_ticks: u32,
     starved_ticks: u32,
-    /// The payloads that it has sent of each broadcast.
+    /// The number of payload messages that this peer has sent for each broadcast.
     sent: BTreeMap<u32, u32>,
 }
 
@@ -162,8 +162,8 @@ impl Plumtree {
         }
     }
 
-    /// Sends the membership's messages and adopts its active view. Unlike in the paper, a link that appears after the first
-    /// delivery starts lazy, so that it does not disturb the tree.
+    /// Sends the membership's messages and adopts its active view. Unlike in the paper, a link that appears after the
+    /// first delivery starts lazy, so that it does not disturb the tree.
     fn follow_membership(&mut self, cx: &mut Context<'_, Self>) {
         self.membership.outbox.drain(..).for_each(|(to, message)| cx.send_to(to, Message::Membership(message)));
         let neighbors = self.membership.neighbors();
@@ -185,7 +185,7 @@ impl Plumtree {
         self.links.iter().filter(move |(_, link)| **link == is_eager).map(|(peer, _)| *peer)
     }
 
-    /// Draws the tree from the top down.
+    /// Positions this peer in the lab's drawing of the tree, with the root at the top.
     fn place(&self, cx: &mut Context<'_, Self>) {
         let x = if self.me == 1 { 0.5 } else { f64::from(self.me - 2) / f64::from(cx.config.peers) };
         cx.place(x, (f64::from(self.depth) / 6.0).min(1.0));

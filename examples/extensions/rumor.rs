@@ -1,13 +1,14 @@
-//! Epidemic dissemination of one update (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987).
+//! Epidemic dissemination of one update (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC
+//! 1987).
 //!
-//! A site is susceptible, infective or removed. In each cycle it contacts one random site. Anti-entropy does so for ever,
-//! and reaches everyone. In rumor mongering a site loses interest, which bounds the traffic and leaves a residue of sites
-//! that never hear. Flooding sends the update once over every link of a fixed graph.
+//! A site is susceptible, infective or removed. In each cycle it contacts one random site. Anti-entropy does so for
+//! ever, and reaches everyone. In rumor mongering a site loses interest, which bounds the traffic and leaves a residue
+//! of sites that never hear. Flooding sends the update once over every link of a fixed graph.
 
 use rumormill::core::property::Peer;
 use rumormill::prelude::*;
 
-/// Cycles are synchronous, as in the paper, while a round trip takes less than this.
+/// The length of a cycle. Cycles are synchronous, as in the paper, provided that a round trip is shorter.
 pub const CYCLE: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -15,11 +16,11 @@ pub enum Strategy {
     Flood,
     Push,
     Pull,
-    /// Push until k contacts in a row were unnecessary.
+    /// Push until k consecutive recipients already had the update.
     PushCounter,
-    /// Push, and after each contact stop with the probability 1/k, without feedback.
+    /// Push without feedback, and stop with probability 1/k after each contact.
     BlindCoin,
-    /// Answer pulls until all were unnecessary in k cycles in a row.
+    /// Answer pulls until no recipient has needed the update for k consecutive cycles.
     PullCounter,
 }
 
@@ -58,13 +59,13 @@ impl Wire for Message {
 #[derive(Clone, Default, Serialize)]
 pub struct Rumor {
     me: u32,
-    /// The cycle in which it first received the update.
+    /// The cycle in which this site first received the update.
     pub informed_in: Option<u64>,
     is_removed: bool,
     is_ticking: bool,
-    /// The cycles in a row in which no recipient needed the update.
+    /// The number of consecutive cycles in which no recipient needed the update.
     counter: u64,
-    /// Whether any recipient needed it in this cycle; `None` without feedback.
+    /// Whether any recipient needed the update in this cycle; `None` without feedback.
     was_needed: Option<bool>,
     pub updates_sent: u64,
 }

@@ -1,8 +1,8 @@
 //! Greedy routing on four kinds of random graphs.
 //!
-//! Every peer has a position on a lattice, and forwards a message to the neighbor that is closest to the target. All four
-//! graphs have short paths, but a peer can find them only if the lengths of the long links follow the right distribution
-//! (Kleinberg, "The Small-World Phenomenon", STOC 2000).
+//! Every peer has a position on a lattice, and forwards a message to the neighbor that is closest to the target. All
+//! four graphs have short paths, but a peer can find them only if the lengths of the long links follow the right
+//! distribution (Kleinberg, "The Small-World Phenomenon", STOC 2000).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use rumormill::core::property::Peer;
 use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(50);
-/// The ticks after which a route is sent again.
+/// The number of ticks after which an unanswered routing request is retransmitted.
 const RETRY_TICKS: u32 = 60;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl Graph {
         Some(y * side + x).filter(|other| x < side && *other < self.nodes())
     }
 
-    /// For each distance d from 1, the weight of all points up to it. An unbounded grid has 4d points at distance d.
+    /// The total weight of the points within distance d, for d = 1, 2, ... An unbounded grid has 4d at distance d.
     fn cumulative_weights(&self, exponent: u64) -> Vec<f64> {
         let weights = (1..2 * self.side()).map(f64::from).map(|d| (0..exponent).fold(4.0 * d, |weight, _| weight / d));
         let add = |sum: &mut f64, weight| {
@@ -107,7 +107,7 @@ impl Graph {
         std::iter::repeat_with(draw).flatten().next()
     }
 
-    /// The distance on the lattice: the grid, or else the ring.
+    /// The lattice distance: on the grid for Kleinberg's model, and on the ring otherwise.
     fn distance(&self, one: u32, other: u32) -> u32 {
         let (side, gap) = (self.side(), one.abs_diff(other));
         match self.model {
@@ -116,7 +116,7 @@ impl Graph {
         }
     }
 
-    /// The percentage of the pairs of a node's neighbors that are linked.
+    /// The local clustering coefficient: the percentage of a node's neighbor pairs that are linked.
     fn clustering(&self, node: u32) -> u64 {
         let neighbors = &self.links[node as usize];
         let linked: usize =

@@ -1,8 +1,8 @@
 //! Chandy-Lamport snapshots of a bank under traffic, and rollback recovery from them (Chandy, Lamport, TOCS 1985).
 //!
-//! Every peer has a balance in memory, and sends money to the others. Peer 1 starts a snapshot: each peer records its balance
-//! at the first marker, and what arrives on each other channel until that channel's marker. Only snapshots are durable, so
-//! after a crash all peers roll back to the last complete one, and continue on new channels.
+//! Every peer has a balance in memory, and sends money to the others. Peer 1 starts a snapshot: each peer records its
+//! balance at the first marker, and what arrives on each other channel until that channel's marker. Only snapshots are
+//! durable, so after a crash all peers roll back to the last complete one, and continue on new channels.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ type Id = (u64, u64);
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
     Transfer(u64),
-    /// Also names the last complete snapshot, so that older ones can be deleted.
+    /// A snapshot marker. Also carries the id of the last complete snapshot, so that older ones can be deleted.
     Marker {
         id: Id,
         complete: Id,
@@ -79,9 +79,9 @@ struct Volatile {
     balance: Option<u64>,
     /// The snapshot in progress, and the channels on which its marker is still to come.
     recording: Option<(Id, Part, BTreeSet<PeerId>)>,
-    /// At peer 1: the snapshot that it waits for, and the money that each peer has reported.
+    /// At peer 1: the snapshot being collected, and the amount that each peer has reported.
     collecting: Option<(Id, BTreeMap<PeerId, u64>)>,
-    /// The money sent minus the money received, for the properties.
+    /// The money sent minus the money received. Used by the property checks.
     outflow: i64,
 }
 
@@ -224,7 +224,7 @@ impl Snapshot {
         }
     }
 
-    /// Takes the recorded balance, and receives the recorded messages again.
+    /// Restores the recorded balance, and redelivers the messages recorded as in flight.
     fn restore(&mut self, cx: &mut Context<'_, Self>, id: Id) {
         self.state.balance = Some(match self.disk.parts.iter().find(|(kept, _)| *kept == id) {
             Some((_, part)) => {

@@ -1,8 +1,8 @@
 //! Publish and subscribe through gateways (super-peers: Yang, Garcia-Molina, ICDE 2003).
 //!
-//! The first peers are gateways, which store every publication and replicate it to each other. The others are thin clients,
-//! each attached to one gateway. A client numbers its publications, and keeps a cursor for each publisher. Both survive a
-//! failover, so the loss of a gateway neither drops nor repeats a delivery.
+//! The first peers are gateways, which store every publication and replicate it to each other. The others are thin
+//! clients, each attached to one gateway. A client numbers its publications, and keeps a cursor for each publisher.
+//! Both survive a failover, so the loss of a gateway neither drops nor repeats a delivery.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// The topic on which a client publishes. It subscribes to the next one.
+    /// The topic on which a client publishes. The client subscribes to the following topic.
     fn topic_of(&self, client: u32) -> u32 {
         client % self.topics
     }
@@ -51,7 +51,7 @@ impl Batch {
         Some(Self { publisher, first, values })
     }
 
-    /// The values that follow the first `count` of their stream without a gap.
+    /// Returns the values that extend a stream of length `count`, or nothing if that would leave a gap.
     fn after(&self, count: usize) -> &[u32] {
         count.checked_sub(self.first).and_then(|known| self.values.get(known..)).unwrap_or_default()
     }
@@ -62,11 +62,11 @@ impl Batch {
 pub enum Message {
     /// A client's subscription, which is also its heartbeat: the topic and the client's cursors.
     Subscribe(u32, Cursors),
-    /// The response: how many of the client's own publications the gateway has.
+    /// The reply to `Subscribe`: how many of the client's own publications the gateway has stored.
     Ack(usize),
     Publish(Batch),
     Deliver(Batch),
-    /// Between gateways, for anti-entropy.
+    /// A gateway's cursors, sent to another gateway for anti-entropy.
     Digest(Cursors),
     Replicate(Batch),
 }
@@ -229,7 +229,8 @@ impl Client {
         match message {
             Message::Ack(stored) if from == self.gateway => {
                 self.silent_ticks = 0;
-                // The latest publication may still be in flight, unless it was the last.
+                // Retransmit, unless the gateway lacks only the newest publication, which may still be in flight. The
+                // final publication is always retransmitted.
                 if stored + 1 < self.published.len() || self.published.len() == cx.config.publications {
                     self.publish(cx, me, stored);
                 }

@@ -1,8 +1,8 @@
 //! Switchable overlays that repair themselves, and a spanning tree over them.
 //!
-//! Peers gossip heartbeat counters (van Renesse, Minsky, Hayden, 1998). A peer's overlay links follow from its rank among
-//! the live peers, so the overlay closes around a failure. Beacons on those links build a shortest-path tree whose root is
-//! the lowest peer, as in the spanning tree protocol (Perlman, 1985).
+//! Peers gossip heartbeat counters (van Renesse, Minsky, Hayden, 1998). A peer's overlay links follow from its rank
+//! among the live peers, so the overlay closes around a failure. Beacons on those links build a shortest-path tree
+//! whose root is the lowest peer, as in the spanning tree protocol (Perlman, 1985).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,7 +11,7 @@ use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(100);
 const FANOUT: usize = 3;
-/// The ticks without news after which a peer counts as failed, and a beacon expires.
+/// Timeouts in ticks: for declaring a peer failed without a new heartbeat, and for expiring a beacon.
 const FAILURE_TICKS: u64 = 10;
 const BEACON_TICKS: u64 = 4;
 
@@ -33,7 +33,7 @@ const SHAPES: [(Shape, &str); 5] = [
 ];
 
 impl Shape {
-    /// Whether two of `count` peers are linked. They are given by rank, from 0.
+    /// Whether the peers with these 0-based ranks are linked in an overlay of `count` peers.
     fn links(self, one: usize, other: usize, count: usize) -> bool {
         let (low, high, width) = (one.min(other), one.max(other), count.isqrt());
         let gap = high - low;
@@ -50,8 +50,8 @@ impl Shape {
 
 pub struct Config {
     shape: Shape,
-    /// The bug: a peer accepts a root that has failed. Its neighbors then learn that root from each other, at ever greater
-    /// distances.
+    /// The bug: a peer accepts a root that has failed. Its neighbors then learn that root from each other, at ever
+    /// greater distances.
     counts_to_infinity: bool,
 }
 
@@ -171,7 +171,7 @@ impl Topology {
         }
     }
 
-    /// Publishes the links, and the measures of the overlay and the tree as this peer knows them.
+    /// Publishes the links, and metrics of the overlay and the tree from this peer's view.
     fn show(&self, cx: &mut Context<'_, Self>, rank: usize) {
         let (live, count) = (&self.live, self.live.len());
         let overlay = |one, other| self.shape.1.links(one, other, count);

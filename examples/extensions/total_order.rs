@@ -1,7 +1,7 @@
 //! Total-order broadcast in three ways: Lamport's queue (1978), a fixed sequencer, and ISIS (Birman, Joseph, 1987).
 //!
-//! All three keep pending operations in a queue that is sorted by priority, and differ in how they agree on priorities. They
-//! assume reliable FIFO channels and no crashes.
+//! All three keep pending operations in a queue that is sorted by priority, and differ in how they agree on priorities.
+//! They assume reliable FIFO channels and no crashes.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ const RETRANSMIT_EVERY: Duration = Duration::from_millis(150);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Algorithm {
-    /// The priority is the sender's logical time, and is stable once every peer has sent something as late.
+    /// The priority is the sender's logical time. It is stable once every peer has sent an equal or later timestamp.
     Lamport,
     /// Peer 1 numbers the operations.
     Sequencer,
@@ -32,7 +32,7 @@ pub struct Config {
     lacks_tie_break: bool,
 }
 
-/// The sender's number, and its own count of the operation.
+/// An operation id: the sender's peer number and its sequence number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Operation(u32, u32);
 
@@ -83,10 +83,10 @@ pub struct TotalOrder {
     queue: Vec<Pending>,
     /// Lamport: the latest logical time from each peer.
     latest: BTreeMap<u32, u64>,
-    /// ISIS: the proposals for this peer's own operations, by their count.
+    /// ISIS: the priorities proposed for this peer's own operations, by sequence number.
     proposals: BTreeMap<u32, Vec<u64>>,
     log: Vec<Operation>,
-    /// The messages to other peers, without the channels' acknowledgements and retransmissions.
+    /// The number of messages sent to other peers, excluding channel acknowledgements and retransmissions.
     sent: u64,
 }
 
@@ -212,7 +212,7 @@ impl TotalOrder {
     }
 }
 
-/// `longest` is the longest log seen in the run.
+/// Checks that all peers deliver in the same order. `longest` is the longest log seen in the run.
 fn one_order(
     longest: &mut Vec<Operation>,
     peer: &Peer<'_, TotalOrder>,
@@ -230,7 +230,7 @@ fn cost_matches_formula(world: &World<'_, TotalOrder>) -> Result<(), String> {
     let (n, each) = (u64::from(world.count()), u64::from(world.config.operations));
     let expected = match world.config.algorithm {
         Algorithm::Lamport => n * each * n * (n - 1),
-        // The sequencer's own operations need no message to it.
+        // The sequencer does not send its own operations to itself.
         Algorithm::Sequencer => n * each * n - each,
         Algorithm::Isis => n * each * 3 * (n - 1),
     };

@@ -1,8 +1,8 @@
 //! Transfers between accounts by two-phase commit, with recovery from the logs (Gray, 1978).
 //!
-//! Peer 1 is the coordinator, and every other peer has one account. The coordinator logs a transfer when it begins, when it
-//! is decided and when it ends. After a restart it aborts what it had not decided, and repeats its decisions. An account that
-//! has voted yes stays locked until it hears the decision.
+//! Peer 1 is the coordinator, and every other peer has one account. The coordinator logs a transfer when it begins,
+//! when it is decided and when it ends. After a restart it aborts what it had not decided, and repeats its decisions.
+//! An account that has voted yes stays locked until it hears the decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,9 +62,9 @@ pub struct Coordinator {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Account {
     balance: i64,
-    /// The transfer that holds the lock, and its change.
+    /// The transfer that holds the lock, and its pending change to the balance.
     prepared: Option<(u64, i64)>,
-    /// Whether each past transfer committed. It keeps a late message from preparing one again.
+    /// Whether each past transfer committed. Prevents a delayed message from preparing a finished transfer again.
     outcomes: BTreeMap<u64, bool>,
 }
 
@@ -154,7 +154,7 @@ impl Coordinator {
         self.send_phase(cx, self.begun);
     }
 
-    /// The transfer commits or aborts at the moment at which this record is durable. The messages wait for that.
+    /// Logs the decision, which takes effect once the record is durable. Outgoing messages are held until then.
     fn decide(&mut self, cx: &mut Cx<'_>, id: u64, commits: bool) {
         let Some((transfer, round)) = self.open.get_mut(&id) else { return };
         (transfer.decision, *round) = (Some(commits), Round::default());

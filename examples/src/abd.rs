@@ -1,7 +1,8 @@
-//! A multi-writer atomic register on majority quorums (Attiya, Bar-Noy, Dolev, JACM 1995; Lynch, Shvartsman, FTCS 1997).
+//! A multi-writer atomic register on majority quorums (Attiya, Bar-Noy, Dolev, JACM 1995; Lynch, Shvartsman, FTCS
+//! 1997).
 //!
-//! Every operation first queries a majority for the newest version, and then stores a version at a majority: a read the
-//! one that it found, and a write a newer one.
+//! Every operation first queries a majority for the newest version, and then stores a version at a majority. A read
+//! writes back the version that it found; a write stores a newer one.
 
 use std::collections::BTreeMap;
 
@@ -111,7 +112,7 @@ impl Protocol for Abd {
 }
 
 impl Abd {
-    /// Counts a reply: to a query if it has a version, and otherwise to a store.
+    /// Counts a reply toward the current phase's quorum. `found` is `Some` for a query and `None` for a store.
     fn on_reply(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: u64, found: Option<Versioned>) {
         let Some(pending) = self.pending.get_mut(&id).filter(|it| it.is_storing == found.is_none()) else { return };
         if pending.replied.contains(&from) && *cx.config != Some(Bug::CountsDuplicates) {

@@ -1,8 +1,8 @@
 //! Chord's ring maintenance as corrected by Zave ("Reasoning About Identifier Spaces: How to Make Chord Correct", TSE
 //! 2017). The bugs are counterexamples that she found in the original papers (CCR 2012).
 //!
-//! Her assumptions apply: failures are detected reliably, so messages are not lost or late, and every member keeps a live
-//! successor, so one peer may fail permanently. A peer's number is its ring position. The initial ring consists of
+//! Her assumptions apply: failures are detected reliably, so messages are not lost or late, and every member keeps a
+//! live successor, so one peer may fail permanently. A peer's number is its ring position. The initial ring consists of
 //! every third peer.
 
 use rumormill::core::property::{Peer, World};
@@ -32,7 +32,7 @@ const SUCCESSORS: usize = 2;
 /// The time between rounds. It is longer than any round trip, so a node that has not answered by then has failed.
 const ROUND: Duration = Duration::from_millis(150);
 
-/// The messages. Nodes are named by number.
+/// Ring maintenance messages, which identify nodes by number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// Asks for a node's state.
@@ -53,7 +53,7 @@ impl Wire for Message {
     }
 }
 
-/// A node.
+/// A node of the Chord ring.
 #[derive(Clone, Serialize)]
 pub struct Chord {
     seat: Seat,
@@ -109,7 +109,7 @@ impl Protocol for Chord {
             Message::Notify if self.predecessor.is_none_or(|known| is_between(known, node, me)) => {
                 self.predecessor = Some(node);
             }
-            // Join: copy the list of the node after which this one belongs.
+            // Join: copy the successor list of the node that precedes this one on the ring.
             Message::State(_, mut list)
                 if !self.is_member && list.len() == SUCCESSORS && is_between(node, me, list[0]) =>
             {

@@ -8,7 +8,7 @@ use rumormill::core::Init;
 use rumormill::core::property::World;
 use rumormill::prelude::*;
 
-/// A peer, and a number that grows when it must rejoin under a new identity.
+/// A peer id and a generation number, which increases when the peer must rejoin under a new identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Id(PeerId, u64);
 
@@ -34,7 +34,7 @@ pub struct Datagram(Vec<u8>);
 
 impl Wire for Datagram {}
 
-/// A member.
+/// A cluster member, backed by a foca instance.
 pub struct Member(Foca<Id, PostcardCodec, Rng, NoCustomBroadcast>);
 
 /// Passes foca's effects to the context.

@@ -1,4 +1,5 @@
-//! Single-decree Paxos (Lamport, "Paxos Made Simple", 2001). Peers 1 to 3 are acceptors, and the others propose random values.
+//! Single-decree Paxos (Lamport, "Paxos Made Simple", 2001). Peers 1 to 3 are acceptors, and the others propose random
+//! values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,7 @@ pub const BUGS: [(Bug, &str); 5] = [
 
 const ACCEPTORS: u32 = 3;
 
-/// A round, then the proposer's number.
+/// A round number, with the proposer's peer number as the tie-breaker.
 pub type Ballot = (u32, u32);
 
 /// A ballot and its value.
@@ -70,7 +71,7 @@ pub struct Paxos {
     accepted: Option<Proposal>,
     value: u32,
     round: u32,
-    /// In phase 1: the acceptors that have promised, and the best proposal that they reported.
+    /// In phase 1: the acceptors that have promised, and the highest-ballot proposal that they reported.
     preparing: Option<(BTreeSet<PeerId>, Option<Proposal>)>,
     votes: BTreeMap<Proposal, BTreeSet<PeerId>>,
     decided: Option<u32>,
@@ -152,7 +153,7 @@ impl Paxos {
     }
 }
 
-/// The first decision of the run, which the check remembers even if its peer crashes.
+/// Checks that every decision equals `first`, the run's first decision, which is kept even if its peer crashes.
 fn agreement(first: &mut Option<u32>, peer: &Peer<'_, Paxos>, _: &World<'_, Paxos>) -> Result<(), String> {
     let Some(value) = peer.state.decided else { return Ok(()) };
     let first = *first.get_or_insert(value);

@@ -39,7 +39,7 @@ pub enum Phase {
     Ended(bool),
 }
 
-/// The messages.
+/// Messages between the coordinator and the participants.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// Asks for a vote.
@@ -137,7 +137,7 @@ impl TwoPhaseCommit {
     }
 }
 
-/// Peers that are down do not count, because their last state may not be durable.
+/// Finds peers with conflicting outcomes. Ignores peers that are down, because their last state may not be durable.
 fn disagreement(world: &World<'_, TwoPhaseCommit>) -> Option<String> {
     let ended = |outcome| world.peers().find(|peer| peer.state.phase == Phase::Ended(outcome)).map(|it| it.seat.peerid);
     Some(format!("peer {} has committed and peer {} has aborted", ended(true)?, ended(false)?))
