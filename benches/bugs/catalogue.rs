@@ -1,5 +1,5 @@
-//! A catalogue of known bugs, from the literature and from this project's history. All bugs of one protocol are searched
-//! with the same settings: for a built-in system, those of `rumormill explore`.
+//! A catalogue of known bugs, from the literature and from this project's history. All bugs of one protocol are
+//! searched with the same settings: for a built-in system, those of `rumormill explore`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,20 +17,20 @@ use rumormill_sim::search::{Search, Subject};
 use rumormill_sim::{Settings, Simulate};
 use rumormill_store_protocol::{self as store, Store, apps::KeyValue};
 
-/// A way of searching.
+/// A search strategy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strategy {
-    /// The same listed faults for every seed.
+    /// The same fixed list of faults for every seed.
     Listed,
-    /// A nemesis.
+    /// Random faults from a nemesis.
     Random,
-    /// A nemesis, and branches from rare coverage.
+    /// Random faults from a nemesis, plus branching from rarely covered states.
     Guided,
 }
 
 /// A protocol and its bugs.
 pub struct System {
-    /// Its name.
+    /// The protocol's name.
     pub name: &'static str,
     /// The names of its bugs. `none` is the correct version.
     pub bugs: Vec<&'static str>,
@@ -41,11 +41,11 @@ pub struct System {
     source: Source,
 }
 
-/// Where the settings come from.
+/// The source of a system's search settings.
 enum Source {
-    /// An experiment file, and the protocol's check of parameters.
+    /// The text of an experiment file, and a function that validates the protocol's parameters.
     Experiment(&'static str, fn(&Parameters) -> bool),
-    /// The numbers of peers, and the plan without and with a nemesis.
+    /// The cluster sizes to try, and two plans: one without a nemesis and one with it.
     Plans(&'static [u32], Box<[Plan; 2]>),
 }
 
@@ -118,14 +118,14 @@ pub fn systems() -> Vec<System> {
     ]
 }
 
-/// The saved counterexample of a bug that takes long to find.
+/// Returns the path of the saved counterexample for a bug that is slow to find.
 #[must_use]
 pub fn counterexample_file(system: &str, bug: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("counterexamples/{system}-{bug}.json"))
 }
 
 impl System {
-    /// The search for a bug.
+    /// Configures a search for this bug.
     ///
     /// # Panics
     /// When the system's experiment is invalid.

@@ -1,9 +1,9 @@
-//! Measures how long each way of searching takes to find each known bug, and that correct versions raise no alarm.
+//! Measures how long each search strategy takes to find each known bug, and checks for false positives.
 //!
-//! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain] [--save]`.
-//! A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in seconds, 60 by
-//! default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`, from which
-//! the tests replay the bugs that take long to find.
+//! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]
+//! [--save]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in seconds,
+//! 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`,
+//! from which the tests replay the bugs that take long to find.
 
 mod catalogue;
 
@@ -30,11 +30,12 @@ fn option(name: &str) -> Option<f64> {
 struct Hit {
     seconds: f64,
     events: u64,
-    /// The peers, faults and virtual seconds of the counterexample, if it was shrunk.
+    /// The counterexample's peer count, fault count and virtual seconds, if it was shrunk.
     size: Option<(u32, usize, f64)>,
 }
 
-/// Searches once. Returns the hit, or else the number of events. Only the first guided search of a bug shrinks.
+/// Runs one search. On a miss, returns the number of events simulated. Only the first guided search for a bug shrinks
+/// its counterexample.
 fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f64) -> Result<Hit, u64> {
     let search = system.search(bug, strategy, start * SEEDS + 1..=(start + 1) * SEEDS);
     let (began, found, cancel) = (Instant::now(), OnceLock::new(), AtomicBool::new(false));
@@ -120,7 +121,7 @@ fn main() {
                 }
                 Some(measure(&system, bug, strategy, budget, starts))
             });
-            // Without abstract states, a guided search is the random one.
+            // Without abstract states, guided search is the same as random search.
             let random = if system.has_abstract_states { random } else { guided };
             events.push([listed, random, guided].map(|events| events.unwrap_or(f64::NAN)));
             println!();

@@ -1,4 +1,4 @@
-//! The search finds the catalogue's bugs, and raises no alarm without them.
+//! Tests that the search finds every bug in the catalogue, and reports no false positives.
 #![allow(clippy::unwrap_used)]
 
 mod catalogue;
@@ -25,7 +25,7 @@ fn assert_found(system: &System, bug: &str) {
     assert!(matches!(finding, Some(Finding::Counterexample(_))), "{}/{bug}: {finding:?}", system.name);
 }
 
-/// The saved counterexample violates the same property again, and passes without the bug.
+/// Asserts that the saved counterexample still violates the same property, and passes once the bug is removed.
 fn assert_replays<P: Simulate>(system: &str, bug: &str) {
     let file = counterexample_file(system, bug);
     let mut case: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
@@ -101,7 +101,7 @@ fn correct_versions_have_no_violation() {
     }
 }
 
-/// A front end crashes between writing a call's end and its client's token.
+/// With this seed, a front end crashes between persisting a call's completion and persisting its client's token.
 #[test]
 fn a_torn_write_of_a_synthetic_client_is_not_a_violation() {
     system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();

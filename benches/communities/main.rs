@@ -1,4 +1,4 @@
-//! The community database: `cargo bench -p rumormill-benches --bench communities`.
+//! Benchmarks the community database: `cargo bench -p rumormill-benches --bench communities`.
 //!
 //! It compares the two methods of synchronization, and our signed messages with pyipv8's; `-- signed` runs only the
 //! latter. `RUMORMILL_PYTHON` names an interpreter that has pyipv8; without one, that peer is reported as skipped.
@@ -18,7 +18,7 @@ use rumormill_net::node::datagram::peer_id;
 const RECORDS: usize = 1_000_000;
 const RECORD_BYTES: usize = 250;
 
-/// The sender has this many messages in flight, and the receiver acknowledges each batch with a signed message.
+/// The maximum number of messages in flight. The receiver acknowledges each batch with a signed message.
 const WINDOW: u64 = 128;
 const BATCH: u64 = 32;
 const SECONDS: u64 = 3;

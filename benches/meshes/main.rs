@@ -50,7 +50,6 @@ struct Pair<S, L> {
     many: usize,
 }
 
-/// A row of the table.
 struct Row {
     name: &'static str,
     encrypted: &'static str,

@@ -10,7 +10,7 @@ use futures_util::StreamExt as _;
 
 use super::{Listen, Pair, Row, Speak, number};
 
-/// Candidate paths. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
+/// Candidate paths of the server. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
 const PROGRAMS: [&str; 2] = ["nats-server", "/usr/sbin/nats-server"];
 
 /// The size of a burst. The server buffers 64 MiB per subscriber, and disconnects one that needs more.

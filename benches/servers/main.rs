@@ -60,7 +60,6 @@ fn keys() -> u64 {
     number("RUMORMILL_BENCH_KEYS", 100_000).max(1)
 }
 
-/// Reads a number from an environment variable.
 fn number(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().map_or(default, |text| text.parse().expect("a whole number"))
 }

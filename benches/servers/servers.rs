@@ -15,7 +15,7 @@ use super::{etcd, redis};
 /// The timeout for a server to start or exit.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A server configuration. Those that are compared are adjacent, so that they are measured close in time.
+/// A server configuration. Comparable configurations are adjacent, so that they are measured close together in time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Fsync,
@@ -233,7 +233,6 @@ fn quiet(command: &mut Command) -> &mut Command {
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null())
 }
 
-/// Returns a port that is currently free.
 fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }

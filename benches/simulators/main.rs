@@ -1,9 +1,8 @@
 //! Events per second and memory per peer of our simulator, compared with turmoil and madsim on the same workloads.
 //!
-//! `cargo bench -p rumormill-benches --bench simulators` prints the table, and with `-- ping`
-//! only the rows whose name contains "ping". Each case
-//! runs in its own process, to isolate its peak memory. Small runs are repeated with further seeds for at least a
-//! second. Peer setup is not timed.
+//! `cargo bench -p rumormill-benches --bench simulators` prints the table; `-- ping` selects the rows whose name
+//! contains "ping". Each case runs in its own process, to isolate its peak memory. Small runs are repeated with further
+//! seeds for at least a second. Peer setup is not timed.
 //!
 //! In *flood*, one rumor spreads over a random graph of degree 8, relayed on first receipt, until every peer has it. In
 //! *ping*, every peer pings a random peer each second, with a 200 ms timeout for the reply, under 1 % loss, for five
