@@ -114,7 +114,6 @@ const BODIES: [&str; 7] = [
     r#"[[[{"movies": 1e999}]], null, "#,
 ];
 
-/// Service announcements.
 const ANNOUNCEMENTS: [&str; 3] = [
     r#"{"kind": "store", "pid": 4711, "folder": "/srv/shop", "about": "3 replicas", "addresses": ["127.0.0.1:40123", "[::1]:40124"]}"#,
     r#"{"kind": "tracker", "pid": 4294967295, "folder": null, "about": "", "addresses": ["localhost:80"]}"#,

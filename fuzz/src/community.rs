@@ -63,7 +63,7 @@ fn encoded(message: &Message) -> Vec<u8> {
     bytes
 }
 
-/// Returns the master's records of every kind, and the master.
+/// Returns records of every kind, and the master member that created them.
 fn history() -> (Vec<Vec<u8>>, Peer) {
     let (mut master, mut records) = (member(1), Vec::new());
     master.activate(|peer, cx| {
@@ -90,7 +90,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     let sent = |effect| if let Effect::Send { message, .. } = effect { Some(message) } else { None };
     let mut messages: Vec<Message> = other.timer(()).into_iter().filter_map(sent).collect();
     messages.extend(master.message(other.me, messages[0].clone()).into_iter().filter_map(sent));
-    // The master answers a conflicting record of its own with a proof.
+    // On receiving a conflicting record signed with its own key, the master replies with a proof of the conflict.
     messages.extend(master.message(other.me, Message::Records(vec![twin[..].into()])).into_iter().filter_map(sent));
     let queries =
         Session::new(1).next_query(&index).into_iter().chain([(0, Query::bloom(&index, 9, &mut Rng::new(1)))]);

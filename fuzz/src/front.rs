@@ -17,7 +17,7 @@ type Effects = Vec<EffectOf<Store<KeyValue>>>;
 /// The key prefixes of a generated disk's entries.
 const PREFIXES: [&[u8]; 2] = [b"journal/", b"client/"];
 
-/// Uses the input as a token, a typed request, a message, and the disk contents of a front end at boot.
+/// Uses the input as a token, a textual request, a message, and the disk contents of a front end at boot.
 ///
 /// # Panics
 /// When a token does not round-trip, or handling the input panics.
@@ -73,7 +73,7 @@ fn fire_timers(front: &mut Front, effects: Effects) {
     }
 }
 
-/// Returns the seed corpus: typed requests, a token, replies to calls in flight, client migrations, and a disk.
+/// Returns the seed corpus: textual requests, a token, replies to calls in flight, client migrations, and a disk.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let label: Timestamp = (1..=3).map(|peer| (Slot { replica: PeerId(peer), incarnation: 0 }, peer * 9)).collect();

@@ -23,7 +23,7 @@ pub mod wire;
 /// A fuzz target.
 #[derive(Clone, Copy)]
 pub struct Target {
-    /// Its name, which is also its folder in `corpus/`.
+    /// The target's name, which is also its folder in `corpus/`.
     pub name: &'static str,
     /// The function under test, which must return for any input.
     pub run: fn(&[u8]),

@@ -24,7 +24,7 @@ pub fn corpus(target: Target) -> io::Result<Vec<Vec<u8>>> {
     files.into_iter().map(fs::read).collect()
 }
 
-/// Runs the target on each input, and then on this many mutations of them. A seed always gives the same mutations.
+/// Runs the target on each input, and then on `mutations` mutated inputs. The seed determines the mutations.
 pub fn smoke(target: Target, inputs: &[Vec<u8>], seed: u64, mutations: u64) -> Smoke {
     let mut rng = Rng::new(seed);
     let mut runs = 0;

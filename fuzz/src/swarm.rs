@@ -1,5 +1,4 @@
-//! Fuzzes swarm messages and untrusted content trees: a downloader and a seeder handle them, and they are read as a
-//! file and as a directory.
+//! Fuzzes swarm messages in a downloader and a seeder, and untrusted content trees read as files and directories.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, PeerId, Wire};
@@ -113,7 +112,7 @@ fn seeder(id: u64, root: Id, blocks: &[Built]) -> Peer {
     peer
 }
 
-/// Fires timers for four rounds, including those that they set.
+/// Fires the timers that these effects set, and any follow-up timers, for four rounds.
 fn fire_timers(peer: &mut Peer, effects: Vec<EffectOf<Swarm>>) {
     let mut open = effects;
     for _ in 0..4 {

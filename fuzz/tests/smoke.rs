@@ -1,4 +1,4 @@
-//! Every fuzz target on its corpus, and on seeded mutations of it. `RUMORMILL_FUZZ_MUTATIONS` sets their number.
+//! Runs every fuzz target on its corpus and on seeded mutations. `RUMORMILL_FUZZ_MUTATIONS` sets the mutation count.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use rumormill_fuzz::smoke::{corpus, smoke};
