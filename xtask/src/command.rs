@@ -12,8 +12,8 @@ use crate::failures::{self, Failure};
 /// The profile in which tests are built; see Cargo.toml.
 pub const PROFILE: &str = "suite";
 
-/// Runs its arguments with both output streams on standard output, then writes their CPU time to standard error.
-/// Steps run concurrently, so this process's own counter for its children cannot tell them apart.
+/// A shell script that runs a command with stderr merged into stdout, then writes its CPU time to stderr. Steps run
+/// concurrently, so this process's own total for its children cannot be attributed to one step.
 const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
 
 /// The root of the checkout.

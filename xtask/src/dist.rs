@@ -31,7 +31,8 @@ pub fn build(runner: &mut Runner) -> Result<()> {
     Ok(())
 }
 
-/// maturin warns that it is not the package's build backend. That is intended: installing from source needs no Rust.
+/// Builds the wheel. maturin warns that it is not the package's build backend; this is deliberate, so that installing
+/// from source needs no Rust.
 fn wheel(runner: &mut Runner, out: &Path) -> Result<PathBuf> {
     let python = virtual_environment(runner, "tools/maturin")?;
     runner.run(Command::new(&python).args(PIP_INSTALL).arg(MATURIN))?;
@@ -69,7 +70,7 @@ fn dependencies() -> Result<String> {
     Ok(lines.into_iter().collect())
 }
 
-/// Uses the wheel in a new virtual environment that is not activated, and the archive's binary.
+/// Smoke-tests the archive's binary, and the wheel in a fresh virtual environment that is not activated.
 fn check(runner: &mut Runner, scratch: &Path, wheel: &Path, archive: &Path) -> Result<()> {
     runner.run(Command::new("python3").args(["-m", "venv"]).arg(scratch.join("venv")))?;
     // Shadow these programs with `false`, so that using the system's copy fails the check.

@@ -1,11 +1,11 @@
-//! Extracts the failing tests and their messages from the output of a failed command, and formats them in bounded space.
+//! Extracts failing tests and their messages from a command's output, and formats a report of bounded size.
 
 use crate::tally::{nextest_status, strip_colors};
 
 /// The maximum number of failures that a report names.
 const FAILURES_MAX: usize = 30;
 
-/// The number of lines that the messages of a report share.
+/// The total line budget for all messages in a report.
 const LINES_MAX: usize = 120;
 
 /// The maximum number of lines of one message.
@@ -14,7 +14,7 @@ const MESSAGE_LINES_MAX: usize = 40;
 /// The maximum number of characters in a line.
 const LINE_CHARS_MAX: usize = 400;
 
-/// The beginnings of lines that say nothing about a failure.
+/// Prefixes of lines that are irrelevant to a failure.
 const NOISE: [&str; 11] = [
     "Checking ",
     "Compiling ",
@@ -55,8 +55,8 @@ impl Failure {
         Self { title: title.trim().to_owned(), message }
     }
 
-    /// At most `count` lines of the message: its beginning and its end. The beginning of a long message is its panic,
-    /// if it has one.
+    /// Returns at most `count` lines from the start and end of the message. The excerpt of a long message starts at its
+    /// panic, if there is one.
     fn excerpt(&self, count: usize) -> Vec<String> {
         let panic = self.message.iter().position(|line| line.contains(" panicked at ")).unwrap_or(0);
         let lines = &self.message[panic.min(self.message.len().saturating_sub(count))..];
@@ -114,7 +114,7 @@ const FORMATS: [Format; 6] = [
     },
 ];
 
-/// The failures in the output of a failed command. If it has no known format, as with linters, all of it is the message.
+/// Extracts the failures from a failed command's output. Unrecognized output, such as a linter's, becomes one message.
 pub fn find(command: &str, output: &str) -> Vec<Failure> {
     let lines: Vec<String> = output.lines().map(strip_colors).collect();
     for Format { title, is_end } in FORMATS {
@@ -132,7 +132,7 @@ pub fn find(command: &str, output: &str) -> Vec<Failure> {
     vec![Failure::new(command, lines.iter().map(String::as_str))]
 }
 
-/// Formats failures, each with the name of its step. The more there are, the shorter is each message.
+/// Formats failures, each with the name of its step. Messages get shorter as the number of failures grows.
 pub fn report(failures: &[(String, Failure)]) -> String {
     let named = &failures[..failures.len().min(FAILURES_MAX)];
     let mut lines = Vec::new();

@@ -14,10 +14,10 @@ use crate::command::{Runner, cargo, find, npm, root, target};
 const MIROS: [(&str, &[&str]); 2] =
     [("miros", &["miros==4.2.1"]), ("miros_rabbitmq", &["miros-rabbitmq==0.2.0", "pika==0.13.1"])];
 
-/// Succeeds if Python has the headers for C extensions; a dependency of miros-rabbitmq is one.
+/// A script that succeeds if Python's C headers are installed. A dependency of miros-rabbitmq needs them.
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
-/// Debian packages that enable a service, and its name.
+/// Debian packages that enable a system service, each with the service's name.
 const SERVICES: [(&str, &str); 6] = [
     ("rabbitmq-server", "rabbitmq-server"),
     ("redis-server", "redis-server"),
@@ -98,8 +98,8 @@ pub fn miros_python() -> PathBuf {
     target().join("miros/bin/python")
 }
 
-/// `PATH`, with a direct link to the interpreter that `python3` starts. Tests start it hundreds of times, and the shim of a
-/// version manager such as pyenv takes longer than Python itself.
+/// Returns `PATH` with a direct link to the interpreter behind `python3`. Tests start Python hundreds of times, and a
+/// version manager's shim, such as pyenv's, takes longer to start than Python itself.
 pub fn path_with_python() -> Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let output = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
@@ -155,7 +155,7 @@ fn python_runs(python: impl AsRef<Path>, code: &str) -> bool {
 
 fn node_packages(runner: &mut Runner) -> Result<()> {
     let lock = fs::read(root().join("ui/package-lock.json")).context("cannot read ui/package-lock.json")?;
-    // A copy of the lock file marks a complete installation of it.
+    // A copy of the lock file marks that its packages were fully installed.
     let marker = root().join("ui/node_modules/.rumormill-lock");
     if fs::read(&marker).is_ok_and(|installed| installed == lock) {
         return Ok(());
@@ -190,7 +190,7 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
     .collect()
 }
 
-/// Whether tests can create hosts. If not, those that need Slurm or sshd are skipped, so these are not installed.
+/// Whether tests can create network namespaces. If not, the Slurm and sshd tests are skipped, and neither is installed.
 fn has_namespaces() -> bool {
     Command::new("unshare").args(["--net", "true"]).output().is_ok_and(|output| output.status.success())
 }

@@ -1,4 +1,4 @@
-//! The release check: packages every crate, installs Rumormill outside the checkout in every way, and uses it.
+//! The release check: packages every crate, installs Rumormill outside the checkout by each method, and smoke-tests it.
 
 use std::fs;
 use std::path::Path;
@@ -12,14 +12,14 @@ use crate::{dist, smoke};
 /// The parts of the check, in order.
 pub const PARTS: [&str; 2] = ["git", "registry"];
 
-/// Runs one part.
+/// Runs one of [`PARTS`].
 pub fn check(part: &str) -> Result<()> {
     let install = if part == "git" { from_git } else { from_registry };
     smoke::in_scratch(part, |scratch| install(&mut Runner::default(), scratch))
 }
 
-/// Installs from this clone as the README says, and makes the wheel and the archive from the same build.
-/// The other part shows that the build needs no uncommitted file.
+/// Installs from this clone as the README describes, and builds the wheel and the archive from the same build.
+/// `from_registry` checks that the build needs no uncommitted file.
 fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
     let mut install = cargo();
     install.args(["install", "--locked", "--path", "crates/rumormill", "--target-dir"]).arg(target());
@@ -36,7 +36,7 @@ fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
 
 /// Packages and verifies every crate, and installs them from a directory that stands in for the registry.
 fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
-    // A new target directory each time: cargo caches packages by its path and their version, and would verify old code.
+    // Use a fresh target directory: cargo caches packages by that path and their version, and would verify stale code.
     let (target, packages) = (scratch.join("target"), scratch.join("target/package"));
     let mut package = cargo();
     package.args(["package", "--workspace", "--locked", "--target-dir"]).arg(target);
@@ -54,7 +54,7 @@ fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
     let config = "source.crates-io.replace-with = 'local'\nsource.local.directory = 'registry'\n";
     fs::write(scratch.join(".cargo/config.toml"), config)?;
 
-    // Unoptimized, because the other part has tried the release build.
+    // Build without optimization, because `from_git` covers the release build.
     runner.run(cargo_in(scratch).args([
         "install",
         "--config=.cargo/config.toml",

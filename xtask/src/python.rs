@@ -8,10 +8,10 @@ use crate::command::{PROFILE, Runner, root, target};
 use crate::install::virtual_environment;
 use crate::tally::Tally;
 
-/// The arguments of a Python interpreter that install packages.
+/// The Python arguments for installing packages with pip.
 pub const PIP_INSTALL: [&str; 5] = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check"];
 
-/// The version of pytest, which the check of the wheel also uses.
+/// The pinned pytest version, also used to check the wheel.
 pub const PYTEST: &str = "pytest==9.2.0";
 
 const TOOLS: [&str; 4] = ["mypy==2.5.0", "pyipv8==3.2.1", PYTEST, "ruff==0.17.8"];
@@ -27,7 +27,7 @@ const SOURCES: [&str; 7] = [
     "crates/cli/src/new/python/protocol.py",
 ];
 
-/// Installs the tools, pyipv8, and the package as a user would.
+/// Installs the tools and pyipv8, and installs our Python package as a user would.
 pub fn install(runner: &mut Runner) -> Result<()> {
     let python = virtual_environment(runner, "python")?;
     runner.run(Command::new(python).args(PIP_INSTALL).args(TOOLS).arg(root().join("python")))

@@ -79,7 +79,7 @@ impl Step {
         }
     }
 
-    /// The step during which this one runs, if both are planned. Its output follows that step's.
+    /// The step with which this one runs concurrently, if both are planned. That step's output is printed first.
     fn host(self) -> Option<Self> {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
@@ -183,7 +183,7 @@ impl Plan {
     }
 }
 
-/// The skipped tests, the table of steps, the failures and the closing line.
+/// Formats the skipped tests, the table of steps, the failures and the final totals.
 fn summary(outcomes: &[Outcome], wall: Duration) -> String {
     let mut lines = Vec::new();
     if outcomes.iter().any(|outcome| !outcome.tally.skips.is_empty()) {

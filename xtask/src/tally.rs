@@ -47,8 +47,8 @@ impl Tally {
     }
 }
 
-/// The counts in a runner's closing line. An indented libtest summary is the output of a failed test under nextest,
-/// which counts that test itself.
+/// Returns the counts in a runner's summary line. Ignores an indented libtest summary: it is the captured output of a
+/// failed test, which nextest already counts.
 fn summary(line: &str) -> Option<&str> {
     let nextest = || Some(line.trim().strip_prefix("Summary [")?.split_once(" run: ")?.1);
     let browser = || (line.starts_with(|c: char| c.is_ascii_digit()) && line.contains(" passed, ")).then_some(line);

@@ -1,4 +1,4 @@
-//! The output of each tool, shortened, and the report that it gives.
+//! Tests of failure extraction, on abridged output from each tool.
 
 use super::{FAILURES_MAX, Failure, LINE_CHARS_MAX, LINES_MAX, find, report};
 
