@@ -15,7 +15,7 @@ fn error_responses() {
     implements! { Private, Shared: utoipa::IntoResponses; }
 }
 
-/// A command of a user's system.
+/// A subcommand defined by a downstream crate.
 #[derive(clap::Parser)]
 struct Hello;
 

@@ -12,7 +12,7 @@ mod paths;
 mod paths_6e0076a;
 mod template;
 
-// These crates have no public items. A program links them for what they register.
+// These crates have no public items. Linking them registers their systems.
 use {
     rumormill_charts_service as _, rumormill_flood_service as _, rumormill_membership_service as _,
     rumormill_raft_service as _,

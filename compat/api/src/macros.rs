@@ -1,4 +1,4 @@
-//! Short notations for uses of an API. Each expands to code that compiles only if the API has the stated shape.
+//! Shorthand macros for API checks. Each expands to code that compiles only if the API has the stated shape.
 
 /// `name<Generics>(Arguments) -> Result;` calls a function. `.await` after the arguments marks an `async fn`.
 macro_rules! functions {
@@ -63,7 +63,7 @@ macro_rules! variants {
     };
 }
 
-/// As `variants!`, and matches the enum exhaustively, so an added variant is an error too.
+/// Like `variants!`, but also matches the enum exhaustively, so an added variant is an error too.
 macro_rules! enums {
     ($($name:ident $(<$($generic:ty),*>)? {
         $($variant:ident $(($($elements:tt)*))? $({ $($fields:tt)* })?),* $(,)?

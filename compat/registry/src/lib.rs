@@ -1,4 +1,4 @@
-//! Deprecated: the registry of protocols under its old paths, with the built-in protocols. It is now in `rumormill-run`.
+//! Deprecated: the protocol registry under its old paths, with the built-in protocols. It is now in `rumormill-run`.
 
 pub use rumormill_run::{
     Checked, PeerProcessError, PropertyLine, Registry, Runnable, SimulateError, Simulated, rewind,

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_charts` at fd13aca.
 
-/// `rumormill_charts`.
 mod root {
     use rumormill_charts::{
         Actor, Answer, Builder, Bus, BusError, Chart, ChartError, Cx, Event, Full, LINES_MAX, Machine, Message, On,
@@ -202,7 +201,6 @@ mod root {
     }
 }
 
-/// `rumormill_charts::export`.
 mod export {
     use rumormill_charts::export::{SvgError, dot, mermaid, scxml, svg};
 

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_check` at fd13aca.
 
-/// `rumormill_check`.
 mod root {
     use rumormill_check::{
         DeliveredWasSent, DoneMeansTargetsMet, Judge, NobodyActsWhileDown, PENDING_MAX, SENT_MAX, general, history,
@@ -31,7 +30,6 @@ mod root {
     }
 }
 
-/// `rumormill_check::history`.
 mod history {
     use rumormill_check::history::{
         Builder, History, Key, Kind, Label, Malformed, NoSuchPromise, Operation, OperationId, Order, Promise, Replica,
@@ -142,7 +140,6 @@ mod history {
     }
 }
 
-/// `rumormill_check::history::causal`.
 mod history_causal {
     use rumormill_check::history::causal::{consistency, convergence, memory};
 
@@ -153,7 +150,6 @@ mod history_causal {
     }
 }
 
-/// `rumormill_check::history::linear`.
 mod history_linear {
     use rumormill_check::history::linear::{
         Cell, Counter, CounterOperation, Keys, Model, REMEMBERED_MAX, Register, RegisterOperation, Timed,
@@ -215,7 +211,6 @@ mod history_linear {
     }
 }
 
-/// `rumormill_check::history::session`.
 mod history_session {
     use rumormill_check::history::session::{monotonic_reads, monotonic_writes, read_your_writes, writes_follow_reads};
 

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_core` at fd13aca: the crate root, chart, escape, plan, property, rng.
 
-/// `rumormill_core`.
 mod root {
     use rumormill_core::{
         Activation, Context, Duration, Effects, Host, Instant, Launch, Link, MAX_PEERS, Measure, Never, Observation,
@@ -293,7 +292,6 @@ mod root {
     impl<This: Wire> Wire for UserWire<This> where Self: Serialize + DeserializeOwned + Clone + Debug {}
 }
 
-/// `rumormill_core::chart`.
 mod chart {
     use rumormill_core::chart::{Chart, Entry, State, Transition};
 
@@ -329,7 +327,6 @@ mod chart {
     }
 }
 
-/// `rumormill_core::escape`.
 mod escape {
     use rumormill_core::escape::{dot, mermaid, xml};
 
@@ -338,7 +335,6 @@ mod escape {
     }
 }
 
-/// `rumormill_core::plan`.
 mod plan {
     use rumormill_core::plan::{
         Churn, Conditions, Disk, DiskFate, Fault, Latency, Matrix, Network, Peers, Plan, Regions, Timed, words,
@@ -398,7 +394,6 @@ mod plan {
     }
 }
 
-/// `rumormill_core::plan::words`.
 mod plan_words {
     use rumormill_core::plan::words::{span, trimmed};
 
@@ -409,7 +404,6 @@ mod plan_words {
     }
 }
 
-/// `rumormill_core::property`.
 mod property {
     use rumormill_core::property::{
         Monitor, NewMonitor, Peer, PeerCheck, Peers, Property, Rule, Sighting, Verdict, Violation, World, WorldCheck,
@@ -535,7 +529,6 @@ mod property {
     }
 }
 
-/// `rumormill_core::rng`.
 mod rng {
     use rumormill_core::rng::{Rng, mix};
 

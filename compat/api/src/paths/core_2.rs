@@ -1,6 +1,5 @@
 //! The public API of `rumormill_core` at fd13aca: roll, testing, time, trace.
 
-/// `rumormill_core::roll`.
 mod roll {
     use rumormill_core::roll::{Event, Gone, Happened, Member, Roll, Rules, Standing};
 
@@ -56,7 +55,6 @@ mod roll {
     }
 }
 
-/// `rumormill_core::testing`.
 mod testing {
     use rumormill_core::testing::{Disks, Effect, EffectOf, TestHost, TestPeer};
 
@@ -106,7 +104,6 @@ mod testing {
     }
 }
 
-/// `rumormill_core::time`.
 mod time {
     use rumormill_core::time::{Instant, nanos};
 
@@ -117,7 +114,6 @@ mod time {
     }
 }
 
-/// `rumormill_core::trace`.
 mod trace {
     use rumormill_core::trace::{
         BODY_BYTES_MAX, Event, EventId, Kind, POSITION, RANGES, RANGES_MAX, RELATED_MAX, Sink, ranges_text,

@@ -1,6 +1,5 @@
 //! The public API of `rumormill` at fd13aca.
 
-/// `rumormill`.
 mod root {
     use rumormill::{
         Lab, check, core, experiment, fuzz_answer, lab, movies, new, prelude, properties, protocols, run, sim, trace,
@@ -26,14 +25,12 @@ mod root {
     }
 }
 
-/// `rumormill::check`.
 mod check {
     use rumormill::check::{
         DeliveredWasSent, DoneMeansTargetsMet, Judge, NobodyActsWhileDown, PENDING_MAX, SENT_MAX, general, history,
     };
 }
 
-/// `rumormill::core`.
 mod core {
     use rumormill::core::{
         Activation, Context, Duration, Effects, Host, Instant, Launch, Link, MAX_PEERS, Measure, Never, Observation,
@@ -42,7 +39,6 @@ mod core {
     };
 }
 
-/// `rumormill::experiment`.
 mod experiment {
     use rumormill::experiment::{
         COUNT_MAX, Embedded, Entry, Experiment, Expression, FaultInWords, Gallery, Kind, Parameter, Problem, Problems,
@@ -50,7 +46,6 @@ mod experiment {
     };
 }
 
-/// `rumormill::movies`.
 mod movies {
     use rumormill::movies::{Embedded, Remote, Servers, Trouble, data};
 
@@ -101,7 +96,6 @@ mod movies {
     }
 }
 
-/// `rumormill::movies::data`.
 mod movies_data {
     use rumormill::movies::data::{Data, DataError, MOVIES, RATINGS, Summary};
 
@@ -137,7 +131,6 @@ mod movies_data {
     }
 }
 
-/// `rumormill::new`.
 mod new {
     use rumormill::new::{NewError, Options, create};
 
@@ -156,7 +149,6 @@ mod new {
     }
 }
 
-/// `rumormill::prelude`.
 mod prelude {
     use rumormill::prelude::{
         Context, Deserialize, Duration, Instant, Launch, Measure, Monitor, Never, ParameterError, Parameters, PeerId,
@@ -164,12 +156,10 @@ mod prelude {
     };
 }
 
-/// `rumormill::properties`.
 mod properties {
     use rumormill::properties;
 }
 
-/// `rumormill::protocols`.
 mod protocols {
     use rumormill::protocols::{
         Depot, Dht, Election, Flood, Membership, Overlay, Raft, Router, Swim, content, depot, dht, election, flood,
@@ -177,7 +167,6 @@ mod protocols {
     };
 }
 
-/// `rumormill::run`.
 mod run {
     use rumormill::run::{
         BY_HAND_MAX, Branched, Change, Failure, Found, Hand, InjectError, Measure, Mode, Observer, Order,
@@ -187,7 +176,6 @@ mod run {
     };
 }
 
-/// `rumormill::sim`.
 mod sim {
     use rumormill::sim::{
         Body, Checks, Clock, Digest, DigestError, DiskEntry, DiskView, EXACT_PEERS, Exploration, Explored, Found,
@@ -197,7 +185,6 @@ mod sim {
     };
 }
 
-/// `rumormill::trace`.
 mod trace {
     use rumormill::trace::{
         Activity, Aligned, Build, COLUMNS_MAX, COLUMNS_USUAL, Charts, ChartsSoFar, Comparison, Cone, Damage,

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_lab` at fd13aca: the crate root, compare, experiment, networks, reporter, run, server.
 
-/// `rumormill_lab`.
 mod root {
     use rumormill_lab::{
         PeerProcessError, PropertyLine, Registry, SimulateError, compare, experiment, networks, reporter, run, server,
@@ -8,7 +7,6 @@ mod root {
     };
 }
 
-/// `rumormill_lab::compare`.
 mod compare {
     use rumormill_lab::compare::{Asked, Compared, Difference, RUNS_MAX, Total, compare};
 
@@ -40,7 +38,6 @@ mod compare {
     }
 }
 
-/// `rumormill_lab::experiment`.
 mod experiment {
     use rumormill_lab::experiment::{
         COUNT_MAX, Embedded, Entry, Experiment, Expression, FaultInWords, Gallery, Kind, Parameter, Problem, Problems,
@@ -137,7 +134,6 @@ mod experiment {
     }
 }
 
-/// `rumormill_lab::networks`.
 mod networks {
     use rumormill_lab::networks::{
         About, Ear, Hearing, Hears, JoinError, Network, Networks, RECORDED_MAX, Secret, Wanted,
@@ -203,7 +199,6 @@ mod networks {
     }
 }
 
-/// `rumormill_lab::reporter`.
 mod reporter {
     use rumormill_lab::reporter::{CLIENTS_MAX, RECORD_BYTES_MAX, fuzz_reporter};
 
@@ -213,7 +208,6 @@ mod reporter {
     }
 }
 
-/// `rumormill_lab::run`.
 mod run {
     use rumormill_lab::run::{
         BY_HAND_MAX, Branched, Change, Failure, Found, Hand, InjectError, Measure, Mode, Observer, Order,
@@ -358,7 +352,6 @@ mod run {
     impl<This: Observer> Observer for UserObserver<This> where Self: Send {}
 }
 
-/// `rumormill_lab::server`.
 mod server {
     use rumormill_lab::server::{
         AnnounceError, Announcement, LabOptions, LabStartError, NamedService, RunningService, RunsFull, ServeError,

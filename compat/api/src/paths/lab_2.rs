@@ -1,6 +1,5 @@
 //! The public API of `rumormill_lab` at fd13aca: view.
 
-/// `rumormill_lab::view`.
 mod view {
     use rumormill_lab::view::{
         FOCUS_MAX, FRAME_BYTES_MAX, LABEL, RunLine, SharedView, State, View, Watcher, gauges, groups, links, log,
@@ -49,7 +48,6 @@ mod view {
     }
 }
 
-/// `rumormill_lab::view::gauges`.
 mod view_gauges {
     use rumormill_lab::view::gauges::{Change, GAUGES_MAX, Gauges};
 
@@ -68,7 +66,6 @@ mod view_gauges {
     }
 }
 
-/// `rumormill_lab::view::groups`.
 mod view_groups {
     use rumormill_lab::view::groups::{GROUPS_MAX, Group, Groups, PEERS_SHOWN_MAX, Share};
 
@@ -90,7 +87,6 @@ mod view_groups {
     }
 }
 
-/// `rumormill_lab::view::links`.
 mod view_links {
     use rumormill_lab::view::links::{LINKS_MAX, LinkId, Links, Mix, Traffic};
 
@@ -118,7 +114,6 @@ mod view_links {
     }
 }
 
-/// `rumormill_lab::view::log`.
 mod view_log {
     use rumormill_lab::view::log::{ANSWER_MAX, Answer, Filter, LINES_MAX, Log, LogLine, Question};
 
@@ -155,7 +150,6 @@ mod view_log {
     }
 }
 
-/// `rumormill_lab::view::names`.
 mod view_names {
     use rumormill_lab::view::names::{NAMES_MAX, Names, OTHER};
 
@@ -168,7 +162,6 @@ mod view_names {
     }
 }
 
-/// `rumormill_lab::view::peers`.
 mod view_peers {
     use rumormill_lab::view::peers::{Peer, Peers, Progress, Reach, Status};
 
@@ -203,7 +196,6 @@ mod view_peers {
     }
 }
 
-/// `rumormill_lab::view::place`.
 mod view_place {
     use rumormill_lab::view::place::Place;
 
@@ -217,7 +209,6 @@ mod view_place {
     }
 }
 
-/// `rumormill_lab::view::places`.
 mod view_places {
     use rumormill_lab::view::places::Places;
 
@@ -234,7 +225,6 @@ mod view_places {
     }
 }
 
-/// `rumormill_lab::view::ranges`.
 mod view_ranges {
     use rumormill_lab::view::ranges::{Parts, Ranges};
 
@@ -252,7 +242,6 @@ mod view_ranges {
     }
 }
 
-/// `rumormill_lab::view::relations`.
 mod view_relations {
     use rumormill_lab::view::relations::{RELATED_LINKS_MAX, RELATIONS_MAX, Related, Relations, Total};
 
@@ -278,7 +267,6 @@ mod view_relations {
     }
 }
 
-/// `rumormill_lab::view::timeline`.
 mod view_timeline {
     use rumormill_lab::view::timeline::{COLUMNS_MAX, Course, Mark, MarkKind, Timeline};
 

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_mesh` at fd13aca.
 
-/// `rumormill_mesh`.
 mod root {
     use rumormill_mesh::{
         BODY_MAX, Broker, BrokerError, Brokers, Carrier, Cause, Chronicle, Colors, Contact, Diagram, Heard, KeyError,
@@ -144,7 +143,6 @@ mod root {
     }
 }
 
-/// `rumormill_mesh::exchange`.
 mod exchange {
     use rumormill_mesh::exchange::{
         BODY_MAX, Exchange, Indication, KEY_MAX, Letter, Message, PEERS_MAX, Request, TOPICS_MAX, Topic, WINDOW,

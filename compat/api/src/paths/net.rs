@@ -1,6 +1,5 @@
 //! The public API of `rumormill_net` at fd13aca.
 
-/// `rumormill_net`.
 mod root {
     use rumormill_net::{
         Assignment, AssignmentError, Contact, ContactError, Gate, Granted, Identity, IdentityError, Indications,
@@ -209,7 +208,6 @@ mod root {
     }
 }
 
-/// `rumormill_net::assignment`.
 mod assignment {
     use rumormill_net::assignment::{
         AssignedSeat, Assignment, AssignmentError, ControlAddress, MAX_ASSIGNMENT_BYTES, TrackerAddress,
@@ -233,7 +231,6 @@ mod assignment {
     }
 }
 
-/// `rumormill_net::book`.
 mod book {
     use rumormill_net::book::{AddressBook, Contact, MAX_RECORDS, Origin};
 
@@ -260,7 +257,6 @@ mod book {
     }
 }
 
-/// `rumormill_net::frame`.
 mod frame {
     use rumormill_net::frame::{
         Frame, FrameError, Hello, MAX_RECORDS, OVERHEAD_BYTES, VERSION, encode_message, encode_pass, fuzz_frame, limit,
@@ -298,7 +294,6 @@ mod frame {
     }
 }
 
-/// `rumormill_net::lan`.
 mod lan {
     use rumormill_net::lan::{NoMulticast, Presence, nodes, services};
 
@@ -316,7 +311,6 @@ mod lan {
     }
 }
 
-/// `rumormill_net::members`.
 mod members {
     use rumormill_net::members::{Members, Trust};
 
@@ -344,7 +338,6 @@ mod members {
     }
 }
 
-/// `rumormill_net::node`.
 mod node {
     use rumormill_net::node::{
         Indications, LinkStatus, MAX_INDICATIONS, MAX_MEMBERS, MAX_REQUESTS, Member, Node, NodeError, NodeHandle,
@@ -361,7 +354,6 @@ mod node {
     }
 }
 
-/// `rumormill_net::pass`.
 mod pass {
     use rumormill_net::pass::{Granted, Invitation, MAX_GRANTS, MAX_PASS_BYTES, Pass, PassError, Right};
 
@@ -370,7 +362,6 @@ mod pass {
     }
 }
 
-/// `rumormill_net::record`.
 mod record {
     use rumormill_net::record::{MAX_ADDRESSES, MAX_RECORD_BYTES, PeerRecord, RecordError};
 
@@ -379,7 +370,6 @@ mod record {
     }
 }
 
-/// `rumormill_net::supervisor`.
 mod supervisor {
     use rumormill_net::supervisor::{
         Launchpad, MAX_LONE, MAX_PROCESSES, Messages, NetReport, Remote, StartError, Supervisor, TargetReport,
@@ -390,7 +380,6 @@ mod supervisor {
     }
 }
 
-/// `rumormill_net::tracker`.
 mod tracker {
     use rumormill_net::tracker::{MAX_REGISTERED, Tracker, TrackerError};
 

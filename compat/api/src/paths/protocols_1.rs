@@ -1,6 +1,5 @@
 //! The public API of `rumormill_protocols` at fd13aca: root, content, depot, dht, election, flood, membership.
 
-/// `rumormill_protocols`.
 mod root {
     use rumormill_protocols::{
         Depot, Dht, Election, Flood, Membership, Overlay, Raft, Router, Swim, content, depot, dht, election, flood,
@@ -63,7 +62,6 @@ mod root {
     }
 }
 
-/// `rumormill_protocols::content`.
 mod content {
     use rumormill_protocols::content::{
         BLOCK_MAX, Block, Branch, Builder, Built, DATA_MAX, Entry, EntryKind, Expected, Kind, Listing, NAME_MAX,
@@ -119,7 +117,6 @@ mod content {
     }
 }
 
-/// `rumormill_protocols::content::swarm`.
 mod content_swarm {
     use rumormill_protocols::content::swarm::{
         BLOCKS_MAX, Bits, Bytes, Config, Flaw, Held, Indication, Message, Request, Swarm, TARGET, Timer,
@@ -175,7 +172,6 @@ mod content_swarm {
     }
 }
 
-/// `rumormill_protocols::depot`.
 mod depot {
     use rumormill_protocols::depot::{Config, Depot, Indication, Message, OWN_CALLS, Request, SHARED_MAX, Timer};
 
@@ -211,7 +207,6 @@ mod depot {
     }
 }
 
-/// `rumormill_protocols::dht`.
 mod dht {
     use rumormill_protocols::dht::{
         Actor, Attack, CALLS_MAX, COPIES_MAX, CallId, Compared, Config, Content, Copies, Copy, Dht, Dot, Failure, Flaw,
@@ -342,7 +337,6 @@ mod dht {
     }
 }
 
-/// `rumormill_protocols::dht::load`.
 mod dht_load {
     use rumormill_protocols::dht::load::{Config, Load, Mine};
 
@@ -364,7 +358,6 @@ mod dht_load {
     }
 }
 
-/// `rumormill_protocols::election`.
 mod election {
     use rumormill_protocols::election::{Config, Election, Indication, Message, Request, Role, TARGET, Timer, Vote};
 
@@ -400,7 +393,6 @@ mod election {
     }
 }
 
-/// `rumormill_protocols::flood`.
 mod flood {
     use rumormill_protocols::flood::{
         Config, Flood, Held, Indication, Item, ItemId, Message, Request, Shelf, Summary, TARGET, Timer,
@@ -450,7 +442,6 @@ mod flood {
     }
 }
 
-/// `rumormill_protocols::membership`.
 mod membership {
     use rumormill_protocols::membership::{
         Body, Config, ConfigError, Detector, Indication, Lifeguard, Membership, Message, PAGE_MAX, PIGGYBACK_MAX,
@@ -524,7 +515,6 @@ mod membership {
     }
 }
 
-/// `rumormill_protocols::membership::phi`.
 mod membership_phi {
     use rumormill_protocols::membership::phi::{Arrivals, PhiConfig, phi};
 

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_protocols` at fd13aca: overlay, raft, ring, router.
 
-/// `rumormill_protocols::overlay`.
 mod overlay {
     use rumormill_protocols::overlay::{
         Config, Distances, Indication, LINKS_MAX, LinkState, Message, Overlay, Request, States, TARGET, Timer,
@@ -67,7 +66,6 @@ mod overlay {
     }
 }
 
-/// `rumormill_protocols::overlay::coordinates`.
 mod overlay_coordinates {
     use rumormill_protocols::overlay::coordinates::Coordinates;
 
@@ -86,7 +84,6 @@ mod overlay_coordinates {
     }
 }
 
-/// `rumormill_protocols::overlay::game`.
 mod overlay_game {
     use rumormill_protocols::overlay::game::Game;
 
@@ -108,7 +105,6 @@ mod overlay_game {
     }
 }
 
-/// `rumormill_protocols::overlay::wiring`.
 mod overlay_wiring {
     use rumormill_protocols::overlay::wiring::{
         BestResponse, Closest, Coverage, Explanation, FullMesh, Graph, Metric, Objective, Offers, Policy, Random,
@@ -192,7 +188,6 @@ mod overlay_wiring {
     }
 }
 
-/// `rumormill_protocols::raft`.
 mod raft {
     use rumormill_protocols::raft::{
         Body, CONFIRMS_MAX, Change, Command, Config, Entry, Flaw, Indication, Journal, MEMBERS_MAX, Mark, Member,
@@ -274,7 +269,6 @@ mod raft {
     }
 }
 
-/// `rumormill_protocols::raft::journal`.
 mod raft_journal {
     use rumormill_protocols::raft::journal::{
         Config, Indication, Journal, Kept, Line, Message, Request, TARGET, Timer, Written,
@@ -323,7 +317,6 @@ mod raft_journal {
     }
 }
 
-/// `rumormill_protocols::ring`.
 mod ring {
     use rumormill_protocols::ring::{
         BITS, Config, Errand, Id, IdError, Indication, Lookup, Message, Next, Node, Overlay, PLACES_MAX, Phase,
@@ -405,7 +398,6 @@ mod ring {
     }
 }
 
-/// `rumormill_protocols::ring::chord`.
 mod ring_chord {
     use rumormill_protocols::ring::chord::{
         Fan, Finger, Fingers, Rectified, SUCCESSORS_MAX, Surroundings, Walk, first_power,
@@ -458,7 +450,6 @@ mod ring_chord {
     }
 }
 
-/// `rumormill_protocols::ring::kademlia`.
 mod ring_kademlia {
     use rumormill_protocols::ring::kademlia::{BUCKET_MAX, Buckets, Search, Settings};
 
@@ -491,7 +482,6 @@ mod ring_kademlia {
     }
 }
 
-/// `rumormill_protocols::router`.
 mod router {
     use rumormill_protocols::router::{
         Account, Indication, NAME_MAX, Neighbor, Request, Router, STREAMS_MAX, StreamId, WINDOW, WRITE_MAX, Worth,

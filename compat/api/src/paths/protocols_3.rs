@@ -1,6 +1,5 @@
 //! The public API of `rumormill_protocols` at fd13aca: store, tracker.
 
-/// `rumormill_protocols::store`.
 mod store {
     use rumormill_protocols::store::{
         Ack, Answered, Application, Ask, Call, CallId, Calls, Change, Changed, Config, Content, Decree, End, Ended,
@@ -284,7 +283,6 @@ mod store {
     }
 }
 
-/// `rumormill_protocols::store::apps`.
 mod store_apps {
     use rumormill_protocols::store::apps::{Bundle, Bytes, KeyValue, Ratings, bundle, kv, ratings, text};
 
@@ -302,7 +300,6 @@ mod store_apps {
     }
 }
 
-/// `rumormill_protocols::store::apps::bundle`.
 mod store_apps_bundle {
     use rumormill_protocols::store::apps::bundle::{Answer, Bundle, Query, Update};
 
@@ -328,7 +325,6 @@ mod store_apps_bundle {
     }
 }
 
-/// `rumormill_protocols::store::apps::kv`.
 mod store_apps_kv {
     use rumormill_protocols::store::apps::kv::{Answer, Error, KeyValue, Kind, MAX_SCAN, Pairs, Query, Update};
 
@@ -367,7 +363,6 @@ mod store_apps_kv {
     }
 }
 
-/// `rumormill_protocols::store::apps::ratings`.
 mod store_apps_ratings {
     use rumormill_protocols::store::apps::ratings::{
         Answer, Average, Counts, MAX_FOUND, MAX_TITLES, Movie, MovieId, Query, Ratings, Row, Score, ScoreError, Update,
@@ -420,7 +415,6 @@ mod store_apps_ratings {
     }
 }
 
-/// `rumormill_protocols::store::apps::ratings::rows`.
 mod store_apps_ratings_rows {
     use rumormill_protocols::store::apps::ratings::rows::{MAX_IMPORT_BYTES, imports, title_and_year};
 
@@ -432,7 +426,6 @@ mod store_apps_ratings_rows {
     }
 }
 
-/// `rumormill_protocols::store::apps::text`.
 mod store_apps_text {
     use rumormill_protocols::store::apps::text::{TextError, key_value, movies, parse};
 
@@ -449,7 +442,6 @@ mod store_apps_text {
     }
 }
 
-/// `rumormill_protocols::tracker`.
 mod tracker {
     use rumormill_protocols::tracker::{
         Announced, Config, Cost, Event, Gone, Happened, LINE_BYTES, Link, Member, NUMBERS, Node, PACKET_BYTES, PORT,

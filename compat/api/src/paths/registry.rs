@@ -1,6 +1,5 @@
 //! The public API of `rumormill_registry` at fd13aca.
 
-/// `rumormill_registry`.
 mod root {
     use rumormill_registry::{
         Checked, PeerProcessError, PropertyLine, Registry, Runnable, SimulateError, Simulated, rewind,
@@ -134,7 +133,6 @@ mod root {
     }
 }
 
-/// `rumormill_registry::rewind`.
 mod rewind {
     use rumormill_registry::rewind::{At, Rewind, RewindError, Rewinder, Seen, Tree};
 

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_serve` at fd13aca.
 
-/// `rumormill_serve`.
 mod root {
     use rumormill_serve::{
         CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, FrontEnd, KeepError, Keeper, MAX_BUSY_POLL_US, MAX_PLACES,
@@ -86,7 +85,6 @@ mod root {
     }
 }
 
-/// `rumormill_serve::drizzle`.
 mod drizzle {
     use rumormill_serve::drizzle::{
         Contact, DrizzleError, Found, Id, Key, LocalPort, Node, PIECE_BYTES_MAX, Settings, VALUE_BYTES_MAX, fuzz,
@@ -141,7 +139,6 @@ mod drizzle {
     }
 }
 
-/// `rumormill_serve::overlay`.
 mod overlay {
     use rumormill_serve::overlay::{
         About, Api, Contact, ContactError, Forward, Forwarded, Known, Links, Node, Other, OverlayError, Reasons,
@@ -205,7 +202,6 @@ mod overlay {
     }
 }
 
-/// `rumormill_serve::ring`.
 mod ring {
     use rumormill_serve::ring::{
         About, Access, AllShared, Api, Contact, ContactError, Content, HASH, Held, HeldKey, Id, Invitation,
@@ -321,7 +317,6 @@ mod ring {
     }
 }
 
-/// `rumormill_serve::ring::lan`.
 mod ring_lan {
     use rumormill_serve::ring::lan::{announce, find};
 
@@ -336,7 +331,6 @@ mod ring_lan {
     }
 }
 
-/// `rumormill_serve::tracker`.
 mod tracker {
     use rumormill_serve::tracker::{Server, Settings, TrackerError, journal};
 
@@ -359,7 +353,6 @@ mod tracker {
     }
 }
 
-/// `rumormill_serve::tracker::journal`.
 mod tracker_journal {
     use rumormill_serve::tracker::journal::{Entry, JOURNAL_FILE, JournalError, What, replay};
 

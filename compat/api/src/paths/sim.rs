@@ -1,6 +1,5 @@
 //! The public API of `rumormill_sim` at fd13aca.
 
-/// `rumormill_sim`.
 mod root {
     use rumormill_sim::{
         Body, Checks, Clock, Digest, DigestError, DiskEntry, DiskView, EXACT_PEERS, Exploration, Explored, Found,
@@ -186,7 +185,6 @@ mod root {
     }
 }
 
-/// `rumormill_sim::limits`.
 mod limits {
     use rumormill_sim::limits::{
         HELD_PER_PEER, NEIGHBORS_TOTAL, PEERS_IN_FULL_TOPOLOGY, QUEUED_BYTES_PER_LINK, THREADS, TRACE_TEXT,

@@ -1,6 +1,5 @@
 //! The public API of `rumormill_trace` at fd13aca.
 
-/// `rumormill_trace`.
 mod root {
     use rumormill_trace::{
         Activity, Aligned, Build, COLUMNS_MAX, COLUMNS_USUAL, Charts, ChartsSoFar, Comparison, Cone, Damage,

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_charts`.
+//! Additions to the public API of `rumormill_charts` in release 6e0076a.
 
-/// `rumormill_charts`.
 mod root {
     use rumormill_charts::{
         Actor, Builder, Bus, BusError, Chart, Event, Full, Machine, Message, On, Peer, Snapshot, State, topic_matches,

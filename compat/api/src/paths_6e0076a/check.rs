@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_check`.
+//! Additions to the public API of `rumormill_check` in release 6e0076a.
 
-/// `rumormill_check`.
 mod root {
     use rumormill_check::{DoneMeansTargetsMet, RUNTIME_PROPERTIES, TraceChecker, jepsen, workload};
 
@@ -10,7 +9,6 @@ mod root {
     }
 }
 
-/// `rumormill_check::history`.
 mod history {
     use rumormill_check::history::{History, Malformed, OperationId, Promise, Session, Value, Verdict};
 
@@ -29,7 +27,6 @@ mod history {
     }
 }
 
-/// `rumormill_check::history::linear`.
 mod history_linear {
     use rumormill_check::history::linear::Timed;
 
@@ -52,7 +49,6 @@ mod history_linear {
     }
 }
 
-/// `rumormill_check::jepsen`.
 mod jepsen {
     use rumormill_check::jepsen::{
         Analysis, Anomaly, BYTES_MAX, BadInput, Checker, Consistency, DEPTH_MAX, Datum, History, Model, Operation,
@@ -145,7 +141,6 @@ mod jepsen {
     }
 }
 
-/// `rumormill_check::workload`.
 mod workload {
     use rumormill_check::workload::{
         Call, Counter, CounterOp, KeyValue, KeyValueOp, Record, Register, RegisterOp, Set, SetOp, Workload, checked_by,

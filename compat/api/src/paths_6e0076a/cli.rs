@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_cli`.
+//! Additions to the public API of `rumormill_cli` in release 6e0076a.
 
-/// `rumormill_cli`.
 mod root {
     use rumormill_cli::{
         Command, CommandResult, Context, Exit, Experiments, Failure, Folders, JsonArgs, Lab, NetworkSource, Protocols,
@@ -69,7 +68,6 @@ mod root {
     }
 }
 
-/// `rumormill_cli::announce`.
 mod announce {
     use rumormill_cli::announce::{Announcement, announce};
 
@@ -80,7 +78,6 @@ mod announce {
     }
 }
 
-/// `rumormill_cli::bar`.
 mod bar {
     use rumormill_cli::bar::Bar;
 
@@ -94,7 +91,6 @@ mod bar {
     }
 }
 
-/// `rumormill_cli::client`.
 mod client {
     use rumormill_cli::client::{ClientError, Server, escaped};
 
@@ -147,7 +143,6 @@ mod client {
     }
 }
 
-/// `rumormill_cli::interrupt`.
 mod interrupt {
     use rumormill_cli::interrupt::Interrupt;
 
@@ -163,7 +158,6 @@ mod interrupt {
     }
 }
 
-/// `rumormill_cli::new`.
 mod new {
     use rumormill_cli::new::{NewError, Options, Source, create, create_from};
 
@@ -185,7 +179,6 @@ mod new {
     }
 }
 
-/// `rumormill_cli::node`.
 mod node {
     use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
 
@@ -205,7 +198,6 @@ mod node {
     }
 }
 
-/// `rumormill_cli::output`.
 mod output {
     use rumormill_cli::output::{
         bytes, count, error, json, json_line, line, note, outcome, plain_table, plural, print, quiet, quiet_cell, raw,
@@ -230,7 +222,6 @@ mod output {
     }
 }
 
-/// `rumormill_cli::parent`.
 mod parent {
     use rumormill_cli::parent::tie_to;
 
@@ -239,7 +230,6 @@ mod parent {
     }
 }
 
-/// `rumormill_cli::reproduce`.
 mod reproduce {
     use rumormill_cli::reproduce::{Cell, Findings, Halt, Reproduction, Session, Table, Unit, deviation};
 
@@ -292,7 +282,6 @@ mod reproduce {
     }
 }
 
-/// `rumormill_cli::size`.
 mod size {
     use rumormill_cli::size::recording;
 
@@ -301,7 +290,6 @@ mod size {
     }
 }
 
-/// `rumormill_cli::temp_dir`.
 mod temp_dir {
     use rumormill_cli::temp_dir::{Folder, folder};
 
@@ -316,7 +304,6 @@ mod temp_dir {
     }
 }
 
-/// `rumormill_cli::token`.
 mod token {
     use rumormill_cli::token::{TokenArgs, adopt, current, generate, protect, send, warn_if_exposed};
 

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_community_protocol`.
+//! Additions to the public API of `rumormill_community_protocol` in release 6e0076a.
 
-/// `rumormill_community_protocol`.
 mod root {
     use rumormill_community_protocol::{
         Application, Authentication, Body, Community, CommunityId, CommunityPeer, Config, Database, Destination,
@@ -192,7 +191,6 @@ mod root {
     }
 }
 
-/// `rumormill_community_protocol::record`.
 mod record {
     use rumormill_community_protocol::record::{Body, Draft, PAYLOAD_MAX, Record, header, put_key, take, take_key};
 
@@ -218,7 +216,6 @@ mod record {
     }
 }
 
-/// `rumormill_community_protocol::sync`.
 mod sync {
     use rumormill_community_protocol::sync::{
         BloomFilter, Cost, Fingerprint, Index, Key, Parts, Query, Session, reconcile,
@@ -263,7 +260,6 @@ mod sync {
     }
 }
 
-/// `rumormill_community_protocol::walker`.
 mod walker {
     use rumormill_community_protocol::walker::{CANDIDATES_MAX, Candidate, Category, Reachability, Walker};
 
@@ -292,7 +288,6 @@ mod walker {
     }
 }
 
-/// `rumormill_community_protocol::workload`.
 mod workload {
     use rumormill_community_protocol::workload::{Addressed, Communities, Setup, Workload};
 

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_community_service`.
+//! Additions to the public API of `rumormill_community_service` in release 6e0076a.
 
-/// `rumormill_community_service`.
 mod root {
     use rumormill_community_service::{
         Application, Authentication, Body, Community, CommunityId, CommunityPeer, Config, Database, Destination,
@@ -33,7 +32,6 @@ mod root {
     }
 }
 
-/// `rumormill_community_service::ipv8`.
 mod ipv8 {
     use rumormill_community_service::ipv8::{Ipv8, decode};
 

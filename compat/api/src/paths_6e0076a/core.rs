@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_core`.
+//! Additions to the public API of `rumormill_core` in release 6e0076a.
 
-/// `rumormill_core`.
 mod root {
     use rumormill_core::{
         Bytes, Context, Effects, Host, Init, Instant, Launch, Observation, PeerId, Protocol, Rng, SET_ASIDE, Seat,
@@ -137,7 +136,6 @@ mod root {
     }
 }
 
-/// `rumormill_core::channels`.
 mod channels {
     use rumormill_core::channels::{Channels, Packet};
 
@@ -187,7 +185,6 @@ mod channels {
     }
 }
 
-/// `rumormill_core::coverage`.
 mod coverage {
     use rumormill_core::coverage::{Abstraction, Coverage, Probe, hash};
 
@@ -218,7 +215,6 @@ mod coverage {
     }
 }
 
-/// `rumormill_core::dynamic`.
 mod dynamic {
     use rumormill_core::dynamic::{
         Config, Dynamic, Erase, Hosted, Local, Message, Request, Sendable, Threading, Timer, coverage, property,
@@ -305,7 +301,6 @@ mod dynamic {
     }
 }
 
-/// `rumormill_core::escape`.
 mod escape {
     use rumormill_core::escape::{csv, terminal};
 
@@ -317,7 +312,6 @@ mod escape {
     }
 }
 
-/// `rumormill_core::membership`.
 mod membership {
     use rumormill_core::membership::{Event, EventRecord, Gone, Member, MemberState, MembershipTable, Rules};
 
@@ -349,7 +343,6 @@ mod membership {
     }
 }
 
-/// `rumormill_core::parameters`.
 mod parameters {
     use rumormill_core::parameters::{choice, count, current_name, declared_name, flag, span, with_current_names};
 
@@ -377,7 +370,6 @@ mod parameters {
     }
 }
 
-/// `rumormill_core::plan`.
 mod plan {
     use rumormill_core::plan::{
         Clients, Disk, DiskFault, Fault, FaultKind, Intercept, LOST_COMMITS_MAX, Latency, Matrix, Messages, NatKind,
@@ -440,7 +432,6 @@ mod plan {
     }
 }
 
-/// `rumormill_core::plan::words`.
 mod plan_words {
     use rumormill_core::plan::words::REQUEST;
 
@@ -449,7 +440,6 @@ mod plan_words {
     }
 }
 
-/// `rumormill_core::property`.
 mod property {
     use rumormill_core::property::{Invariant, Monitor, Peer, Property, Rule, Sighting, Verdict, World};
 
@@ -512,7 +502,6 @@ mod property {
     }
 }
 
-/// `rumormill_core::testing`.
 mod testing {
     use rumormill_core::testing::Effect;
 
@@ -531,7 +520,6 @@ mod testing {
     }
 }
 
-/// `rumormill_core::trace`.
 mod trace {
     use rumormill_core::trace::{COMPLETED, Event, LABEL, REACHED, Sink};
 
@@ -542,7 +530,6 @@ mod trace {
     }
 }
 
-/// `rumormill_core::view`.
 mod view {
     use rumormill_core::view::{
         CELL, ENTRIES_MAX, FAILED, INVOKED, LOG, MATRIX, NOTES, PEERS_MAX, REQUESTS, RETURNED, ROLE, VIEW, View,

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_dht_protocol`.
+//! Additions to the public API of `rumormill_dht_protocol` in release 6e0076a.
 
-/// `rumormill_dht_protocol`.
 mod root {
     use rumormill_dht_protocol::{Depot, Dht, StorageNode, content, depot, dht, ring, storage_node, sync};
 
@@ -23,7 +22,6 @@ mod root {
     }
 }
 
-/// `rumormill_dht_protocol::content`.
 mod content {
     use rumormill_dht_protocol::content::{
         BLOCK_MAX, Block, Branch, Builder, Built, DATA_MAX, Entry, EntryKind, Expected, Kind, Listing, NAME_MAX,
@@ -42,7 +40,6 @@ mod content {
     }
 }
 
-/// `rumormill_dht_protocol::content::swarm`.
 mod content_swarm {
     use rumormill_dht_protocol::content::swarm::{
         BLOCKS_MAX, Bitfield, Bits, Bytes, Config, Held, Indication, InjectedBug, Message, Request, Swarm, TARGET,
@@ -50,14 +47,12 @@ mod content_swarm {
     };
 }
 
-/// `rumormill_dht_protocol::depot`.
 mod depot {
     use rumormill_dht_protocol::depot::{
         Config, Depot, Indication, Message, OWN_CALLS, Request, SHARED_MAX, StorageNode, Timer,
     };
 }
 
-/// `rumormill_dht_protocol::dht`.
 mod dht {
     use rumormill_dht_protocol::dht::{
         Actor, Attack, CALLS_MAX, COPIES_MAX, CallId, Compared, Config, Content, Copies, Copy, Dht, Dot, Failure,
@@ -86,7 +81,6 @@ mod dht {
     }
 }
 
-/// `rumormill_dht_protocol::dht::load`.
 mod dht_load {
     use rumormill_dht_protocol::dht::load::{Config, Load, Mine};
 
@@ -95,7 +89,6 @@ mod dht_load {
     }
 }
 
-/// `rumormill_dht_protocol::ring`.
 mod ring {
     use rumormill_dht_protocol::ring::{
         BITS, Config, Errand, Id, IdError, Indication, Lookup, Message, Next, Node, Overlay, PLACES_MAX, Phase,
@@ -114,7 +107,6 @@ mod ring {
     }
 }
 
-/// `rumormill_dht_protocol::ring::chord`.
 mod ring_chord {
     use rumormill_dht_protocol::ring::chord::{
         DisjointPathLookup, Fan, Finger, Fingers, IterativeLookup, Neighbors, Rectified, SUCCESSORS_MAX, Surroundings,
@@ -122,19 +114,16 @@ mod ring_chord {
     };
 }
 
-/// `rumormill_dht_protocol::ring::kademlia`.
 mod ring_kademlia {
     use rumormill_dht_protocol::ring::kademlia::{BUCKET_MAX, Buckets, NodeLookup, Search, Settings};
 }
 
-/// `rumormill_dht_protocol::storage_node`.
 mod storage_node {
     use rumormill_dht_protocol::storage_node::{
         Config, Indication, Message, OWN_CALLS, Request, SHARED_MAX, StorageNode, Timer,
     };
 }
 
-/// `rumormill_dht_protocol::sync`.
 mod sync {
     use rumormill_dht_protocol::sync::{
         Content, Download, Entry, Folder, Found, Index, Item, METADATA, MassDeletion, Path, Place, Report, Stamp,
@@ -232,7 +221,6 @@ mod sync {
     }
 }
 
-/// `rumormill_dht_protocol::sync::simulation`.
 mod sync_simulation {
     use rumormill_dht_protocol::sync::simulation::{Config, FolderSync, Published};
 

@@ -1,11 +1,9 @@
-//! What 6e0076a added to the public API of `rumormill_dht_service`.
+//! Additions to the public API of `rumormill_dht_service` in release 6e0076a.
 
-/// `rumormill_dht_service`.
 mod root {
     use rumormill_dht_service::{drizzle, ring};
 }
 
-/// `rumormill_dht_service::drizzle`.
 mod drizzle {
     use rumormill_dht_service::drizzle::{
         Contact, DrizzleError, Found, Id, Key, LocalPort, Node, PIECE_BYTES_MAX, Settings, VALUE_BYTES_MAX, pieces,
@@ -16,7 +14,6 @@ mod drizzle {
     }
 }
 
-/// `rumormill_dht_service::ring`.
 mod ring {
     use rumormill_dht_service::ring::{
         About, Access, AllShared, Api, Collected, Contact, ContactError, Content, HASH, Held, HeldKey, Id, Invitation,
@@ -58,7 +55,6 @@ mod ring {
     }
 }
 
-/// `rumormill_dht_service::ring::lan`.
 mod ring_lan {
     use rumormill_dht_service::ring::lan::{announce, find};
 }

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_experiment`.
+//! Additions to the public API of `rumormill_experiment` in release 6e0076a.
 
-/// `rumormill_experiment`.
 mod root {
     use rumormill_experiment::{
         ALL_PROPERTIES, COUNT_MAX, Embedded, Entry, Experiment, Experiments, Expression, FaultDescription,

@@ -1,11 +1,9 @@
-//! What 6e0076a added to the public API of `rumormill`.
+//! Additions to the public API of `rumormill` in release 6e0076a.
 
-/// `rumormill`.
 mod root {
     use rumormill::{charts, cli, community, mesh, net};
 }
 
-/// `rumormill::prelude`.
 mod prelude {
     use rumormill::prelude::{Coverage, parameters, variant_name};
 }

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_fs`.
+//! Additions to the public API of `rumormill_fs` in release 6e0076a.
 
-/// `rumormill_fs`.
 mod root {
     use rumormill_fs::{Access, create_directories, parent, replace, replace_with, sync_directory, token};
 
@@ -24,7 +23,6 @@ mod root {
     }
 }
 
-/// `rumormill_fs::token`.
 mod token {
     use rumormill_fs::token::{FILE, VARIABLE, load, parse, read_file, save};
 

@@ -1,16 +1,13 @@
-//! What 6e0076a added to the public API of `rumormill_lab_server`.
+//! Additions to the public API of `rumormill_lab_server` in release 6e0076a.
 
-/// `rumormill_lab_server`.
 mod root {
     use rumormill_lab_server::{compare, networks, reporter, server, view};
 }
 
-/// `rumormill_lab_server::compare`.
 mod compare {
     use rumormill_lab_server::compare::{Asked, Compared, Difference, RUNS_MAX, SettingDiff, Total, compare};
 }
 
-/// `rumormill_lab_server::networks`.
 mod networks {
     use rumormill_lab_server::networks::{
         About, Ear, Hearing, JoinError, JoinRequest, ListenFuture, Network, NetworkInfo, NetworkSink, Networks,
@@ -27,12 +24,10 @@ mod networks {
     }
 }
 
-/// `rumormill_lab_server::reporter`.
 mod reporter {
     use rumormill_lab_server::reporter::{CLIENTS_MAX, RECORD_BYTES_MAX, fuzz_reporter};
 }
 
-/// `rumormill_lab_server::server`.
 mod server {
     use rumormill_lab_server::server::{
         AnnounceError, Announcement, LabOptions, LabStartError, NamedService, RunningService, RunsFull, ServeError,
@@ -58,7 +53,6 @@ mod server {
     }
 }
 
-/// `rumormill_lab_server::server::status`.
 mod server_status {
     use rumormill_lab_server::server::status::{ApiError, Call, Client, StatusView};
 
@@ -108,7 +102,6 @@ mod server_status {
     }
 }
 
-/// `rumormill_lab_server::view`.
 mod view {
     use rumormill_lab_server::view::{
         FOCUS_MAX, FRAME_BYTES_MAX, LABEL, RunLine, SharedView, State, View, Watcher, gauges, groups, links, log,
@@ -120,22 +113,18 @@ mod view {
     }
 }
 
-/// `rumormill_lab_server::view::gauges`.
 mod view_gauges {
     use rumormill_lab_server::view::gauges::{Change, GAUGES_MAX, Gauges};
 }
 
-/// `rumormill_lab_server::view::groups`.
 mod view_groups {
     use rumormill_lab_server::view::groups::{GROUPS_MAX, Group, Groups, PEERS_SHOWN_MAX, Share};
 }
 
-/// `rumormill_lab_server::view::links`.
 mod view_links {
     use rumormill_lab_server::view::links::{LINKS_MAX, LinkId, Links, Mix, Traffic};
 }
 
-/// `rumormill_lab_server::view::log`.
 mod view_log {
     use rumormill_lab_server::view::log::{ANSWER_MAX, Answer, Filter, LINES_MAX, Log, LogLine, Question};
 
@@ -146,12 +135,10 @@ mod view_log {
     }
 }
 
-/// `rumormill_lab_server::view::names`.
 mod view_names {
     use rumormill_lab_server::view::names::{NAMES_MAX, Names, OTHER};
 }
 
-/// `rumormill_lab_server::view::peers`.
 mod view_peers {
     use rumormill_lab_server::view::peers::{Peer, Peers, Progress, Reach, Status};
 
@@ -162,37 +149,30 @@ mod view_peers {
     }
 }
 
-/// `rumormill_lab_server::view::place`.
 mod view_place {
     use rumormill_lab_server::view::place::Place;
 }
 
-/// `rumormill_lab_server::view::places`.
 mod view_places {
     use rumormill_lab_server::view::places::Places;
 }
 
-/// `rumormill_lab_server::view::playhead`.
 mod view_playhead {
     use rumormill_lab_server::view::playhead::Playhead;
 }
 
-/// `rumormill_lab_server::view::positions`.
 mod view_positions {
     use rumormill_lab_server::view::positions::Positions;
 }
 
-/// `rumormill_lab_server::view::ranges`.
 mod view_ranges {
     use rumormill_lab_server::view::ranges::{Parts, Ranges};
 }
 
-/// `rumormill_lab_server::view::relations`.
 mod view_relations {
     use rumormill_lab_server::view::relations::{RELATED_LINKS_MAX, RELATIONS_MAX, Related, Relations, Total};
 }
 
-/// `rumormill_lab_server::view::timeline`.
 mod view_timeline {
     use rumormill_lab_server::view::timeline::{COLUMNS_MAX, Course, Mark, MarkKind, Timeline, TimelineSnapshot};
 }

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_membership_protocol`.
+//! Additions to the public API of `rumormill_membership_protocol` in release 6e0076a.
 
-/// `rumormill_membership_protocol`.
 mod root {
     use rumormill_membership_protocol::{
         Body, Config, ConfigError, Detector, Indication, Lifeguard, MemberState, Membership, MembershipUpdate, Message,
@@ -16,7 +15,6 @@ mod root {
     }
 }
 
-/// `rumormill_membership_protocol::phi`.
 mod phi {
     use rumormill_membership_protocol::phi::{Arrivals, PhiConfig, phi};
 }

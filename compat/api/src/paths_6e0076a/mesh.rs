@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_mesh`.
+//! Additions to the public API of `rumormill_mesh` in release 6e0076a.
 
-/// `rumormill_mesh`.
 mod root {
     use rumormill_mesh::{
         Broker, Brokers, ChartDescriptor, LanError, Links, Listener, ListenerEvent, Message, Publisher, Settings,

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_net`.
+//! Additions to the public API of `rumormill_net` in release 6e0076a.
 
-/// `rumormill_net`.
 mod root {
     use rumormill_net::{
         AdmissionPolicy, Assignment, AssignmentError, Call, CapabilityChain, CapabilityError, Contact, ContactError,
@@ -108,7 +107,6 @@ mod root {
     }
 }
 
-/// `rumormill_net::capability`.
 mod capability {
     use rumormill_net::capability::{
         CapabilityChain, CapabilityError, Granted, Invitation, MAX_CHAIN_BYTES, MAX_GRANTS, Right,
@@ -119,7 +117,6 @@ mod capability {
     }
 }
 
-/// `rumormill_net::cluster`.
 mod cluster {
     use rumormill_net::cluster::{
         Agent, Channel, Cluster, ClusterError, Engine, Launchers, MAX_HOSTS, Receiver, Sender, Watchdog, attach, build,
@@ -178,7 +175,6 @@ mod cluster {
     }
 }
 
-/// `rumormill_net::cluster::slurm`.
 mod cluster_slurm {
     use rumormill_net::cluster::slurm::{ArrayState, Capacity, cancel, state, submit};
 
@@ -201,7 +197,6 @@ mod cluster_slurm {
     }
 }
 
-/// `rumormill_net::frame`.
 mod frame {
     use rumormill_net::frame::{Frame, FrameError, encode_chain};
 
@@ -214,7 +209,6 @@ mod frame {
     }
 }
 
-/// `rumormill_net::members`.
 mod members {
     use rumormill_net::members::Trust;
 
@@ -225,7 +219,6 @@ mod members {
     }
 }
 
-/// `rumormill_net::node`.
 mod node {
     use rumormill_net::node::{Call, DiskReader, LinkStatus, OfflineDisk, datagram};
 
@@ -236,7 +229,6 @@ mod node {
     }
 }
 
-/// `rumormill_net::node::datagram`.
 mod node_datagram {
     use rumormill_net::node::datagram::{Codec, DatagramNode, DatagramSettings, address, peer_id};
 
@@ -311,7 +303,6 @@ mod node_datagram {
     }
 }
 
-/// `rumormill_net::supervisor`.
 mod supervisor {
     use rumormill_net::supervisor::{LaunchConfig, ScratchFolder, serve_peers};
 
@@ -329,7 +320,6 @@ mod supervisor {
     }
 }
 
-/// `rumormill_net::tracker`.
 mod tracker {
     use rumormill_net::tracker::TrackerError;
 

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_overlay_protocol`.
+//! Additions to the public API of `rumormill_overlay_protocol` in release 6e0076a.
 
-/// `rumormill_overlay_protocol`.
 mod root {
     use rumormill_overlay_protocol::{Overlay, Router, overlay, router, tracker};
 
@@ -11,7 +10,6 @@ mod root {
     }
 }
 
-/// `rumormill_overlay_protocol::overlay`.
 mod overlay {
     use rumormill_overlay_protocol::overlay::{
         Config, Distances, Indication, LINKS_MAX, LinkState, Message, Overlay, Request, States, TARGET, Timer,
@@ -19,17 +17,14 @@ mod overlay {
     };
 }
 
-/// `rumormill_overlay_protocol::overlay::coordinates`.
 mod overlay_coordinates {
     use rumormill_overlay_protocol::overlay::coordinates::Coordinates;
 }
 
-/// `rumormill_overlay_protocol::overlay::game`.
 mod overlay_game {
     use rumormill_overlay_protocol::overlay::game::Game;
 }
 
-/// `rumormill_overlay_protocol::overlay::wiring`.
 mod overlay_wiring {
     use rumormill_overlay_protocol::overlay::wiring::{
         BestResponse, Closest, Coverage, Explanation, FullMesh, Graph, Metric, Objective, Offers, Policy, Random,
@@ -44,7 +39,6 @@ mod overlay_wiring {
     }
 }
 
-/// `rumormill_overlay_protocol::router`.
 mod router {
     use rumormill_overlay_protocol::router::{
         Account, Indication, LinkUtility, NAME_MAX, Neighbor, Request, Router, STREAMS_MAX, StreamId, WINDOW,
@@ -52,7 +46,6 @@ mod router {
     };
 }
 
-/// `rumormill_overlay_protocol::tracker`.
 mod tracker {
     use rumormill_overlay_protocol::tracker::{
         Announced, Config, Cost, Event, EventRecord, Gone, LINE_BYTES, Link, Member, MemberState, NUMBERS, Node,

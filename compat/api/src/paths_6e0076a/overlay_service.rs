@@ -1,11 +1,9 @@
-//! What 6e0076a added to the public API of `rumormill_overlay_service`.
+//! Additions to the public API of `rumormill_overlay_service` in release 6e0076a.
 
-/// `rumormill_overlay_service`.
 mod root {
     use rumormill_overlay_service::{overlay, tracker};
 }
 
-/// `rumormill_overlay_service::overlay`.
 mod overlay {
     use rumormill_overlay_service::overlay::{
         About, Api, Contact, ContactError, Forward, Forwarded, Known, Link, Links, Node, NodeInfo, Other, OverlayError,
@@ -26,7 +24,6 @@ mod overlay {
     }
 }
 
-/// `rumormill_overlay_service::tracker`.
 mod tracker {
     use rumormill_overlay_service::tracker::{Server, Settings, TrackerError, journal};
 
@@ -42,7 +39,6 @@ mod tracker {
     }
 }
 
-/// `rumormill_overlay_service::tracker::journal`.
 mod tracker_journal {
     use rumormill_overlay_service::tracker::journal::{Entry, JOURNAL_FILE, JournalError, What, replay};
 

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_programs`.
+//! Additions to the public API of `rumormill_programs` in release 6e0076a.
 
-/// `rumormill_programs`.
 mod root {
     use rumormill_programs::{Invocation, lock_step, maelstrom, python, reporter};
 
@@ -14,7 +13,6 @@ mod root {
     }
 }
 
-/// `rumormill_programs::lock_step`.
 mod lock_step {
     use rumormill_programs::lock_step::{Config, Host, Message, Remote, TIMEOUT, Timer, fuzz, intern};
 
@@ -47,7 +45,6 @@ mod lock_step {
     }
 }
 
-/// `rumormill_programs::maelstrom`.
 mod maelstrom {
     use rumormill_programs::maelstrom::{
         Counts, Distribution, FaultKind, NODES_MAX, Options, Results, Topology, Traffic, WORKERS_MAX, Workload, fuzz,
@@ -99,7 +96,6 @@ mod maelstrom {
     }
 }
 
-/// `rumormill_programs::python`.
 mod python {
     use rumormill_programs::python::invocation;
 
@@ -111,7 +107,6 @@ mod python {
     }
 }
 
-/// `rumormill_programs::reporter`.
 mod reporter {
     use rumormill_programs::reporter::{Launcher, Totals, parser};
 
@@ -137,7 +132,6 @@ mod reporter {
     }
 }
 
-/// `rumormill_programs::reporter::parser`.
 mod reporter_parser {
     use rumormill_programs::reporter::parser::{
         BadRecord, BadRecordKind, Parser, RECORD_BYTES_MAX, Record, fuzz_reporter,

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_protocols`.
+//! Additions to the public API of `rumormill_protocols` in release 6e0076a.
 
-/// `rumormill_protocols`.
 mod root {
     use rumormill_protocols::{StorageNode, storage_node};
 }

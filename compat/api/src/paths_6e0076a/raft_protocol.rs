@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_raft_protocol`.
+//! Additions to the public API of `rumormill_raft_protocol` in release 6e0076a.
 
-/// `rumormill_raft_protocol`.
 mod root {
     use rumormill_raft_protocol::{
         Body, CONFIRMS_MAX, Change, Command, Config, Entry, Flaw, Indication, InjectedBug, Journal, MEMBERS_MAX, Mark,
@@ -71,14 +70,12 @@ mod root {
     }
 }
 
-/// `rumormill_raft_protocol::election`.
 mod election {
     use rumormill_raft_protocol::election::{
         Config, Election, Indication, Message, Request, Role, TARGET, Timer, Vote,
     };
 }
 
-/// `rumormill_raft_protocol::journal`.
 mod journal {
     use rumormill_raft_protocol::journal::{
         AppliedEntries, ClientEntry, Config, Indication, Journal, Kept, Line, Message, ReplicatedLog, Request,
@@ -86,7 +83,6 @@ mod journal {
     };
 }
 
-/// `rumormill_raft_protocol::replicated_log`.
 mod replicated_log {
     use rumormill_raft_protocol::replicated_log::{
         AppliedEntries, ClientEntry, Config, Indication, Message, ReplicatedLog, Request, StateMachine, TARGET, Timer,

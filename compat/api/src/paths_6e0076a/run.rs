@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_run`.
+//! Additions to the public API of `rumormill_run` in release 6e0076a.
 
-/// `rumormill_run`.
 mod root {
     use rumormill_run::{
         BY_HAND_MAX, Branched, Cause, Change, Checked, Effort, Failure, Found, Hand, InjectError, MANUAL_FAULTS_MAX,
@@ -108,7 +107,6 @@ mod root {
     }
 }
 
-/// `rumormill_run::checks`.
 mod checks {
     use rumormill_run::checks::{recorded, resolve};
 
@@ -124,7 +122,6 @@ mod checks {
     }
 }
 
-/// `rumormill_run::cluster`.
 mod cluster {
     use rumormill_run::cluster::{
         Array, Capacity, Cluster, EXTENSION, Engine, Followed, Job, JobEvent, Merged, Results, SHARDS_MAX, Shard, Work,
@@ -177,7 +174,6 @@ mod cluster {
     }
 }
 
-/// `rumormill_run::rewind`.
 mod rewind {
     use rumormill_run::rewind::{At, Rewind, RewindError, Rewinder, Seen, Tree};
 

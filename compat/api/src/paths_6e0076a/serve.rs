@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_serve`.
+//! Additions to the public API of `rumormill_serve` in release 6e0076a.
 
-/// `rumormill_serve`.
 mod root {
     use rumormill_serve::{LaunchSpec, LogCallback, Supervisor, SupervisorError, movies};
 }

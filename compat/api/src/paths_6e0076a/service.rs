@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_service`.
+//! Additions to the public API of `rumormill_service` in release 6e0076a.
 
-/// `rumormill_service`.
 mod root {
     use rumormill_service::{
         BODY_WITHIN, auth, backup, connections, descriptors, error_responses, http, known, middleware, node, openapi,
@@ -14,7 +13,6 @@ mod root {
     }
 }
 
-/// `rumormill_service::auth`.
 mod auth {
     use rumormill_service::auth::{AccessToken, authenticated, require, sent_token, unauthorized};
 
@@ -36,7 +34,6 @@ mod auth {
     }
 }
 
-/// `rumormill_service::backup`.
 mod backup {
     use rumormill_service::backup::{Writer, read, restore_into, save, save_with};
 
@@ -68,7 +65,6 @@ mod backup {
     }
 }
 
-/// `rumormill_service::connections`.
 mod connections {
     use rumormill_service::connections::{Limits, USUAL, serve};
 
@@ -87,7 +83,6 @@ mod connections {
     }
 }
 
-/// `rumormill_service::descriptors`.
 mod descriptors {
     use rumormill_service::descriptors::{HTTP, OTHER};
 
@@ -100,7 +95,6 @@ mod descriptors {
     }
 }
 
-/// `rumormill_service::http`.
 mod http {
     use rumormill_service::http::{Server, router};
 
@@ -123,7 +117,6 @@ mod http {
     }
 }
 
-/// `rumormill_service::known`.
 mod known {
     use rumormill_service::known::{KNOWN_MAX, load, save};
 
@@ -136,7 +129,6 @@ mod known {
     }
 }
 
-/// `rumormill_service::middleware`.
 mod middleware {
     use rumormill_service::middleware::{json_errors, read_body, same_site};
 
@@ -152,7 +144,6 @@ mod middleware {
     }
 }
 
-/// `rumormill_service::node`.
 mod node {
     use rumormill_service::node::{check_count, contact, member, settings};
 
@@ -169,7 +160,6 @@ mod node {
     }
 }
 
-/// `rumormill_service::openapi`.
 mod openapi {
     use rumormill_service::openapi::{api, error, finish, one_of, operations};
 
@@ -192,7 +182,6 @@ mod openapi {
     }
 }
 
-/// `rumormill_service::pending`.
 mod pending {
     use rumormill_service::pending::{InFlight, PendingRequests};
 
@@ -213,7 +202,6 @@ mod pending {
     }
 }
 
-/// `rumormill_service::problem`.
 mod problem {
     use rumormill_service::problem::Problem;
 
@@ -239,7 +227,6 @@ mod problem {
     }
 }
 
-/// `rumormill_service::tcp`.
 mod tcp {
     use rumormill_service::tcp::accept;
 

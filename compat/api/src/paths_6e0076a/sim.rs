@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_sim`.
+//! Additions to the public API of `rumormill_sim` in release 6e0076a.
 
-/// `rumormill_sim`.
 mod root {
     use rumormill_sim::{
         Checks, Listed, LoadError, Report, Retrace, SaveError, Settings, SettingsError, Shrunk, Simulate, Simulation,
@@ -101,7 +100,6 @@ mod root {
     }
 }
 
-/// `rumormill_sim::determinism`.
 mod determinism {
     use rumormill_sim::determinism::{RERUN_EVERY, Stepper, describe};
 
@@ -114,7 +112,6 @@ mod determinism {
     }
 }
 
-/// `rumormill_sim::limits`.
 mod limits {
     use rumormill_sim::limits::{
         CLIENTS, PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MILLISECOND, WRITE_BEHIND_LAG,
@@ -130,7 +127,6 @@ mod limits {
     }
 }
 
-/// `rumormill_sim::lock_step`.
 mod lock_step {
     use rumormill_sim::lock_step::{serve, wire};
 
@@ -142,7 +138,6 @@ mod lock_step {
     }
 }
 
-/// `rumormill_sim::lock_step::wire`.
 mod lock_step_wire {
     use rumormill_sim::lock_step::wire::{
         Check, Command, Description, Disk, Effect, Handle, Hello, LINE_BYTES_MAX, Octets, PropertyInfo, Query, Reply,
@@ -214,7 +209,6 @@ mod lock_step_wire {
     }
 }
 
-/// `rumormill_sim::search`.
 mod search {
     use rumormill_sim::search::{
         Cause, Counterexample, Finding, Findings, Part, Progress, SHRINK_TRIES_MAX, Search, Subject,
@@ -300,7 +294,6 @@ mod search {
     }
 }
 
-/// `rumormill_sim::testing`.
 mod testing {
     use rumormill_sim::testing::{Failure, Summary, check_seeds, replay};
 
@@ -337,7 +330,6 @@ mod testing {
     }
 }
 
-/// `rumormill_sim::tree`.
 mod tree {
     use rumormill_sim::tree::{Tree, bytes_text, tree};
 

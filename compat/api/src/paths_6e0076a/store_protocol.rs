@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_store_protocol`.
+//! Additions to the public API of `rumormill_store_protocol` in release 6e0076a.
 
-/// `rumormill_store_protocol`.
 mod root {
     use rumormill_store_protocol::{
         Ack, AdminCommand, Answered, Application, Ask, BarrierId, BarrierResult, Call, CallId, Calls, Change, Changed,
@@ -174,7 +173,6 @@ mod root {
     }
 }
 
-/// `rumormill_store_protocol::apps`.
 mod apps {
     use rumormill_store_protocol::apps::{Bundle, Bytes, KeyValue, Ratings, bundle, kv, ratings, text};
 
@@ -185,12 +183,10 @@ mod apps {
     }
 }
 
-/// `rumormill_store_protocol::apps::bundle`.
 mod apps_bundle {
     use rumormill_store_protocol::apps::bundle::{Answer, Bundle, Query, Update};
 }
 
-/// `rumormill_store_protocol::apps::kv`.
 mod apps_kv {
     use rumormill_store_protocol::apps::kv::{
         Answer, Deadline, Error, ExpireIf, KeyValue, Kind, MAX_SCAN, Pairs, Put, Query, Update,
@@ -233,7 +229,6 @@ mod apps_kv {
     }
 }
 
-/// `rumormill_store_protocol::apps::ratings`.
 mod apps_ratings {
     use rumormill_store_protocol::apps::ratings::{
         Answer, Average, Counts, MAX_FOUND, MAX_TITLES, Movie, MovieId, Query, Ratings, Row, Score, ScoreError, Update,
@@ -246,12 +241,10 @@ mod apps_ratings {
     }
 }
 
-/// `rumormill_store_protocol::apps::ratings::rows`.
 mod apps_ratings_rows {
     use rumormill_store_protocol::apps::ratings::rows::{MAX_IMPORT_BYTES, imports, title_and_year};
 }
 
-/// `rumormill_store_protocol::apps::text`.
 mod apps_text {
     use rumormill_store_protocol::apps::text::{TextError, key_value, movies, parse};
 }

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_store_service`.
+//! Additions to the public API of `rumormill_store_service` in release 6e0076a.
 
-/// `rumormill_store_service`.
 mod root {
     use rumormill_store_service::{
         CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, FrontEnd, Keeper, LaunchSpec, LogCallback, MAX_BUSY_POLL_US,
@@ -18,7 +17,6 @@ mod root {
     }
 }
 
-/// `rumormill_store_service::movies`.
 mod movies {
     use rumormill_store_service::movies::{Embedded, Remote, Servers, ServersError, data};
 
@@ -27,7 +25,6 @@ mod movies {
     }
 }
 
-/// `rumormill_store_service::movies::data`.
 mod movies_data {
     use rumormill_store_service::movies::data::{Data, DataError, MOVIES, RATINGS, Summary};
 }

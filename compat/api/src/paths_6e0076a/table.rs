@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_table`.
+//! Additions to the public API of `rumormill_table` in release 6e0076a.
 
-/// `rumormill_table`.
 mod root {
     use rumormill_table::{Error, Notation, NumberError, ROW_BYTES_MAX, Row, Table, read_text};
 

@@ -1,6 +1,5 @@
-//! What 6e0076a added to the public API of `rumormill_trace`.
+//! Additions to the public API of `rumormill_trace` in release 6e0076a.
 
-/// `rumormill_trace`.
 mod root {
     use rumormill_trace::{
         Cone, EventPosition, Explanation, LinkLatency, Operation, Operations, RecordError, Recorder, Run, RunFile,
