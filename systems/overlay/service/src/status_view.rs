@@ -154,12 +154,12 @@ impl Overlay {
 
     /// Returns the links between the nodes that remain after truncation.
     fn links_between(&self) -> Vec<(usize, usize, f64)> {
-        let places: BTreeMap<&str, usize> =
-            self.nodes.iter().enumerate().map(|(place, member)| (&*member.node, place)).collect();
-        let place = |node: &str| places.get(node).copied();
+        let indices: BTreeMap<&str, usize> =
+            self.nodes.iter().enumerate().map(|(index, member)| (&*member.node, index)).collect();
+        let index_of = |node: &str| indices.get(node).copied();
         let links = self.links.iter();
         links
-            .filter_map(|link| Some((place(&link.source)?, place(&link.target)?, link.cost_ms)))
+            .filter_map(|link| Some((index_of(&link.source)?, index_of(&link.target)?, link.cost_ms)))
             .take(LINKS_MAX)
             .collect()
     }

@@ -115,8 +115,8 @@ impl Config {
 
     /// Returns the load of the node in this seat.
     pub(super) fn load(&self, seat: Seat) -> f64 {
-        let place = seat.peerid.saturating_sub(1) as usize;
-        self.loads.get(place).map_or(1.0, |hundredths| *hundredths as f64 / 100.0)
+        let index = seat.peerid.saturating_sub(1) as usize;
+        self.loads.get(index).map_or(1.0, |hundredths| *hundredths as f64 / 100.0)
     }
 }
 

@@ -85,9 +85,9 @@ mod tests {
     #[test]
     fn distances_converge_to_delays() {
         let mut rng = Rng::new(5);
-        let places: Vec<(f32, f32)> = (0..30).map(|_| (rng.unit() as f32 * 100.0, rng.unit() as f32 * 100.0)).collect();
+        let points: Vec<(f32, f32)> = (0..30).map(|_| (rng.unit() as f32 * 100.0, rng.unit() as f32 * 100.0)).collect();
         let delay = |one: usize, other: usize| {
-            5.0 + f64::from(length(places[one].0 - places[other].0, places[one].1 - places[other].1))
+            5.0 + f64::from(length(points[one].0 - points[other].0, points[one].1 - points[other].1))
         };
         let mut nodes = vec![Coordinates::default(); 30];
         for _ in 0..6_000 {

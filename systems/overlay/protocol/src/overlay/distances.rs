@@ -50,8 +50,8 @@ impl Distances {
     /// Records a response. Returns the one-way delay, or `None` if the response was not expected.
     pub fn hear(&mut self, from: PeerId, round: u32, now: Instant) -> Option<Duration> {
         let (sent, waiting) = self.open.get_mut(&round)?;
-        let place = waiting.iter().position(|peer| *peer == from)?;
-        waiting.swap_remove(place);
+        let index = waiting.iter().position(|peer| *peer == from)?;
+        waiting.swap_remove(index);
         let delay = now.since(*sent) / 2;
         let micros = u32::try_from(delay.as_micros()).unwrap_or(u32::MAX);
         self.change(from, |distance| {

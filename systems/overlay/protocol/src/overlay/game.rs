@@ -18,7 +18,7 @@ pub struct Game {
     /// The same costs as the nodes measure them.
     measured: Vec<Vec<f64>>,
     /// All links, with their announced costs.
-    said: Graph,
+    announced: Graph,
     players: Vec<Player>,
     rng: Rng,
 }
@@ -31,7 +31,7 @@ struct Player {
     links: Vec<usize>,
     is_up: bool,
     /// The factor by which the node inflates its announced link costs.
-    exaggerates: f64,
+    inflation: f64,
 }
 
 impl Game {
@@ -46,10 +46,10 @@ impl Game {
             weights: vec![1.0; nodes],
             links: Vec::new(),
             is_up: true,
-            exaggerates: 1.0,
+            inflation: 1.0,
         };
-        let (measured, said) = (truth.clone(), Graph::new(nodes));
-        Self { metric, truth, measured, said, players: (0..nodes).map(player).collect(), rng: Rng::new(seed) }
+        let (measured, announced) = (truth.clone(), Graph::new(nodes));
+        Self { metric, truth, measured, announced, players: (0..nodes).map(player).collect(), rng: Rng::new(seed) }
     }
 
     /// Replaces the true and the measured link costs.
@@ -65,7 +65,7 @@ impl Game {
 
     /// Makes a node inflate its announced link costs by this factor.
     pub fn exaggerate(&mut self, node: usize, times: f64) {
-        self.players[node].exaggerates = times;
+        self.players[node].inflation = times;
         self.announce(node);
     }
 
@@ -90,7 +90,7 @@ impl Game {
         let direct: Vec<f64> = direct.map(|(other, &cost)| if is_up(other) { cost } else { f64::INFINITY }).collect();
         let view = View {
             me: node,
-            graph: &self.said,
+            graph: &self.announced,
             direct: &direct,
             weights: &player.weights,
             links: &player.links,
@@ -177,8 +177,8 @@ impl Game {
 
     fn announce(&mut self, node: usize) {
         let player = &self.players[node];
-        let cost = |&to: &usize| (to, self.measured[node][to] * player.exaggerates);
-        self.said.set(node, player.links.iter().map(cost));
+        let cost = |&to: &usize| (to, self.measured[node][to] * player.inflation);
+        self.announced.set(node, player.links.iter().map(cost));
     }
 }
 
@@ -190,9 +190,9 @@ mod tests {
     /// Returns the delays between nodes at random points of a square.
     fn square(nodes: usize, seed: u64) -> Vec<Vec<f64>> {
         let mut rng = Rng::new(seed);
-        let places: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
+        let points: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
         let distance = |one: &[f64; 2], other: &[f64; 2]| 1.0 + 100.0 * (one[0] - other[0]).hypot(one[1] - other[1]);
-        places.iter().map(|one| places.iter().map(|other| distance(one, other)).collect()).collect()
+        points.iter().map(|one| points.iter().map(|other| distance(one, other)).collect()).collect()
     }
 
     fn mean_cost(policy: impl Policy + 'static, seed: u64) -> f64 {

@@ -113,10 +113,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_digest_is_independent_of_the_order_of_updates(heard in proptest::collection::vec((0_u64..8, 1_u64..20), 0..40), seed: u64) {
-            let (mut one, mut other, mut shuffled) = (States::default(), States::default(), heard.clone());
+        fn the_digest_is_independent_of_the_order_of_updates(
+            updates in proptest::collection::vec((0_u64..8, 1_u64..20), 0..40),
+            seed: u64,
+        ) {
+            let (mut one, mut other, mut shuffled) = (States::default(), States::default(), updates.clone());
             rumormill_core::Rng::new(seed).shuffle(&mut shuffled);
-            heard.into_iter().for_each(|it| _ = one.take(&state(it)));
+            updates.into_iter().for_each(|it| _ = one.take(&state(it)));
             shuffled.into_iter().for_each(|it| _ = other.take(&state(it)));
             prop_assert_eq!(one.sum(), other.sum());
             prop_assert_eq!(one.compare(other.have()), (vec![], false));
@@ -133,8 +136,8 @@ mod tests {
         assert_eq!(one.compare(other.have()), (vec![state((2, 1))], true));
         assert_eq!(other.compare(one.have()), (vec![state((1, 6)), state((3, 1))], true));
         assert_eq!(one.compare(vec![(PeerId(2), 1), (PeerId(1), 5)]), (vec![], false), "in another order");
-        for news in other.compare(one.have()).0 {
-            assert!(one.take(&news));
+        for missing in other.compare(one.have()).0 {
+            assert!(one.take(&missing));
         }
         assert_eq!(other.compare(one.have()), (vec![], true));
         assert_eq!(one.compare(other.have()), (vec![state((2, 1))], false));

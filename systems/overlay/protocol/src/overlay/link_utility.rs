@@ -27,8 +27,8 @@ impl Overlay {
         let (neighbors, me, metric) = (cx.neighbors, self.seat.peerid, cx.config.metric);
         // Neighbors are ordered by peer number and exclude this node.
         let number = |peer: PeerId| {
-            let place = neighbors.iter().position(|neighbor| *neighbor == peer).map_or(0, |place| place as u32 + 1);
-            place + u32::from(place >= me)
+            let index = neighbors.iter().position(|neighbor| *neighbor == peer).map_or(0, |index| index as u32 + 1);
+            index + u32::from(index >= me)
         };
         let explain = || explain(&view, Objective::Sum);
         let links = view.links.len();

@@ -76,7 +76,8 @@ impl Map {
     /// Replaces a node's links with those of its link state.
     pub(super) fn set_links(&mut self, metric: Metric, state: &LinkState) {
         let Some(node) = self.index_of(state.node) else { return };
-        let links = state.links.iter().filter_map(|&(to, said)| Some((self.index_of(to)?, metric.heard(said))));
+        let links =
+            state.links.iter().filter_map(|&(to, announced)| Some((self.index_of(to)?, metric.heard(announced))));
         let links: SmallVec<[(usize, f64); 4]> = links.collect();
         self.graph.set(node, links);
     }

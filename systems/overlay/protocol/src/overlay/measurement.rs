@@ -28,9 +28,9 @@ impl Overlay {
 
     /// Pings all candidate neighbors, or a sample. With coordinates, it pings each once to learn its position.
     pub(super) fn ping_candidates(&mut self, cx: &mut Context<'_, Self>) {
-        let knows_places = !cx.config.coordinates || !self.places.is_empty();
+        let has_coordinates = !cx.config.coordinates || !self.places.is_empty();
         let mut peers = self.others(cx);
-        if let Some(probes) = cx.config.probes.filter(|_| knows_places) {
+        if let Some(probes) = cx.config.probes.filter(|_| has_coordinates) {
             peers = cx.rng.sample(&peers, probes).into_vec();
         }
         if cx.config.metric == Metric::Bandwidth && !peers.is_empty() {

@@ -288,19 +288,18 @@ impl Overlay {
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
-        let news = if self.is_warming_up(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
+        let threshold = if self.is_warming_up(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
         let is_same = |(old, new): (&(PeerId, u32), &(PeerId, u32))| {
-            old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= news * f64::from(old.1)
+            old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= threshold * f64::from(old.1)
         };
-        let said = self.states.get(cx.me);
-        let said = said.filter(|said| said.number >= self.past);
-        if said.is_some_and(|said| said.links.len() == links.len() && said.links.iter().zip(&links).all(is_same)) {
+        let own = self.states.get(cx.me);
+        let own = own.filter(|own| own.number >= self.past);
+        if own.is_some_and(|own| own.links.len() == links.len() && own.links.iter().zip(&links).all(is_same)) {
             return;
         }
         cx.relate("link", links.iter().map(|(to, _)| *to));
         // Sequence numbers are timestamps, so that they keep increasing across restarts.
-        let number =
-            (cx.now.as_nanos() / 1_000_000 + 1).max(said.map_or(self.past, |said| said.number).saturating_add(1));
+        let number = (cx.now.as_nanos() / 1_000_000 + 1).max(own.map_or(self.past, |own| own.number).saturating_add(1));
         let state = Arc::new(LinkState { node: cx.me, number, links });
         self.states.take(&state);
         cx.send_all(self.links.iter().copied(), &Message::Links(vec![state]));
@@ -314,7 +313,7 @@ impl Overlay {
 
     /// Stores received link states, and floods the new ones over this node's links.
     fn handle_links(&mut self, cx: &mut Context<'_, Self>, from: PeerId, states: Vec<Arc<LinkState>>) {
-        let (mut news, mut new, known) = (Vec::new(), Vec::new(), self.states.count());
+        let (mut to_flood, mut new, known) = (Vec::new(), Vec::new(), self.states.count());
         for state in states {
             if state.node == cx.me {
                 self.past = self.past.max(state.number);
@@ -323,7 +322,7 @@ impl Overlay {
                 if self.discover(cx, state.node) {
                     new.push(state.node);
                 }
-                news.push(state);
+                to_flood.push(state);
             }
         }
         if self.states.count() > known {
@@ -334,9 +333,9 @@ impl Overlay {
         if self.past > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.past) {
             self.announce(cx);
         }
-        if !news.is_empty() {
+        if !to_flood.is_empty() {
             let others = self.links.iter().copied().filter(|link| *link != from);
-            cx.send_all(others, &Message::Links(news));
+            cx.send_all(others, &Message::Links(to_flood));
         }
     }
 
@@ -512,8 +511,8 @@ impl Protocol for Overlay {
         match request {
             Request::Send { to, bytes } => {
                 // Neighbors are ordered by peer number and exclude this node.
-                let place = to.wrapping_sub(1 + u32::from(to > self.seat.peerid)) as usize;
-                if let Some(&to) = cx.neighbors.get(place).filter(|_| to != self.seat.peerid) {
+                let index = to.wrapping_sub(1 + u32::from(to > self.seat.peerid)) as usize;
+                if let Some(&to) = cx.neighbors.get(index).filter(|_| to != self.seat.peerid) {
                     self.send(cx, to, bytes, false);
                 }
             }

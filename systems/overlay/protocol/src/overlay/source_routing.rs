@@ -29,8 +29,8 @@ const HOPS_MAX: usize = 64;
 type Path = SmallVec<[PeerId; 4]>;
 
 /// Returns a path's intermediate nodes, or the destination if the path is a direct link.
-fn intermediates(way: &[PeerId]) -> &[PeerId] {
-    match way {
+fn intermediates(route: &[PeerId]) -> &[PeerId] {
+    match route {
         [intermediates @ .., _] if !intermediates.is_empty() => intermediates,
         direct => direct,
     }
@@ -109,20 +109,20 @@ impl Overlay {
             return self.finish_packet(cx, open.is_load);
         }
         open.avoided.extend(intermediates(&std::mem::take(&mut open.way)));
-        let mut way = self.best_path(cx, open.to, &open.avoided);
-        if way.is_none() && !open.avoided.is_empty() {
+        let mut route = self.best_path(cx, open.to, &open.avoided);
+        if route.is_none() && !open.avoided.is_empty() {
             // Every path has been tried. Start over, because a failed node may have recovered.
             open.avoided.clear();
-            way = self.best_path(cx, open.to, &[]);
+            route = self.best_path(cx, open.to, &[]);
         }
         let mut used = open.avoided.clone();
         for copy in 1..=cx.config.copies {
-            let Some(next) = way.take() else { break };
+            let Some(next) = route.take() else { break };
             open.way.extend(intermediates(&next).iter().copied());
             used.extend(intermediates(&next));
             self.forward(cx, (cx.me, number), next, open.bytes.clone());
             if copy < cx.config.copies {
-                way = self.best_path(cx, open.to, &used);
+                route = self.best_path(cx, open.to, &used);
             }
         }
         cx.set_timer(INITIAL_TIMEOUT * (1 << open.tries.min(4)), Timer::Parcel(number));
@@ -132,7 +132,7 @@ impl Overlay {
 
     /// The cheapest path to `to` that passes none of the nodes in `avoided`.
     fn best_path(&mut self, cx: &Context<'_, Self>, to: PeerId, avoided: &[PeerId]) -> Option<Path> {
-        let find = |this: &Self| Map::of(this, cx).path(cx, to, avoided).filter(|way| way.len() <= HOPS_MAX);
+        let find = |this: &Self| Map::of(this, cx).path(cx, to, avoided).filter(|route| route.len() <= HOPS_MAX);
         if !avoided.is_empty() {
             return find(self).map(Path::from);
         }
@@ -142,9 +142,9 @@ impl Overlay {
         if let Some(known) = self.traffic.ways.get(&to) {
             return known.clone();
         }
-        let way = find(self).map(Path::from);
-        self.traffic.ways.insert(to, way.clone());
-        way
+        let route = find(self).map(Path::from);
+        self.traffic.ways.insert(to, route.clone());
+        route
     }
 
     /// Forwards a packet to its next hop, or delivers and acknowledges it if no hop remains.

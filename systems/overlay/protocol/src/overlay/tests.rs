@@ -21,11 +21,11 @@ struct Scenario {
 fn scenario(seed: u64, peers: u32, seconds: u64) -> Scenario {
     // Delays are distances between random points in a plane.
     let mut rng = Rng::new(seed ^ 0x0e1a);
-    let places: Vec<[f64; 2]> = (0..peers).map(|_| [rng.unit(), rng.unit()]).collect();
+    let points: Vec<[f64; 2]> = (0..peers).map(|_| [rng.unit(), rng.unit()]).collect();
     let micros = |one: &[f64; 2], other: &[f64; 2]| {
         10_000 + (libm::hypot(one[0] - other[0], one[1] - other[1]) * 150_000.0) as u32
     };
-    let round_trip_us = places.iter().flat_map(|one| places.iter().map(move |other| micros(one, other))).collect();
+    let round_trip_us = points.iter().flat_map(|one| points.iter().map(move |other| micros(one, other))).collect();
     let latency = Latency::Matrix(Arc::new(Matrix { sites: peers, round_trip_us }));
     let plan = Plan { network: Network { latency, conditions: Conditions::default() }, ..Plan::default() };
     Scenario { seed, peers, parameters: [("peers".into(), Value::Count(peers.into()))].into(), plan, seconds }
@@ -107,10 +107,10 @@ fn a_cheater_fails_the_audit_of_its_neighbors() {
     let (simulation, _) = scenario(3, 20, 600).with("cheaters", Value::Count(2)).run(StopRule::TimeLimit);
     for cheater in [19, 20] {
         let linked = simulation.state(cheater).unwrap().links().to_vec();
-        let doubts = linked
+        let failed_audits = linked
             .iter()
             .filter(|peer| simulation.state(peer.0 as u32).unwrap().doubted.contains_key(&PeerId(cheater.into())));
-        assert!(doubts.count() > 0);
+        assert!(failed_audits.count() > 0);
     }
     let mut doubted = (1..=20).flat_map(|peer| simulation.state(peer).unwrap().doubted.keys());
     assert!(doubted.all(|peer| peer.0 > 18), "honest nodes pass the audit");
@@ -144,7 +144,7 @@ fn nodes_measure_bandwidth_and_choose_the_widest_paths() {
         // The transitive closure of the fast links.
         for _ in 0..12 {
             for &(from, by) in &links {
-                let further: Vec<_> = paths.iter().filter(|way| way.0 == by).map(|way| (from, way.1)).collect();
+                let further: Vec<_> = paths.iter().filter(|pair| pair.0 == by).map(|pair| (from, pair.1)).collect();
                 paths.extend(further);
             }
         }
@@ -202,15 +202,15 @@ fn a_node_whose_clock_went_back_overrides_its_old_link_state() {
     assert_eq!((own(&node), node.state.links()), (9_001, &[][..]));
     // A node that lacks a link state replies to a summary, but not to a reply.
     let have = |is_answer| Message::Have { states: vec![(PeerId(3), 5)], is_answer };
-    let says = |effects: Vec<_>| {
+    let n_sent = |effects: Vec<_>| {
         effects.iter().filter(|it| matches!(it, Effect::Send { message: Message::Have { .. }, .. })).count()
     };
-    assert_eq!((says(node.message(PeerId(2), have(false))), says(node.message(PeerId(2), have(true)))), (1, 0));
+    assert_eq!((n_sent(node.message(PeerId(2), have(false))), n_sent(node.message(PeerId(2), have(true)))), (1, 0));
 }
 
 /// Node 1 reaches node 4 through 2 and through 3, but has no direct link to it.
 #[test]
-fn copies_and_retransmissions_take_node_disjoint_paths() {
+fn redundant_and_retransmitted_packets_take_node_disjoint_paths() {
     let node = |copies: u64| {
         let parameters = [("peers".into(), Value::Count(4)), ("copies".into(), Value::Count(copies))];
         let config = <Overlay as Launch>::config(&Parameters(parameters.into())).unwrap();
@@ -292,8 +292,8 @@ fn the_ring_order_follows_peer_numbers_and_not_ids() {
 
 #[test]
 fn stable_nodes_measure_less_often_and_notice_a_returning_node() {
-    let looks = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| rewires_after(quiet)).count();
-    assert_eq!([looks(0..8), looks(64..128), looks(600..1_200)], [8, 4, 9]);
+    let rewirings = |quiet: std::ops::Range<u64>| quiet.filter(|&quiet| rewires_after(quiet)).count();
+    assert_eq!([rewirings(0..8), rewirings(64..128), rewirings(600..1_200)], [8, 4, 9]);
     let hour = 3_600;
     let scenario = scenario(5, 20, 5 * hour + 180).at(4 * hour, Fault::Crash { peers: one(3) });
     let simulation = scenario.at(5 * hour, Fault::Restart { peers: one(3), disk: DiskFate::Lost }).holds();

@@ -133,7 +133,7 @@ mod tests {
             let mut parts: Vec<(u64, Vec<u8>)> = Vec::new();
             for length in lengths {
                 let offset = sender.send(length).unwrap();
-                parts.push((offset, (0..length).map(|place| (offset as usize + place) as u8).collect()));
+                parts.push((offset, (0..length).map(|index| (offset as usize + index) as u8).collect()));
             }
             let whole: Vec<u8> = parts.iter().flat_map(|(_, bytes)| bytes.clone()).collect();
             // Duplicate some chunks.

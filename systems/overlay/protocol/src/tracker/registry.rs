@@ -132,8 +132,8 @@ impl Tracker {
         let Some(member) = self.roll.member_mut(&source) else { return Reply::refused(Reason::Unknown) };
         let is_new = match stamp {
             Some(Stamp { hash, number }) => {
-                let rested = now.since(member.last_alive) >= silence;
-                let is_newer = rested || member.about.number.is_none_or(|last| is_newer(number, last));
+                let was_silent = now.since(member.last_alive) >= silence;
+                let is_newer = was_silent || member.about.number.is_none_or(|last| is_newer(number, last));
                 let is_seen = self.seen.get(&hash).is_some_and(|until| *until > now);
                 if self.seen.len() < SEEN_MAX {
                     self.seen.insert(hash, now + silence);

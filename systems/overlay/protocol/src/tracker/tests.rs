@@ -202,7 +202,7 @@ fn malformed_and_overlong_input_gets_a_nack() {
 }
 
 #[test]
-fn only_a_nodes_own_report_removes_it_and_the_node_limit_holds() {
+fn only_self_reports_remove_immediately_and_the_node_limit_is_enforced() {
     let mut tracker = Tracker::new(Config { nodes_max: 2, told_max: Some(1), ..Config::default() });
     for number in [1, 2] {
         let reply = tracker.add_overlay_node(node(number), at(0));

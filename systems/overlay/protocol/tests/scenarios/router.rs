@@ -40,8 +40,8 @@ enum Timer {
 
 impl Program {
     fn drive(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Router, &mut Context<'_, Router>)) {
-        for heard in cx.embed(|cx| activate(&mut self.router, cx)) {
-            match heard {
+        for indication in cx.embed(|cx| activate(&mut self.router, cx)) {
+            match indication {
                 Indication::Wanted { stream, service } => {
                     let is_known = service == "file";
                     self.ask(cx, if is_known { Request::Accept(stream) } else { Request::Refuse(stream, service) });

@@ -72,16 +72,16 @@ pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
     echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
     let Some(me) = Name::parse(&address.to_string()) else { return };
     let mut discovery = Discovery { tracker, known: BTreeSet::from([me.clone()]), me, number };
-    let (mut turn, mut was_away) = (0, false);
+    let (mut turn, mut was_unreachable) = (0, false);
     while let Some(node) = weak.get() {
         let done = discovery.turn(&node, turn % REGISTER_EVERY == 0).await;
         if let Err(error) = &done
-            && !was_away
+            && !was_unreachable
         {
             let tracker = &discovery.tracker.address;
             tracing::warn!(%error, tracker, "cannot register at the tracker; retrying");
         }
-        was_away = done.is_err();
+        was_unreachable = done.is_err();
         // Register again if the request failed or the tracker does not know this node.
         turn = if matches!(done, Ok(true)) { turn + 1 } else { 0 };
         drop(node);
@@ -223,13 +223,13 @@ async fn echo(address: SocketAddr, key: PeerKey) {
             return tracing::warn!(%error, %address, "nodes that know only this node's address cannot request its key");
         }
     };
-    let room = std::sync::Arc::new(tokio::sync::Semaphore::new(USUAL.connections));
-    while let Ok(permit) = std::sync::Arc::clone(&room).acquire_owned().await {
+    let permits = std::sync::Arc::new(tokio::sync::Semaphore::new(USUAL.connections));
+    while let Ok(permit) = std::sync::Arc::clone(&permits).acquire_owned().await {
         let mut stream = BufReader::new(tcp::accept(&listener).await);
         tokio::spawn(async move {
-            while let Ok(Ok(Some(said))) = timeout(USUAL.head_within, line(&mut stream, LINE_BYTES)).await {
+            while let Ok(Ok(Some(request))) = timeout(USUAL.head_within, line(&mut stream, LINE_BYTES)).await {
                 let answer =
-                    if said == KEY_REQUEST { format!("{KEY_REQUEST}@{key}\r\n") } else { format!("{said}\r\n") };
+                    if request == KEY_REQUEST { format!("{KEY_REQUEST}@{key}\r\n") } else { format!("{request}\r\n") };
                 if stream.write_all(answer.as_bytes()).await.is_err() {
                     break;
                 }

@@ -76,8 +76,8 @@ impl Drop for Forwards {
 
 /// Accepts connections and relays each to the destination node.
 async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
-    let (room, mut connections) = (Arc::new(Semaphore::new(CONNECTIONS_MAX)), JoinSet::new());
-    while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
+    let (permits, mut connections) = (Arc::new(Semaphore::new(CONNECTIONS_MAX)), JoinSet::new());
+    while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
         let connection = tcp::accept(&listener).await;
         let Some(node) = node.get() else { return };
         connections.spawn(async move {

@@ -244,8 +244,8 @@ async fn dispatch(node: Weak<Inner>, mut indications: Indications<Router>) {
             Some(Indication::Wanted { stream, service }) => {
                 drop(tokio::spawn(async move { node.admit(stream, &service).await }));
             }
-            Some(heard @ (Indication::Explained { call, .. } | Indication::Mapped { call, .. })) => {
-                node.0.calls.complete(call, heard);
+            Some(response @ (Indication::Explained { call, .. } | Indication::Mapped { call, .. })) => {
+                node.0.calls.complete(call, response);
             }
             Some(Indication::Overlay(overlay::Indication::Rewired { links })) => {
                 drop(tokio::spawn(async move { node.save_contacts(links).await }));

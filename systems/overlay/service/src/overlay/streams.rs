@@ -29,7 +29,7 @@ pub(super) struct Endpoints(Mutex<BTreeMap<StreamId, Sender>>);
 
 struct Sender {
     events: mpsc::UnboundedSender<StreamEvent>,
-    room: watch::Sender<u64>,
+    send_limit: watch::Sender<u64>,
 }
 
 /// The local endpoint of a stream. Dropping it before both sides have finished resets the stream.
@@ -39,7 +39,7 @@ pub(super) struct Endpoint<'a> {
     /// The stream's flow-control window bounds this channel.
     events: mpsc::UnboundedReceiver<StreamEvent>,
     /// The offset up to which bytes may be written.
-    room: watch::Receiver<u64>,
+    send_limit: watch::Receiver<u64>,
     endpoints: &'a Endpoints,
 }
 
@@ -54,9 +54,10 @@ impl Endpoints {
 
     /// Registers an endpoint, which receives the stream's events from then on.
     pub fn begin<'a>(&'a self, net: &'a NodeHandle<Router>, id: StreamId) -> Endpoint<'a> {
-        let ((events, heard), (room, has_room)) = (mpsc::unbounded_channel(), watch::channel(WINDOW));
-        self.all().insert(id, Sender { events, room });
-        Endpoint { id, net, events: heard, room: has_room, endpoints: self }
+        let ((events, event_receiver), (send_limit, limit_receiver)) =
+            (mpsc::unbounded_channel(), watch::channel(WINDOW));
+        self.all().insert(id, Sender { events, send_limit });
+        Endpoint { id, net, events: event_receiver, send_limit: limit_receiver, endpoints: self }
     }
 
     /// Delivers an indication to its stream's endpoint. Returns indications that are not for an endpoint.
@@ -64,7 +65,7 @@ impl Endpoints {
         let (stream, events) = match indication {
             Indication::Room { stream, upto } => {
                 if let Some(end) = self.all().get(&stream) {
-                    end.room.send_replace(upto);
+                    end.send_limit.send_replace(upto);
                 }
                 return None;
             }
@@ -106,9 +107,9 @@ impl Endpoint<'_> {
 
     /// Relays a connection until both sides have finished. If it fails, the other endpoint is reset too.
     pub async fn relay(mut self, connection: TcpStream) -> io::Result<()> {
-        let (net, id, room) = (self.net, self.id, self.room.clone());
+        let (net, id, send_limit) = (self.net, self.id, self.send_limit.clone());
         let (from, to) = connection.into_split();
-        tokio::try_join!(send(net, id, from, room), receive(net, id, to, &mut self.events)).map(drop)
+        tokio::try_join!(send(net, id, from, send_limit), receive(net, id, to, &mut self.events)).map(drop)
     }
 }
 
@@ -117,11 +118,11 @@ async fn send(
     net: &NodeHandle<Router>,
     id: StreamId,
     mut from: OwnedReadHalf,
-    mut room: watch::Receiver<u64>,
+    mut send_limit: watch::Receiver<u64>,
 ) -> io::Result<()> {
     let (mut buffer, mut sent) = (vec![0; WRITE_MAX], 0);
     loop {
-        let upto = *room.wait_for(|upto| *upto > sent).await.map_err(|_| stopped())?;
+        let upto = *send_limit.wait_for(|upto| *upto > sent).await.map_err(|_| stopped())?;
         let most = buffer.len().min((upto - sent) as usize);
         let count = from.read(&mut buffer[..most]).await?;
         let request = if count == 0 { Request::Finish(id) } else { Request::Write(id, buffer[..count].to_vec()) };

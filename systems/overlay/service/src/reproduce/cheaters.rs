@@ -40,11 +40,11 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         "cheaters",
     );
     let mut holds = true;
-    for (place, &many) in CHEATERS.iter().enumerate() {
+    for (column, &many) in CHEATERS.iter().enumerate() {
         for (which, name) in ["cheaters", "others"].into_iter().enumerate() {
             let all = jobs.iter().zip(&measured).filter(|((cheaters, _), _)| *cheaters == many);
             let ratio = mean(all.map(|(_, ratios)| ratios[which]));
-            row(&mut table, many as u64, name, ratio, Some(PAPER[which][place]));
+            row(&mut table, many as u64, name, ratio, Some(PAPER[which][column]));
             holds &= (ratio - 1.0).abs() < TOLERANCE;
         }
     }

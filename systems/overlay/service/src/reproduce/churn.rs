@@ -51,9 +51,9 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         .each(jobs, "overlay", |(policy, churn)| efficiency(&policies()[policy], churn, epochs, session.seed))?;
     let mut table = compared("Churn: efficiency relative to best response, five links", "churn /s");
     let (mut holds, mut overtakes, skipped) = (true, true, CHURN.len() - churn.len() - usize::from(session.quick));
-    for (place, (&churn, of)) in churn.iter().zip(measured.chunks(5)).enumerate() {
+    for (column, (&churn, of)) in churn.iter().zip(measured.chunks(5)).enumerate() {
         for ((name, paper), ours) in PAPER.iter().zip(&of[1..]) {
-            row(&mut table, churn.to_string().as_str(), name, ours / of[0], paper[place + skipped]);
+            row(&mut table, churn.to_string().as_str(), name, ours / of[0], paper[column + skipped]);
         }
         holds &= of[1] > of[3] && of[1] > of[4];
         overtakes &= churn < HIGH_CHURN || of[1] > of[0];

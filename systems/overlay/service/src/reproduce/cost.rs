@@ -4,7 +4,7 @@ use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks::{self, Costs};
 use super::policies::{BASELINES, PolicyKind, settled};
-use super::{Halt, Session, Table, compared, mean, places, row};
+use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
@@ -71,11 +71,11 @@ fn network(figure: usize, seed: u64) -> (Costs, Costs) {
 }
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
+    let (seeds, columns) = (if session.quick { 1 } else { 3 }, selected_columns(session, DEGREES.len()));
     let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2], PolicyKind::Mesh];
     let mut jobs = Vec::new();
     for (figure, about) in FIGURES.iter().enumerate() {
-        for degree in places.iter().map(|&place| DEGREES[place]) {
+        for degree in columns.iter().map(|&column| DEGREES[column]) {
             let kind = policies.into_iter().filter(|kind| *kind != PolicyKind::Mesh || about.mesh.is_some());
             jobs.extend(kind.flat_map(|kind| (0..seeds).map(move |nth| (figure, degree, kind, nth))));
         }
@@ -91,20 +91,26 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let all = jobs.iter().zip(&costs);
         mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (figure, degree, kind)).map(|(_, cost)| *cost))
     };
-    Ok((0..FIGURES.len()).map(|figure| table(figure, &places, &|degree, kind| cost(figure, degree, kind))).collect())
+    Ok((0..FIGURES.len()).map(|figure| table(figure, &columns, &|degree, kind| cost(figure, degree, kind))).collect())
 }
 
-fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, PolicyKind) -> f64) -> Table {
+fn table(number: usize, columns: &[usize], cost: &dyn Fn(usize, PolicyKind) -> f64) -> Table {
     let figure = &FIGURES[number];
     let mut table = compared(&format!("{}: cost relative to best response", figure.title), "links");
     let ratio = |degree: usize, kind: PolicyKind| cost(degree, kind) / cost(degree, PolicyKind::Best);
-    let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
-    for (&place, &degree) in places.iter().zip(&degrees) {
+    let degrees: Vec<usize> = columns.iter().map(|&column| DEGREES[column]).collect();
+    for (&column, &degree) in columns.iter().zip(&degrees) {
         for (kind, paper) in BASELINES.into_iter().zip(&figure.paper) {
-            row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[place]));
+            row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[column]));
         }
         if let Some(mesh) = &figure.mesh {
-            row(&mut table, degree as u64, PolicyKind::Mesh.name(), ratio(degree, PolicyKind::Mesh), Some(mesh[place]));
+            row(
+                &mut table,
+                degree as u64,
+                PolicyKind::Mesh.name(),
+                ratio(degree, PolicyKind::Mesh),
+                Some(mesh[column]),
+            );
         }
     }
     let is_worse = |ratio: f64| if figure.metric == Metric::Bandwidth { ratio < 1.0 } else { ratio > 1.0 };

@@ -8,15 +8,15 @@ use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Objectiv
 use super::networks;
 use super::policies::{BASELINES, settled};
 use super::social_cost::DEGREES;
-use super::{Halt, Session, Table, compared, mean, places, row};
+use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const PAPER: [[f64; 5]; 3] =
     [[2.89, 2.37, 1.64, 1.84, 1.94], [3.09, 1.79, 1.82, 1.86, 1.94], [1.91, 1.60, 1.90, 1.88, 1.96]];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let places = places(session, DEGREES.len());
+    let columns = selected_columns(session, DEGREES.len());
     let jobs: Vec<(usize, usize)> =
-        places.iter().flat_map(|&place| (0..4).map(move |kind| (DEGREES[place], kind))).collect();
+        columns.iter().flat_map(|&column| (0..4).map(move |kind| (DEGREES[column], kind))).collect();
     let truth = networks::planetlab();
     let worst = session.each(jobs, "overlay", |(degree, kind)| match BASELINES.get(kind) {
         Some(&other) => mean(settled(Metric::Delay, &truth, other, degree, session.seed).worst()),
@@ -30,9 +30,9 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     })?;
     let mut table = compared("Delay to the farthest node, relative to min-max best response", "links");
     let mut holds = true;
-    for (&place, of) in places.iter().zip(worst.chunks(4)) {
+    for (&column, of) in columns.iter().zip(worst.chunks(4)) {
         for ((kind, paper), cost) in BASELINES.iter().zip(&PAPER).zip(of) {
-            row(&mut table, DEGREES[place] as u64, kind.name(), cost / of[3], Some(paper[place]));
+            row(&mut table, DEGREES[column] as u64, kind.name(), cost / of[3], Some(paper[column]));
             holds &= *cost > of[3];
         }
     }

@@ -117,7 +117,7 @@ fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, pap
 
 /// Returns the columns of the papers' tables to reproduce: all, or in quick mode the first and third. The second is the
 /// slowest, because its degree is still low enough for an exhaustive search.
-fn places(session: &Session<'_>, columns: usize) -> Vec<usize> {
+fn selected_columns(session: &Session<'_>, columns: usize) -> Vec<usize> {
     if session.quick { vec![0, 2] } else { (0..columns).collect() }
 }
 

@@ -29,13 +29,13 @@ pub(super) fn normal(rng: &mut Rng) -> f64 {
 pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
     let mut rng = Rng::new(seed ^ 0xb217e);
     // A 10 × 10 grid with a heavy-tailed number of routers per square.
-    let crowds: Vec<f64> = (0..100).map(|_| 1.0 / (rng.unit() + 1e-3)).collect();
-    let all: f64 = crowds.iter().sum();
-    let places: Vec<[f64; 2]> = (0..1_000)
+    let densities: Vec<f64> = (0..100).map(|_| 1.0 / (rng.unit() + 1e-3)).collect();
+    let all: f64 = densities.iter().sum();
+    let points: Vec<[f64; 2]> = (0..1_000)
         .map(|_| {
             let mut left = rng.unit() * all;
-            let square = crowds.iter().position(|crowd| {
-                left -= crowd;
+            let square = densities.iter().position(|density| {
+                left -= density;
                 left <= 0.0
             });
             let square = square.unwrap_or(0);
@@ -43,9 +43,9 @@ pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
         })
         .collect();
     let length = |one: usize, other: usize| {
-        0.1 + 10.0 * (places[one][0] - places[other][0]).hypot(places[one][1] - places[other][1])
+        0.1 + 10.0 * (points[one][0] - points[other][0]).hypot(points[one][1] - points[other][1])
     };
-    between(&preferential_attachment(places.len(), &mut rng, length), &mut rng, nodes)
+    between(&preferential_attachment(points.len(), &mut rng, length), &mut rng, nodes)
 }
 
 /// Returns hop counts in an AS-level topology of 497 networks. A little noise breaks ties between equal paths.
@@ -107,10 +107,10 @@ pub(super) fn loads(nodes: usize, seed: u64) -> Costs {
 pub(super) fn bandwidths(delays: &Costs, seed: u64) -> Costs {
     let mut rng = Rng::new(seed ^ 0xba);
     let access: Vec<f64> = delays.iter().map(|_| 30.0 * normal(&mut rng).exp()).collect();
-    let mut width = |one: usize, other: usize| {
+    let mut bandwidth = |one: usize, other: usize| {
         -access[one].min(access[other]).min(4_000.0 / (1.0 + delays[one][other])) * (0.3 + 0.7 * rng.unit())
     };
-    (0..delays.len()).map(|one| (0..delays.len()).map(|other| width(one, other)).collect()).collect()
+    (0..delays.len()).map(|one| (0..delays.len()).map(|other| bandwidth(one, other)).collect()).collect()
 }
 
 #[cfg(test)]
@@ -124,7 +124,7 @@ mod tests {
             assert!(costs.len() == 50 && costs.iter().all(|line| line.len() == 50));
             assert!(costs.iter().flatten().all(|cost| cost.is_finite() && *cost >= 0.0));
         }
-        assert!(bandwidths(&planetlab, 1).iter().flatten().all(|width| *width < 0.0));
+        assert!(bandwidths(&planetlab, 1).iter().flatten().all(|bandwidth| *bandwidth < 0.0));
         assert_eq!(brite(3, 50), brite(3, 50));
     }
 }

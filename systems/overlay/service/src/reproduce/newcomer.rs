@@ -6,7 +6,7 @@ use rumormill_overlay_protocol::overlay::wiring::Metric;
 use super::networks;
 use super::policies::{BASELINES, PolicyKind, settled};
 use super::social_cost::DEGREES;
-use super::{Halt, Session, Table, compared, median, places, row};
+use super::{Halt, Session, Table, compared, median, row, selected_columns};
 
 /// The paper's values for newcomers with the policies [`BASELINES`], by the policy of the existing nodes.
 const PAPER: [(PolicyKind, [[f64; 5]; 3]); 4] = [
@@ -29,12 +29,12 @@ const PAPER: [(PolicyKind, [[f64; 5]; 3]); 4] = [
 ];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let (places, newcomers) = (places(session, DEGREES.len()), if session.quick { 10 } else { 50 });
+    let (columns, newcomers) = (selected_columns(session, DEGREES.len()), if session.quick { 10 } else { 50 });
     let jobs: Vec<(usize, usize)> =
-        (0..PAPER.len()).flat_map(|graph| places.iter().map(move |&place| (graph, place))).collect();
+        (0..PAPER.len()).flat_map(|graph| columns.iter().map(move |&column| (graph, column))).collect();
     let delays = networks::planetlab();
-    let medians = session.each(jobs.clone(), "overlay", |(graph, place)| {
-        let there = settled(Metric::Delay, &delays, PAPER[graph].0, DEGREES[place], session.seed);
+    let medians = session.each(jobs.clone(), "overlay", |(graph, column)| {
+        let there = settled(Metric::Delay, &delays, PAPER[graph].0, DEGREES[column], session.seed);
         let cost = |newcomer: usize, kind: PolicyKind| {
             let mut game = there.clone();
             game.turn(newcomer, false);
@@ -55,9 +55,9 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let title = format!("A newcomer among nodes of {}: cost relative to best response", kind.name());
         let mut table = compared(&title, "links");
         let mut all_pay = true;
-        for ((_, place), ratios) in jobs.iter().zip(&medians).filter(|((of, _), _)| *of == graph) {
+        for ((_, column), ratios) in jobs.iter().zip(&medians).filter(|((of, _), _)| *of == graph) {
             for ((other, ratio), paper) in BASELINES.iter().zip(ratios).zip(paper) {
-                row(&mut table, DEGREES[*place] as u64, other.name(), *ratio, Some(paper[*place]));
+                row(&mut table, DEGREES[*column] as u64, other.name(), *ratio, Some(paper[*column]));
                 all_pay &= *ratio >= 1.0 - 1e-9;
             }
         }

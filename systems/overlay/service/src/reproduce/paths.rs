@@ -7,22 +7,22 @@ use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks;
 use super::policies::{PolicyKind, settled};
-use super::{Halt, Session, Table, compared, mean, places, row};
+use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 const PAPER: [f64; 7] = [1.47, 1.87, 2.55, 3.04, 3.49, 3.88, 4.22];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let places = places(session, DEGREES.len());
+    let columns = selected_columns(session, DEGREES.len());
     let truth = networks::planetlab();
-    let counted = session.each(places.clone(), "overlay", |place| {
-        let game = settled(Metric::Delay, &truth, PolicyKind::Best, DEGREES[place], session.seed);
+    let counted = session.each(columns.clone(), "overlay", |column| {
+        let game = settled(Metric::Delay, &truth, PolicyKind::Best, DEGREES[column], session.seed);
         let pairs = (0..truth.len()).flat_map(|from| (0..truth.len()).map(move |to| (from, to)));
         mean(pairs.filter(|(from, to)| from != to).map(|(from, to)| disjoint(&game, from, to) as f64))
     })?;
     let mut table = compared("Edge-disjoint paths between nodes", "links");
-    for (&place, &ways) in places.iter().zip(&counted) {
-        row(&mut table, DEGREES[place] as u64, PolicyKind::Best.name(), ways, Some(PAPER[place]));
+    for (&column, &path_count) in columns.iter().zip(&counted) {
+        row(&mut table, DEGREES[column] as u64, PolicyKind::Best.name(), path_count, Some(PAPER[column]));
     }
     table.claim("more links give more disjoint paths", counted.windows(2).all(|pair| pair[0] < pair[1]));
     Ok(vec![table])

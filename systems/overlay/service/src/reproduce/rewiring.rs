@@ -8,7 +8,7 @@ use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy};
 
 use super::networks::{self, Costs, normal};
 use super::policies::{PolicyKind, settled};
-use super::{Halt, Session, Table, compared, mean, places, row};
+use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
 
@@ -53,9 +53,9 @@ impl DelayDrift {
 }
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let (epochs, places) = (if session.quick { 12 } else { 60 }, places(session, DEGREES.len()));
+    let (epochs, columns) = (if session.quick { 12 } else { 60 }, selected_columns(session, DEGREES.len()));
     let jobs: Vec<(usize, usize)> =
-        (0..EPSILONS.len()).flat_map(|which| places.iter().map(move |&place| (which, DEGREES[place]))).collect();
+        (0..EPSILONS.len()).flat_map(|which| columns.iter().map(move |&column| (which, DEGREES[column]))).collect();
     let truth = networks::planetlab();
     let measured = session.each(jobs.clone(), "overlay", |(which, degree)| {
         let mut rng = Rng::new(session.seed ^ degree as u64);
@@ -82,10 +82,10 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         row(&mut cost, *degree as u64, name, *ratio, paper[0]);
         row(&mut change, *degree as u64, name, *changes, paper[1]);
     }
-    let (eager, lazy) = measured.split_at(places.len());
+    let (eager, lazy) = measured.split_at(columns.len());
     let pairs = || eager.iter().zip(lazy);
     // With two links, a node's cost depends too much on the links that others happened to keep.
-    let some = || pairs().zip(&places).filter(|(_, place)| DEGREES[**place] > 2);
+    let some = || pairs().zip(&columns).filter(|(_, column)| DEGREES[**column] > 2);
     cost.claim(
         "with three or more links, lazy rewiring costs at most 20 % more",
         some().all(|((eager, lazy), _)| lazy.0 < 1.2 * eager.0),

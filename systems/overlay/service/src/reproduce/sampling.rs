@@ -46,13 +46,13 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     for (graph, (kind, paper)) in PAPER.iter().enumerate() {
         let title = format!("Sampling among {NODES} nodes of {}: cost relative to no sampling", kind.name());
         let mut table = compared(&title, "sample size");
-        let of = |place: usize, how: usize| {
+        let of = |column: usize, how: usize| {
             let all = jobs.iter().zip(&measured).filter(|((of, _), _)| *of == graph);
-            mean(all.map(|(_, ratios)| ratios[place][how]))
+            mean(all.map(|(_, ratios)| ratios[column][how]))
         };
-        for (place, &kept) in SAMPLE_SIZES.iter().enumerate() {
+        for (column, &kept) in SAMPLE_SIZES.iter().enumerate() {
             for (how, name) in ["random sample", "topology-biased sample"].into_iter().enumerate() {
-                row(&mut table, kept as u64, name, of(place, how), Some(paper[how][place]));
+                row(&mut table, kept as u64, name, of(column, how), Some(paper[how][column]));
             }
         }
         table.claim("a larger sample lowers a newcomer's cost", of(3, 0) < of(0, 0));

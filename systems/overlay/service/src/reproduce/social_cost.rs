@@ -4,7 +4,7 @@ use rumormill_overlay_protocol::overlay::wiring::Metric;
 
 use super::networks;
 use super::policies::{BASELINES, PolicyKind, settled};
-use super::{Halt, Session, Table, compared, mean, places, row};
+use super::{Halt, Session, Table, compared, mean, row, selected_columns};
 
 /// Node degrees: 50 to the power of 0.1, 0.2, 0.4, 0.6 and 0.8.
 pub(super) const DEGREES: [usize; 5] = [2, 3, 5, 11, 23];
@@ -17,8 +17,8 @@ const PAPER: [(&str, [[f64; 5]; 3]); 3] = [
 ];
 
 pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
-    let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
-    let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
+    let (seeds, columns) = (if session.quick { 1 } else { 3 }, selected_columns(session, DEGREES.len()));
+    let degrees: Vec<usize> = columns.iter().map(|&column| DEGREES[column]).collect();
     let policies = [PolicyKind::Best, BASELINES[0], BASELINES[1], BASELINES[2]];
     let mut jobs = Vec::new();
     for network in 0..PAPER.len() {
@@ -44,9 +44,9 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let mut table = compared(&format!("{network}: social cost relative to best response"), "links");
         let ratio =
             |degree: usize, kind: PolicyKind| cost(number, degree, kind) / cost(number, degree, PolicyKind::Best);
-        for (&place, &degree) in places.iter().zip(&degrees) {
+        for (&column, &degree) in columns.iter().zip(&degrees) {
             for (kind, paper) in BASELINES.into_iter().zip(paper) {
-                row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[place]));
+                row(&mut table, degree as u64, kind.name(), ratio(degree, kind), Some(paper[column]));
             }
         }
         let best = degrees.iter().all(|&degree| BASELINES.iter().all(|&kind| ratio(degree, kind) > 1.0));

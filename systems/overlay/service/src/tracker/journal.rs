@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn torn_lines_lose_no_other_entry_and_a_newer_format_is_refused() {
+    fn recovery_skips_torn_lines_and_rejects_a_newer_format() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join(JOURNAL_FILE);
         let append =

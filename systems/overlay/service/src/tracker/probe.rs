@@ -20,13 +20,13 @@ const PROBE: &[u8] = b"PING\r\n";
 /// Sweeps periodically until the future is dropped.
 pub(super) async fn sweep(shared: Arc<Shared>) {
     let config = *shared.lock().0.config();
-    let (mut turns, room) = (interval(config.sweep_every), Arc::new(Semaphore::new(CONCURRENT_PROBES_MAX)));
+    let (mut ticks, permits) = (interval(config.sweep_every), Arc::new(Semaphore::new(CONCURRENT_PROBES_MAX)));
     // Skip the first tick, which fires immediately.
-    turns.tick().await;
+    ticks.tick().await;
     loop {
-        turns.tick().await;
+        ticks.tick().await;
         for node in shared.suspects() {
-            let Ok(permit) = Arc::clone(&room).acquire_owned().await else { return };
+            let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return };
             let shared = Arc::clone(&shared);
             tokio::spawn(async move {
                 let mut answered = false;

@@ -19,11 +19,11 @@ fn settings(folder: Option<PathBuf>, epoch: Duration) -> Settings {
 async fn request(address: SocketAddr, line: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(line.as_bytes()).await.unwrap();
-    let mut said = Vec::new();
-    while !said.ends_with(b"\n")
-        && timeout(Duration::from_secs(10), stream.read_buf(&mut said)).await.unwrap().unwrap() > 0
+    let mut response = Vec::new();
+    while !response.ends_with(b"\n")
+        && timeout(Duration::from_secs(10), stream.read_buf(&mut response)).await.unwrap().unwrap() > 0
     {}
-    String::from_utf8(said).unwrap()
+    String::from_utf8(response).unwrap()
 }
 
 #[tokio::test]
@@ -49,8 +49,8 @@ async fn registrations_and_links_survive_a_tracker_restart() {
         seen.push((entry.what.clone(), tracker.members().len()))
     })
     .unwrap();
-    let said = |line: &str, members| (What::Line { from: "127.0.0.1".into(), line: line.into() }, members);
-    assert_eq!((seen.len(), &seen[0], &seen[3]), (4, &said("REG@127.0.0.1:7000", 1), &said("REG@127.0.0.1:7002", 2)));
+    let input = |line: &str, members| (What::Line { from: "127.0.0.1".into(), line: line.into() }, members);
+    assert_eq!((seen.len(), &seen[0], &seen[3]), (4, &input("REG@127.0.0.1:7000", 1), &input("REG@127.0.0.1:7002", 2)));
 }
 
 #[tokio::test]
@@ -62,8 +62,8 @@ async fn idle_and_malformed_clients_do_not_block_others() {
     }
     let malformed = (0..1_000)
         .map(|nth| request(server.address(), if nth % 2 == 0 { "GET / HTTP/1.1\r\n\r\n" } else { "\u{0}\n" }));
-    for said in futures_util::future::join_all(malformed).await {
-        assert_eq!(said, "NACK@SYNTAX\r\n");
+    for response in futures_util::future::join_all(malformed).await {
+        assert_eq!(response, "NACK@SYNTAX\r\n");
     }
     assert_eq!(request(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
     assert_eq!(request(server.address(), &"x".repeat(20_000)).await, "NACK@TOOLONG\r\n");
@@ -94,9 +94,9 @@ async fn a_silent_node_is_removed_unless_it_echoes_probes() {
     let overlay = async || {
         let mut stream = TcpStream::connect(server.http()).await.unwrap();
         stream.write_all(b"GET /v1/overlay HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").await.unwrap();
-        let mut said = String::new();
-        stream.read_to_string(&mut said).await.unwrap();
-        serde_json::from_str::<serde_json::Value>(said.split_once("\r\n\r\n").unwrap().1).unwrap()
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.unwrap();
+        serde_json::from_str::<serde_json::Value>(response.split_once("\r\n\r\n").unwrap().1).unwrap()
     };
     assert_eq!(overlay().await["nodes"].as_array().unwrap().len(), 2);
     for _ in 0..100 {

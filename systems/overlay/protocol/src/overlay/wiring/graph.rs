@@ -222,7 +222,7 @@ mod tests {
         assert_eq!(graph.path(Metric::Delay, 0, 3), Some(vec![0, 1, 2, 3]));
         let mut wide = ring();
         (0..4).for_each(|node| {
-            let links: Vec<_> = graph.links(node).iter().map(|&(to, width)| (to, -width)).collect();
+            let links: Vec<_> = graph.links(node).iter().map(|&(to, bandwidth)| (to, -bandwidth)).collect();
             wide.set(node, links);
         });
         assert_eq!(wide.costs(Metric::Bandwidth, 0, None)[1..], [-1.0, -1.0, -9.0]);

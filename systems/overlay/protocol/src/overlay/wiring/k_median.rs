@@ -248,10 +248,10 @@ impl Offers {
 
     fn two_best(&self, chosen: &[usize], to: usize) -> Best {
         let mut best = Best { first: UNREACHABLE, by: usize::MAX, second: UNREACHABLE };
-        for (place, &nth) in chosen.iter().enumerate() {
+        for (index, &nth) in chosen.iter().enumerate() {
             let cost = self.row(nth)[to];
             if cost < best.first {
-                best = Best { first: cost, by: place, second: best.first };
+                best = Best { first: cost, by: index, second: best.first };
             } else if cost < best.second {
                 best.second = cost;
             }

@@ -74,8 +74,8 @@ impl Policy for BestResponse {
 /// Returns the targets of the donated links: the ring neighbors at distance 1 in both directions, then 2, and so on.
 fn donated(view: &View<'_>, links: usize) -> Vec<usize> {
     let mut donated = Vec::new();
-    for places in 1..=links / 2 {
-        for node in [view.after(places), view.before(places)].into_iter().flatten() {
+    for offset in 1..=links / 2 {
+        for node in [view.after(offset), view.before(offset)].into_iter().flatten() {
             if !donated.contains(&node) {
                 donated.push(node);
             }

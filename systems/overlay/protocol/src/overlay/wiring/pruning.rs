@@ -80,8 +80,8 @@ mod tests {
             let policy = BestResponse { objective, epsilon, ..BestResponse::default() };
             let chosen = policy.choose(&view, &mut Rng::new(1));
             if best < now - (epsilon + 1e-6) * now.abs() {
-                let places = chosen.iter().map(|to| candidates.iter().position(|other| other == to).unwrap());
-                let cost = offers.cost(&places.collect::<Vec<_>>());
+                let indices = chosen.iter().map(|to| candidates.iter().position(|other| other == to).unwrap());
+                let cost = offers.cost(&indices.collect::<Vec<_>>());
                 prop_assert!((cost - best).abs() <= 1e-6 * best.abs(), "{} where {} was possible", cost, best);
                 prop_assert!(chosen.iter().all(|to| links.contains(to) || kept.contains(to)));
             } else if kept.is_empty() {

@@ -40,8 +40,8 @@ impl View<'_> {
         (seen[node], seen[self.me]) = (true, true);
         for _ in 0..hops {
             let upto = near.len();
-            for place in from..upto {
-                let next = self.graph.links(near[place]).iter().map(|link| link.0);
+            for index in from..upto {
+                let next = self.graph.links(near[index]).iter().map(|link| link.0);
                 near.extend(next.filter(|&to| !std::mem::replace(&mut seen[to], true)));
             }
             from = upto;
@@ -49,17 +49,17 @@ impl View<'_> {
         near
     }
 
-    /// Returns the node that is `places` steps ahead on the ring of live nodes.
-    pub(super) fn after(&self, places: usize) -> Option<usize> {
+    /// Returns the node that is `offset` steps ahead on the ring of live nodes.
+    pub(super) fn after(&self, offset: usize) -> Option<usize> {
         let up = self.up();
         let next = up.partition_point(|&node| node < self.me);
-        (!up.is_empty()).then(|| up[(next + places.saturating_sub(1)) % up.len()])
+        (!up.is_empty()).then(|| up[(next + offset.saturating_sub(1)) % up.len()])
     }
 
-    /// Returns the node that is `places` steps behind on that ring.
-    pub(super) fn before(&self, places: usize) -> Option<usize> {
+    /// Returns the node that is `offset` steps behind on that ring.
+    pub(super) fn before(&self, offset: usize) -> Option<usize> {
         let up = self.up().len();
-        self.after(up + 1 - places.min(up))
+        self.after(up + 1 - offset.min(up))
     }
 
     /// Whether the live nodes would be strongly connected with these links. Other nodes' links to their ring successors
@@ -68,8 +68,8 @@ impl View<'_> {
         let mut nodes = self.up();
         nodes.insert(nodes.partition_point(|&node| node < self.me), self.me);
         let mut graph = Graph::new(self.graph.count());
-        for (place, &node) in nodes.iter().enumerate() {
-            let next = nodes[(place + 1) % nodes.len()];
+        for (index, &node) in nodes.iter().enumerate() {
+            let next = nodes[(index + 1) % nodes.len()];
             let others = self.graph.links(node).iter().copied().filter(|&(to, _)| to != next);
             match node == self.me {
                 true => graph.set(node, links.iter().map(|&to| (to, self.direct[to]))),

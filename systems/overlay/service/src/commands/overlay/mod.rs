@@ -123,9 +123,9 @@ fn describe_forward(forward: &Forward, route: &Route) -> String {
     let ms = |ms: Option<f64>| ms.map_or_else(|| "unreachable".into(), |ms| format!("{ms:.1} ms"));
     let by: Vec<&str> = route.by.iter().map(|name| short(name)).collect();
     let by = if by.is_empty() { String::new() } else { format!(" via {}", by.join(", ")) };
-    let (overlay, straight) = (ms(route.overlay_ms), ms(route.straight_ms));
-    let ways = output::quiet(&format!("over the overlay: {overlay}{by}; direct: {straight}"));
-    format!("{} forwards to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
+    let (overlay, direct) = (ms(route.overlay_ms), ms(route.straight_ms));
+    let delays = output::quiet(&format!("over the overlay: {overlay}{by}; direct: {direct}"));
+    format!("{} forwards to port {port} of {node}\n{delays}", output::strong(&listen.to_string()))
 }
 
 fn short(name: &str) -> &str {

@@ -18,16 +18,18 @@ pub(super) struct Route {
 impl Route {
     /// Returns the route from the node that `about` describes to the node named `to`.
     pub fn of(about: &About, to: &str) -> Self {
-        let place = |name: &str| about.nodes.iter().position(|node| node.name == name);
+        let index_of = |name: &str| about.nodes.iter().position(|node| node.name == name);
         let is_own = |key| key == about.contact.key;
         let own = about.nodes.iter().position(|node| node.contact.is_some_and(|contact| is_own(contact.key)));
-        let (Some(from), Some(to)) = (own, place(to)) else { return Self::default() };
+        let (Some(from), Some(to)) = (own, index_of(to)) else { return Self::default() };
         let mut graph = Graph::new(about.nodes.len());
-        for (node, told) in about.nodes.iter().enumerate() {
+        for (node, info) in about.nodes.iter().enumerate() {
             // For the source's own links, prefer its latest measurements: its announcement may be an epoch old.
-            let cost = |to: usize, said| if node == from { about.nodes[to].delay_ms.unwrap_or(said) } else { said };
-            let links = told.links.iter().filter_map(|link| Some((place(&link.to)?, link.cost_ms)));
-            graph.set(node, links.map(|(to, said)| (to, cost(to, said))));
+            let cost = |to: usize, announced| {
+                if node == from { about.nodes[to].delay_ms.unwrap_or(announced) } else { announced }
+            };
+            let links = info.links.iter().filter_map(|link| Some((index_of(&link.to)?, link.cost_ms)));
+            graph.set(node, links.map(|(to, announced)| (to, cost(to, announced))));
         }
         let path = graph.path(Metric::Delay, from, to).unwrap_or_default();
         let cost = graph.costs(Metric::Delay, from, None)[to];
