@@ -37,11 +37,11 @@ impl DisseminationQueue {
     /// Queues an update, replacing any earlier one about the same peer.
     pub(super) fn put(&mut self, rumor: MembershipUpdate) {
         self.latest += 1;
-        let news = QueuedUpdate { rumor, times: 0, number: self.latest };
-        if let Some(old) = self.news.insert(rumor.peer, news) {
+        let queued = QueuedUpdate { rumor, times: 0, number: self.latest };
+        if let Some(old) = self.news.insert(rumor.peer, queued) {
             self.turns.remove(&old.priority());
         }
-        self.turns.insert(news.priority());
+        self.turns.insert(queued.priority());
     }
 
     /// Returns up to `count` updates to piggyback: the least often sent first, and among those the newest. An update is
@@ -53,23 +53,23 @@ impl DisseminationQueue {
 
     /// Removes an update that other members already know.
     pub(super) fn drop(&mut self, rumor: MembershipUpdate) {
-        if let Some(news) = self.news.get(&rumor.peer).copied().filter(|news| news.rumor == rumor) {
+        if let Some(queued) = self.news.get(&rumor.peer).copied().filter(|queued| queued.rumor == rumor) {
             self.news.remove(&rumor.peer);
-            self.turns.remove(&news.priority());
+            self.turns.remove(&queued.priority());
         }
     }
 
     fn transmit(&mut self, priority: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<MembershipUpdate> {
         self.turns.remove(&priority);
-        let news = self.news.get_mut(&priority.2)?;
-        news.times += 1;
-        let news = *news;
-        if news.times < times_max {
-            self.turns.insert(news.priority());
+        let queued = self.news.get_mut(&priority.2)?;
+        queued.times += 1;
+        let queued = *queued;
+        if queued.times < times_max {
+            self.turns.insert(queued.priority());
         } else {
             self.news.remove(&priority.2);
         }
-        Some(news.rumor)
+        Some(queued.rumor)
     }
 
     #[cfg(test)]

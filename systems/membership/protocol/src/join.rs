@@ -112,7 +112,7 @@ impl Membership {
     }
 
     fn has_failed(&self, peer: PeerId) -> bool {
-        self.table.get(peer).is_some_and(|standing| standing.status == Status::Failed)
+        self.table.get(peer).is_some_and(|member_state| member_state.status == Status::Failed)
     }
 
     fn schedule_sync(&self, cx: Cx<'_, '_>) {
@@ -152,8 +152,8 @@ impl Membership {
     }
 
     fn announce_leave(&self, cx: Cx<'_, '_>, to: PeerId) {
-        let standing = MemberState { incarnation: self.incarnation, status: Status::Left };
-        self.send_with(cx, to, Body::Gossip, vec![MembershipUpdate::new(cx.me, standing)]);
+        let member_state = MemberState { incarnation: self.incarnation, status: Status::Left };
+        self.send_with(cx, to, Body::Gossip, vec![MembershipUpdate::new(cx.me, member_state)]);
     }
 }
 

@@ -227,7 +227,7 @@ impl Protocol for Membership {
         // Notify a sender listed as failed or left, so that it can refute the claim. These messages get no reply that
         // could carry the update.
         let is_silent = matches!(message.body, Body::Heartbeat { .. } | Body::Ack { .. } | Body::Nack { .. });
-        if is_silent && self.table.get(from).is_some_and(|standing| !standing.status.is_live()) {
+        if is_silent && self.table.get(from).is_some_and(|state| !state.status.is_live()) {
             self.send(cx, from, Body::Gossip);
         }
     }

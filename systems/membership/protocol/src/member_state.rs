@@ -98,7 +98,7 @@ mod tests {
 
     /// The precedence of SWIM's section 4.2, except that a failure applies to one incarnation to allow rejoining.
     #[test]
-    fn states_follow_the_papers_precedence() {
+    fn member_states_follow_swim_precedence() {
         let of = |incarnation, status| MemberState { incarnation, status };
         let beats = |winner: MemberState, loser: MemberState| winner != loser && winner.merge(loser) == winner;
         for incarnation in 1..4 {

@@ -150,7 +150,7 @@ mod tests {
     #[test]
     fn a_peer_with_irregular_heartbeats_is_given_more_time() {
         let config = PhiConfig::default();
-        let heard = |spread: u64| {
+        let phi_for = |spread: u64| {
             let (mut now, mut arrivals) = (Instant::ZERO, Arrivals::new(Instant::ZERO, Duration::from_secs(1)));
             for beat in 0..100 {
                 now = now + Duration::from_millis(if beat % 2 == 0 { 1_000 - spread } else { 1_000 + spread });
@@ -158,7 +158,7 @@ mod tests {
             }
             arrivals.phi(now + Duration::from_millis(1_800), &config)
         };
-        assert!(heard(10) > 8.0 && heard(400) < 2.0, "{} {}", heard(10), heard(400));
+        assert!(phi_for(10) > 8.0 && phi_for(400) < 2.0, "{} {}", phi_for(10), phi_for(400));
     }
 
     proptest! {

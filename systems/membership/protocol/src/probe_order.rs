@@ -94,14 +94,14 @@ mod tests {
         fn every_member_is_probed_despite_joins_and_leaves(seed: u64, steps in prop::collection::vec(0_u8..8, 1..400)) {
             let (mut order, mut rng) = (ProbeOrder::default(), Rng::new(seed));
             let mut waits: BTreeMap<PeerId, u64> = BTreeMap::new();
-            let mut came = 0;
+            let mut joined = 0;
             for step in steps {
                 let members: Vec<PeerId> = waits.keys().copied().collect();
                 match step {
                     0 => {
-                        came += 1;
-                        order.insert(&mut rng, PeerId(came));
-                        waits.insert(PeerId(came), 0);
+                        joined += 1;
+                        order.insert(&mut rng, PeerId(joined));
+                        waits.insert(PeerId(joined), 0);
                     }
                     1 => {
                         if let Some(gone) = rng.choose(&members).copied() {
@@ -116,7 +116,7 @@ mod tests {
                         prop_assert!(was_member && probed.is_some() != members.is_empty());
                     }
                 }
-                prop_assert!(waits.values().all(|&wait| wait < 2 * came), "{waits:?} of {came}");
+                prop_assert!(waits.values().all(|&wait| wait < 2 * joined), "{waits:?} of {joined}");
                 prop_assert_eq!(order.all().len(), waits.len());
             }
         }

@@ -40,8 +40,8 @@ fn a_joining_peer_retries_until_it_receives_a_state() {
 fn a_large_state_is_paged_and_only_the_last_page_requests_a_reply() {
     let mut peer = member(&[2], quiet_config());
     for base in 0..30 {
-        let crowd: Vec<MembershipUpdate> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
-        peer.message(PeerId(2), gossip(&crowd));
+        let newcomers: Vec<MembershipUpdate> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
+        peer.message(PeerId(2), gossip(&newcomers));
     }
     let pages = sent(&peer.message(PeerId(2), plain_message(Body::Join)));
     let sizes: Vec<usize> = pages.iter().map(|(_, page)| page.rumors.len()).collect();
@@ -61,13 +61,13 @@ fn full_states_are_rate_limited() {
 }
 
 #[test]
-fn a_member_listed_as_failed_in_a_state_is_notified_and_can_refute_it() {
+fn state_sync_lets_a_live_member_refute_its_reported_failure() {
     let mut peer = member(&[2, 3], quiet_config());
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0), failed(9, 0)]) };
     let effects = peer.message(PeerId(2), state);
     assert!(reported(&effects).is_empty(), "the member is alive in this view");
-    let [(3, told)] = &sent(&effects)[..] else { panic!("{effects:?}") };
-    assert_eq!((told.body, &told.rumors[..]), (Body::Gossip, &[failed(3, 0)][..]));
+    let [(3, notified)] = &sent(&effects)[..] else { panic!("{effects:?}") };
+    assert_eq!((notified.body, &notified.rumors[..]), (Body::Gossip, &[failed(3, 0)][..]));
     peer.message(PeerId(3), Message { incarnation: Some(1), ..plain_message(Body::Gossip) });
     let state = Message { body: Body::State { wants: false }, ..gossip(&[failed(3, 0)]) };
     assert!(sent(&peer.message(PeerId(2), state)).is_empty(), "it has refuted that");
@@ -78,10 +78,10 @@ fn a_member_announces_its_leave_and_can_rejoin() {
     let mut peer = member(&[2, 3, 4, 5, 6, 7], quiet_config());
     let effects = peer.request(Request::Leave);
     assert_eq!(reported(&effects), [Indication::Left { peer: PeerId(1) }]);
-    let told = sent(&effects);
-    assert_eq!(told.len(), 4);
+    let notified = sent(&effects);
+    assert_eq!(notified.len(), 4);
     let left = MembershipUpdate::new(PeerId(1), MemberState { incarnation: 0, status: Status::Left });
-    assert!(told.iter().all(|(_, message)| message.rumors == [left] && message.incarnation.is_none()));
+    assert!(notified.iter().all(|(_, message)| message.rumors == [left] && message.incarnation.is_none()));
     assert_eq!((peer.state.stage(), peer.state.count()), (Stage::Left, 0));
     let effects = peer.message(PeerId(9), plain_message(Body::Ping { number: 3 }));
     assert_eq!(bodies(&effects), [(9, Body::Gossip)], "a ping is answered with the leave");

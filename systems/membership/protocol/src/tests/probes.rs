@@ -88,9 +88,9 @@ fn a_relay_pings_the_target_and_forwards_the_ack() {
         bodies(&peer.message(PeerId(2), plain_message(Body::PingReq { number: 5, target: PeerId(1) }))),
         [(2, Body::Ack { number: 5, of: PeerId(1) })]
     );
-    let stranger = plain_message(Body::PingReq { number: 6, target: PeerId(99) });
+    let unknown_target = plain_message(Body::PingReq { number: 6, target: PeerId(99) });
     assert_eq!(
-        bodies(&peer.message(PeerId(2), stranger)),
+        bodies(&peer.message(PeerId(2), unknown_target)),
         [(2, Body::Nack { number: 6 })],
         "unknown peers are not pinged"
     );

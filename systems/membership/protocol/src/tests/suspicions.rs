@@ -80,7 +80,7 @@ fn a_member_refutes_claims_about_itself() {
 fn a_suspected_or_failed_receiver_gets_its_own_update_first() {
     let mut peer = member(&[2, 3, 4], Config { piggyback: 1, ..quiet_config() });
     let mut plain = member(&[2, 3, 4], Config { piggyback: 1, lifeguard: Lifeguard::NONE, ..quiet_config() });
-    let told = |peer: &mut TestMember, from| {
+    let piggybacked = |peer: &mut TestMember, from| {
         let effects = peer.message(PeerId(from), plain_message(Body::Ping { number: 1 }));
         sent(&effects).pop().unwrap().1.rumors
     };
@@ -90,9 +90,9 @@ fn a_suspected_or_failed_receiver_gets_its_own_update_first() {
         one.message(PeerId(2), gossip(&[failed(4, 0)]));
         one.message(PeerId(2), gossip(&[alive(8, 0)]));
     }
-    assert_eq!(told(&mut peer, 3), [suspect(3, 0, 2)], "the buddy system");
-    assert_eq!(told(&mut plain, 3), [alive(8, 0)], "without the buddy system, the newest update goes first");
-    assert_eq!(told(&mut plain, 4), [failed(4, 0)], "a failed member is always notified");
+    assert_eq!(piggybacked(&mut peer, 3), [suspect(3, 0, 2)], "the buddy system");
+    assert_eq!(piggybacked(&mut plain, 3), [alive(8, 0)], "without the buddy system, the newest update goes first");
+    assert_eq!(piggybacked(&mut plain, 4), [failed(4, 0)], "a failed member is always notified");
     // A failed member is also notified after an ack, which normally gets no reply.
     let effects = peer.message(PeerId(4), plain_message(Body::Ack { number: 99, of: PeerId(4) }));
     assert_eq!(bodies(&effects), [(4, Body::Gossip)]);
@@ -114,8 +114,8 @@ fn a_failed_member_is_eventually_forgotten() {
 #[test]
 fn a_full_table_admits_no_new_members() {
     let mut peer = member(&[2, 3], Config { members_max: 4, ..quiet_config() });
-    let crowd: Vec<MembershipUpdate> = (10..40).map(|other| alive(other, 0)).collect();
-    let effects = peer.message(PeerId(2), gossip(&crowd));
+    let newcomers: Vec<MembershipUpdate> = (10..40).map(|other| alive(other, 0)).collect();
+    let effects = peer.message(PeerId(2), gossip(&newcomers));
     assert_eq!((peer.state.count(), reported(&effects).len()), (4, 2));
     assert!(peer.state.is_alive(PeerId(3)), "existing members are kept");
 }

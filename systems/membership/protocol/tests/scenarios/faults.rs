@@ -144,7 +144,7 @@ fn a_leave_is_disseminated_and_not_reported_as_a_failure() {
 
 /// Up to 1,000 peers join concurrently, and each soon knows all others.
 #[test]
-fn hundreds_join_at_once() {
+fn membership_converges_after_hundreds_of_concurrent_joins() {
     let peers = rumormill_test_kit::scaled(300, 1_000);
     let group = Scenario::new(peers, 30).with("sync_every", Value::Span(Duration::from_secs(10)));
     let result = group.run(1);

@@ -19,15 +19,15 @@ fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
 }
 
 #[test]
-fn lifeguard_has_several_times_fewer_false_failures() {
+fn lifeguard_reduces_false_positives_at_least_fivefold() {
     let total = |lifeguard| {
         let found = (0..rumormill_test_kit::scaled(4, 8)).map(|seed| failures(lifeguard, seed));
         found.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
     };
-    let (plain, guarded) = (total(false), total(true));
-    println!("about members that are well: {} and {}; about all: {} and {}", plain.0, guarded.0, plain.1, guarded.1);
+    let (plain, reduced) = (total(false), total(true));
+    println!("about members that are well: {} and {}; about all: {} and {}", plain.0, reduced.0, plain.1, reduced.1);
     assert!(plain.0 > 25, "slow members must cause false positives: {plain:?}");
-    assert!(guarded.0 * 5 <= plain.0, "{guarded:?} of {plain:?}");
+    assert!(reduced.0 * 5 <= plain.0, "{reduced:?} of {plain:?}");
 }
 
 /// Paused members may be declared failed, but do not declare healthy members failed when they resume.

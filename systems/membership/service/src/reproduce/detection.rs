@@ -85,14 +85,17 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         &format!("within {STANDARD_ERRORS} standard errors of the paper's value, which tends to e/(e-1) = 1.58"),
         near,
     );
-    table.claim("independent of the number of peers: no two means differ by more than their errors", alike(&means));
+    table.claim(
+        "independent of the number of peers: no two means differ by more than their errors",
+        means_agree(&means),
+    );
     table.claim("every crash is detected within 2N-1 periods, plus two to declare the failure", bounded);
     table.claim("nine in ten crashes are known to every other peer before the next crash", known);
     table
 }
 
 /// Whether all means agree within the tolerance, given as (mean, standard error).
-fn alike(means: &[(f64, f64)]) -> bool {
+fn means_agree(means: &[(f64, f64)]) -> bool {
     let differ = |one: &(f64, f64), other: &(f64, f64)| {
         (one.0 - other.0).abs() > STANDARD_ERRORS * (one.1 * one.1 + other.1 * other.1).sqrt()
     };
@@ -133,7 +136,7 @@ mod tests {
 
     #[test]
     fn means_that_differ_significantly_are_detected() {
-        assert!(alike(&[(1.5, 0.05), (1.6, 0.05), (1.65, 0.1)]));
-        assert!(!alike(&[(1.5, 0.05), (1.6, 0.05), (2.0, 0.1)]));
+        assert!(means_agree(&[(1.5, 0.05), (1.6, 0.05), (1.65, 0.1)]));
+        assert!(!means_agree(&[(1.5, 0.05), (1.6, 0.05), (2.0, 0.1)]));
     }
 }

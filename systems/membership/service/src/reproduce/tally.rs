@@ -77,7 +77,7 @@ impl Tally {
         let digits = event.text.split("peer: #").nth(1).unwrap_or_default();
         let digits = digits.split(|char: char| !char.is_ascii_digit()).next().unwrap_or_default();
         let Ok(about) = digits.parse::<u64>() else { return };
-        match self.down.get(&about).and_then(|place| self.crashes.get_mut(*place)) {
+        match self.down.get(&about).and_then(|index| self.crashes.get_mut(*index)) {
             Some(crash) => {
                 crash.detected_by.insert(event.peer);
                 crash.first.get_or_insert(event.time);
