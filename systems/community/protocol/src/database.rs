@@ -180,7 +180,7 @@ impl Database {
                 return Err(Refusal::Gap(self.last_sequence(author, kind, previous - 1) + 1));
             }
         }
-        if slot(record).is_some_and(|slot| self.is_beaten(slot, record.key())) {
+        if slot(record).is_some_and(|slot| self.is_superseded(slot, record.key())) {
             return Err(Refusal::Drop(Dropped::Superseded));
         }
         self.insert(record);
@@ -222,8 +222,8 @@ impl Database {
             _ => {}
         }
         while let Some(slot) = self.grown.pop() {
-            let beaten: Vec<Key> = self.ranking(slot).1.collect();
-            beaten.into_iter().for_each(|key| self.delete(key));
+            let superseded: Vec<Key> = self.ranking(slot).1.collect();
+            superseded.into_iter().for_each(|key| self.delete(key));
         }
     }
 
@@ -269,17 +269,17 @@ impl Database {
     /// Returns the lowest-ranked winner of a slot that is full of active records, and the records ranked below it.
     fn ranking(&self, slot: Slot) -> (Option<Key>, impl Iterator<Item = Key>) {
         let mut keys: Vec<Key> = self.slots.range((slot, Key::MIN)..(slot, Key::MAX)).map(|(_, key)| *key).collect();
-        let mut places = 1;
+        let mut capacity = 1;
         if let Slot::History(_, _, size) = slot {
             keys.reverse();
-            places = usize::from(size);
+            capacity = usize::from(size);
         }
         let mut keys = keys.into_iter();
-        let last = keys.by_ref().filter(|key| self.records.get(key).is_some_and(|it| it.1)).nth(places - 1);
+        let last = keys.by_ref().filter(|key| self.records.get(key).is_some_and(|it| it.1)).nth(capacity - 1);
         (last, keys)
     }
 
-    fn is_beaten(&self, slot: Slot, key: Key) -> bool {
+    fn is_superseded(&self, slot: Slot, key: Key) -> bool {
         self.ranking(slot).0.is_some_and(|last| if matches!(slot, Slot::History(..)) { key < last } else { key > last })
     }
 }

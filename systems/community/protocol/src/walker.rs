@@ -73,11 +73,11 @@ impl Candidate {
     }
 
     fn category(&self, now: u64) -> Option<Category> {
-        let lives = |since: Option<u64>, lifetime| since.is_some_and(|since| now <= since + lifetime);
+        let is_recent = |since: Option<u64>, lifetime| since.is_some_and(|since| now <= since + lifetime);
         let tests = [
-            lives(self.replied, LIFETIME),
-            lives(self.stumbled, LIFETIME),
-            lives(self.introduced, INTRO_LIFETIME),
+            is_recent(self.replied, LIFETIME),
+            is_recent(self.stumbled, LIFETIME),
+            is_recent(self.introduced, INTRO_LIFETIME),
             self.is_discovered,
         ];
         Category::ALL.into_iter().zip(tests).find_map(|(category, holds)| holds.then_some(category))
@@ -209,9 +209,9 @@ impl Walker {
         let introduced = rng.choose(&reachable.collect::<Vec<_>>()).copied();
         let now = self.now;
         let candidate = self.entry(from);
-        let is_stranger = candidate.walked.is_none() && candidate.stumbled.is_none();
+        let is_first_contact = candidate.walked.is_none() && candidate.stumbled.is_none();
         (candidate.stumbled, candidate.last) = (Some(now), Some(request));
-        self.reachability.is_connectable |= is_stranger;
+        self.reachability.is_connectable |= is_first_contact;
         introduced
     }
 

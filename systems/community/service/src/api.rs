@@ -244,7 +244,7 @@ async fn read(State(api): State<Api>, query: Result<Query<After>, QueryRejection
         let records = || member.community.database().records_from(first);
         // If the `after` entry no longer exists, restart at the first entry of its global time.
         let mut peers = records().take_while(|record| record.time() == first.time);
-        let seen = peers.position(|record| Some(board::id(record.key())) == after).map_or(0, |place| place + 1);
+        let seen = peers.position(|record| Some(board::id(record.key())) == after).map_or(0, |offset| offset + 1);
         records().skip(seen).take(PAGE).map(Entry::from).collect()
     });
     page.await.map(Json).map_err(stopped)

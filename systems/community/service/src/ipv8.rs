@@ -231,13 +231,13 @@ mod tests {
     }
 
     #[test]
-    fn no_changed_or_unsigned_introduction_is_accepted() {
+    fn modified_or_unsigned_introductions_are_rejected() {
         let datagram = encoded(response("192.0.2.3:3"));
-        for place in 0..datagram.len() {
+        for offset in 0..datagram.len() {
             let mut changed = datagram.clone();
-            changed[place] ^= 2;
-            assert!(!matches!(decoded(&changed), Ok(Message::IntroductionResponse(_))), "byte {place}");
-            assert!(decoded(&datagram[..place]).is_err(), "{place} bytes");
+            changed[offset] ^= 2;
+            assert!(!matches!(decoded(&changed), Ok(Message::IntroductionResponse(_))), "byte {offset}");
+            assert!(decoded(&datagram[..offset]).is_err(), "{offset} bytes");
         }
         let mut unsigned = header(CommunityId::default(), OWN);
         response("192.0.2.3:3").encode(&mut unsigned);
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_remote_peer_introduces_no_loopback_or_broadcast_address() {
+    fn a_remote_peer_cannot_introduce_loopback_or_broadcast_addresses() {
         for introduced in ["127.0.0.1:53", "255.255.255.255:9", "224.0.0.1:9", "192.0.2.3:0"] {
             let Ok(Message::IntroductionResponse(response)) = decoded(&encoded(response(introduced))) else { panic!() };
             assert_eq!(response.introduced, None, "{introduced}");

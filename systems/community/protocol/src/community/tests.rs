@@ -116,7 +116,7 @@ fn pair() -> [Peer; 2] {
 }
 
 #[test]
-fn a_late_revoke_undoes_and_a_late_authorize_redoes() {
+fn late_permission_changes_undo_and_restore_records() {
     let mut peer = peer(9);
     assert_eq!(receive(&mut peer, [signed(2, 10, LINEAR), grant(1, 1, true, 2, LINEAR, 1)]), "+1 +10");
     assert_eq!(receive(&mut peer, [signed(2, 4, LINEAR), grant(1, 5, false, 2, LINEAR, 1)]), "+4 +5 -10");
@@ -184,7 +184,7 @@ fn any_arrival_order_matches_evaluation_in_global_time_order() {
 }
 
 #[test]
-fn sequence_numbers_wait_for_their_predecessors_and_the_oldest_wins() {
+fn sequence_gaps_delay_records_and_conflicts_keep_the_oldest() {
     let (mut peer, post) = (peer(9), |time, number| numbered(1, time, ORDERED, number, b""));
     assert_eq!(receive(&mut peer, [post(9, 3), post(6, 2)]), "");
     assert_eq!(receive(&mut peer, [post(2, 1)]), "+2 +6 +9");
@@ -317,7 +317,7 @@ fn delayed_records_are_bounded_and_expire() {
 }
 
 #[test]
-fn a_newcomer_downloads_a_long_history_with_gaps_in_its_time() {
+fn a_newcomer_downloads_a_long_history_with_global_time_gaps() {
     let mut peers = [peer(1), peer(2)];
     for _ in 0..600 {
         act(&mut peers[0], |member| member.publish(ORDERED.id, &[7; 100]).unwrap());

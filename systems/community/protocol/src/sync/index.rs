@@ -111,30 +111,30 @@ impl Index {
 
     /// Adds a key, if it is new.
     pub fn insert(&mut self, key: Key) {
-        let place = self.chunk(key);
+        let chunk_index = self.chunk(key);
         if self.chunks.is_empty() {
             self.chunks.push(Chunk::default());
         }
-        let chunk = &mut self.chunks[place];
+        let chunk = &mut self.chunks[chunk_index];
         let Err(index) = chunk.keys.binary_search(&key) else { return };
         chunk.keys.insert(index, key);
         chunk.sum = add(chunk.sum, key.halves());
         if chunk.keys.len() >= CHUNK {
             let keys = chunk.keys.split_off(CHUNK / 2);
             chunk.sum = sum(&chunk.keys);
-            self.chunks.insert(place + 1, Chunk { sum: sum(&keys), keys });
+            self.chunks.insert(chunk_index + 1, Chunk { sum: sum(&keys), keys });
         }
     }
 
     /// Removes a key, if it is there.
     pub fn remove(&mut self, key: Key) {
-        let place = self.chunk(key);
-        let Some(chunk) = self.chunks.get_mut(place) else { return };
+        let chunk_index = self.chunk(key);
+        let Some(chunk) = self.chunks.get_mut(chunk_index) else { return };
         let Ok(index) = chunk.keys.binary_search(&key) else { return };
         chunk.keys.remove(index);
         chunk.sum = add(chunk.sum, key.halves().map(u128::wrapping_neg));
         if chunk.keys.is_empty() {
-            self.chunks.remove(place);
+            self.chunks.remove(chunk_index);
         }
     }
 

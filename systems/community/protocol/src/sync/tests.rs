@@ -40,7 +40,7 @@ fn an_index_behaves_like_an_ordered_set() {
 }
 
 #[test]
-fn both_methods_fetch_exactly_what_is_missing() {
+fn both_sync_methods_fetch_exactly_the_missing_records() {
     type Has = fn(u64) -> bool;
     let shapes: [[Has; 2]; 5] = [
         [|_| false, |_| true],

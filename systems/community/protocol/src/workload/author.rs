@@ -71,16 +71,16 @@ impl Application for Workload {
 
     fn on_step(&mut self, member: &mut Member<'_, '_>) {
         let own = member.community.key();
-        let Some(place) = self.keys.iter().position(|&key| key == own) else { return };
+        let Some(position) = self.keys.iter().position(|&key| key == own) else { return };
         if self.acted < self.actions {
             // Other authors have no permissions until the master's grants arrive.
-            if place == 0 || member.community.database().index().count() > 0 {
+            if position == 0 || member.community.database().index().count() > 0 {
                 // Many actions are refused, because permissions keep changing.
-                let _ = if (place, self.acted) == (0, 0) { self.found(member) } else { self.act(member) };
+                let _ = if (position, self.acted) == (0, 0) { self.grant_all(member) } else { self.act(member) };
                 self.acted += 1;
                 member.cx.persist(ACTED, &self.acted.to_be_bytes());
             }
-        } else if place >= self.honest {
+        } else if position >= self.honest {
             cheat(member);
         } else if !self.agrees(own) {
             let _ = member.publish(DIGEST.id, &self.view);
@@ -145,7 +145,7 @@ impl Workload {
     }
 
     /// The master's first action: every author gets every permission.
-    fn found(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
+    fn grant_all(&self, member: &mut Member<'_, '_>) -> Result<(), PublishError> {
         let mut grants = self.keys.iter().skip(1).flat_map(|&key| [(key, POST.id), (key, STATUS.id)]);
         grants.try_for_each(|(key, kind)| member.authorize(key, kind, &Permission::ALL).map(drop))
     }
