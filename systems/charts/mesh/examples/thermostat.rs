@@ -36,7 +36,7 @@ fn thermostat() -> Result<Chart<Rooms, Value>, Box<dyn Error>> {
             cx.data.insert(room.into(), (degrees, cx.now()));
         }
     };
-    let judge = |cx: &mut Cx<'_, Rooms, Value>, _: &Event<Value>| {
+    let regulate = |cx: &mut Cx<'_, Rooms, Value>, _: &Event<Value>| {
         let now = cx.now();
         cx.data.retain(|_, (_, read)| now.since(*read) < SILENCE);
         let coldest = cx.data.values().map(|(degrees, _)| *degrees).fold(f64::INFINITY, f64::min);
@@ -48,7 +48,7 @@ fn thermostat() -> Result<Chart<Rooms, Value>, Box<dyn Error>> {
         };
     };
     let begin = |cx: &mut Cx<'_, Rooms, Value>| _ = cx.every(TICK, TICK, "JUDGE");
-    let house = State::new("house").initial("idle").enter(begin).on("READING").hook(read).on("JUDGE").hook(judge);
+    let house = State::new("house").initial("idle").enter(begin).on("READING").hook(read).on("JUDGE").hook(regulate);
     let idle = State::new("idle").within("house").enter(|cx| _ = cx.transmit("room", "STOP")).on("COLD").go("heating");
     let heating = State::new("heating").within("house").enter(|cx| _ = cx.transmit("room", "HEAT"));
     let heating = heating.on("WARM").go("idle").on("BLIND").go("idle");

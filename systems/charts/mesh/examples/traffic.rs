@@ -15,11 +15,11 @@ use serde_json::Value;
 fn light(begins: &'static str) -> Result<Chart<&'static str, Value>, Box<dyn Error>> {
     let green = State::new("green").enter(|cx| _ = cx.after(Duration::from_secs(2), "TIME")).on("TIME").go("yellow");
     let yellow = State::new("yellow").enter(|cx| _ = cx.after(Duration::from_secs(1), "TIME"));
-    let tell = |cx: &mut rumormill_charts::Cx<'_, &'static str, Value>, _: &Event<Value>| {
+    let signal_other = |cx: &mut rumormill_charts::Cx<'_, &'static str, Value>, _: &Event<Value>| {
         let other = *cx.data;
         let _ = cx.transmit(format!("light.{other}"), "GO");
     };
-    let yellow = yellow.on("TIME").run(tell).go("red");
+    let yellow = yellow.on("TIME").run(signal_other).go("red");
     let red = State::new("red").on("GO").go("green");
     Ok(Chart::build("light").state(green).state(yellow).state(red).begin(begins)?)
 }

@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_keeps_its_order_and_opens_only_with_its_key() {
+    fn a_batch_preserves_order_and_decrypts_only_with_its_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
         let all: Vec<_> = (0..MESSAGES_MAX as u64).map(message).collect();
         let batch: Vec<u8> = all.iter().flat_map(|(message, stamp)| write(message, stamp.as_ref())).collect();

@@ -88,7 +88,7 @@ pub enum BrokerError {
 pub struct Broker {
     open: Box<OpenConnectionArguments>,
     /// The user and password, as written in the URL.
-    who: String,
+    userinfo: String,
     is_tls: bool,
     /// The certificates to trust instead of the public authorities.
     authorities: Option<PathBuf>,
@@ -123,14 +123,14 @@ impl Broker {
 
     /// Returns the URL of a broker with the same settings on `host`, in miros-rabbitmq's format.
     pub(crate) fn url(&self, host: impl fmt::Display) -> String {
-        let (who, port) = (&self.who, self.port());
+        let (userinfo, port) = (&self.userinfo, self.port());
         let inner = utf8_percent_encode(self.open.get_virtual_host(), NON_ALPHANUMERIC);
         let scheme = if self.is_tls { "amqps" } else { "amqp" };
-        format!("{scheme}://{who}@{host}:{port}/{inner}?connection_attempts=3&heartbeat_interval=3600")
+        format!("{scheme}://{userinfo}@{host}:{port}/{inner}?connection_attempts=3&heartbeat_interval=3600")
     }
 
     pub(crate) fn user(&self) -> &str {
-        self.who.split(':').next().unwrap_or_default()
+        self.userinfo.split(':').next().unwrap_or_default()
     }
 
     pub(crate) fn error(&self, why: impl ToString) -> BrokerError {
@@ -182,13 +182,13 @@ impl FromStr for Broker {
                 _ => {}
             }
         }
-        let who = authority.and_then(|place| place.rsplit_once('@')).map_or("guest:guest", |(who, _)| who);
-        if let Some((user, password)) = who.split_once(':') {
+        let userinfo = authority.and_then(|part| part.rsplit_once('@')).map_or("guest:guest", |(userinfo, _)| userinfo);
+        if let Some((user, password)) = userinfo.split_once(':') {
             open.credentials(SecurityCredentials::new_plain(&plain(user)?, &plain(password)?));
         }
         Ok(Self {
             open: Box::new(open),
-            who: who.into(),
+            userinfo: userinfo.into(),
             is_tls: text.get(..6).is_some_and(|it| it.eq_ignore_ascii_case("amqps:")),
             authorities,
         })

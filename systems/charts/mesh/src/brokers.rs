@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_queue_drops_messages_and_is_waited_for_at_most_once() {
+    async fn a_full_queue_blocks_at_most_once_and_then_drops_messages() {
         let queue = |room: usize, is_connected: bool| {
             let (sender, next) = channel(room);
             (
@@ -149,14 +149,14 @@ mod tests {
         let outgoing = || Outgoing::new("key".into());
         // A disconnected broker is not waited for. Otherwise this test would hang.
         let never = Instant::now() + Duration::from_secs(3_600);
-        let (mut away, mut next) = queue(2, false);
+        let (mut disconnected, mut next) = queue(2, false);
         for _ in 0..5 {
-            away.take(outgoing(), never).await;
+            disconnected.take(outgoing(), never).await;
         }
-        assert_eq!(away.missed, 3);
+        assert_eq!(disconnected.missed, 3);
         next.recv().await;
-        away.take(outgoing(), never).await;
-        assert_eq!(away.missed, 0, "there was room");
+        disconnected.take(outgoing(), never).await;
+        assert_eq!(disconnected.missed, 0, "there was room");
 
         let (mut slow, _next) = queue(1, true);
         slow.take(outgoing(), never).await;

@@ -86,8 +86,8 @@ mod tests {
 
     #[test]
     fn messages_and_states_are_drawn_in_time_order() {
-        let begun = UNIX_EPOCH;
-        let (mut adapter, mut events) = (TraceAdapter::new(begun), Vec::new());
+        let started = UNIX_EPOCH;
+        let (mut adapter, mut events) = (TraceAdapter::new(started), Vec::new());
         let python = Line::read(Network::Trace, "[now] [a;b] e->WAKE() up->top");
         let lines = [
             // Lines of different charts can arrive in any order.
@@ -98,7 +98,7 @@ mod tests {
             (python, None),
         ];
         for (line, stamp) in &lines {
-            adapter.add(begun + Duration::from_secs(9), line, stamp.as_ref(), &mut events);
+            adapter.add(started + Duration::from_secs(9), line, stamp.as_ref(), &mut events);
         }
         let mut diagram = Diagram::default();
         events.iter().for_each(|event| diagram.event(event));
@@ -116,10 +116,10 @@ mod tests {
         assert_eq!(diagram.to_string(), right);
 
         let sent = events.iter().find(|event| event.kind == Kind::Sent).unwrap();
-        let heard: Vec<&Event> = events.iter().filter(|event| event.kind == Kind::Delivered).collect();
-        assert_eq!((heard.len(), heard[0].cause, sent.time.as_secs_f64()), (1, Some(sent.id), 4.0));
-        let led = events.iter().filter(|event| event.cause == Some(heard[0].id));
-        assert_eq!(led.map(|event| &*event.name).collect::<Vec<_>>(), ["red", "green", "green", "flashing"]);
+        let deliveries: Vec<&Event> = events.iter().filter(|event| event.kind == Kind::Delivered).collect();
+        assert_eq!((deliveries.len(), deliveries[0].cause, sent.time.as_secs_f64()), (1, Some(sent.id), 4.0));
+        let caused = events.iter().filter(|event| event.cause == Some(deliveries[0].id));
+        assert_eq!(caused.map(|event| &*event.name).collect::<Vec<_>>(), ["red", "green", "green", "flashing"]);
         assert_eq!(events.iter().map(|event| event.id).collect::<BTreeSet<_>>().len(), events.len());
     }
 }

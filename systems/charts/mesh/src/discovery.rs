@@ -63,7 +63,7 @@ impl Search {
                 found.iter().filter(|found| found.port() == port).map(|found| found.ip().to_string()).collect()
             }
         };
-        Ok(answering(hosts, port, LOCAL_PROBE_TIMEOUT).await)
+        Ok(probe_hosts(hosts, port, LOCAL_PROBE_TIMEOUT).await)
     }
 }
 
@@ -89,8 +89,8 @@ impl Links {
 /// Returns the resolved entries of Linux's ARP table (proc_net(5), `arp`).
 fn neighbors(table: &str) -> Vec<String> {
     let lines = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let is_there = |line: &Vec<&str>| line.get(2).is_some_and(|flags| *flags != "0x0");
-    lines.filter(is_there).map(|line| line[0].to_string()).collect()
+    let is_resolved = |line: &Vec<&str>| line.get(2).is_some_and(|flags| *flags != "0x0");
+    lines.filter(is_resolved).map(|line| line[0].to_string()).collect()
 }
 
 /// Returns the prefix length of the subnet of a local address.
@@ -112,7 +112,7 @@ fn subnet(here: Ipv4Addr, prefix: u8) -> impl Iterator<Item = Ipv4Addr> {
 }
 
 /// Returns the addresses of the hosts that accept a connection on this port.
-async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<Ipv4Addr> {
+async fn probe_hosts(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<Ipv4Addr> {
     let mut found = BTreeSet::new();
     for some in hosts[..hosts.len().min(PROBED_MAX)].chunks(CONCURRENT_PROBES_MAX) {
         let ask = |host: String| async move {
@@ -133,7 +133,7 @@ async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<
 
 /// Returns the addresses of the configured hosts that have a broker.
 pub(crate) async fn named(hosts: Vec<String>, port: u16) -> BTreeSet<Ipv4Addr> {
-    answering(hosts, port, PROBE_TIMEOUT).await
+    probe_hosts(hosts, port, PROBE_TIMEOUT).await
 }
 
 #[cfg(test)]

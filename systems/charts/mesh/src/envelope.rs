@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_envelope_opens_only_intact_and_with_its_key() {
+    fn decryption_rejects_a_modified_envelope_or_a_wrong_key() {
         let [old, new] = [Keys::generate(), Keys::generate()];
         let [only_old, only_new, both]: [Keys; 3] =
             [&old, &new, &format!("{new},{old}")].map(|keys| keys.parse().unwrap());
@@ -57,10 +57,10 @@ mod tests {
             assert_eq!(sealed.len(), bytes.len() + OVERHEAD);
             assert_eq!(open(&both, sealed.clone()), Some(bytes));
             assert_eq!(open(&only_new, sealed.clone()), None);
-            for place in [0, sealed.len() - TOKEN - 1, sealed.len() - 2] {
+            for index in [0, sealed.len() - TOKEN - 1, sealed.len() - 2] {
                 let mut other = sealed.clone();
-                other[place] ^= 1;
-                assert_eq!(open(&only_old, other), None, "byte {place}");
+                other[index] ^= 1;
+                assert_eq!(open(&only_old, other), None, "byte {index}");
             }
             assert_eq!(open(&only_old, sealed[1..].to_vec()), None);
         }

@@ -190,9 +190,9 @@ impl Exchange {
 
     /// Sends a hello to every peer that has not confirmed the current subscriptions.
     fn send_hellos(&mut self, cx: &mut Context<'_, Self>) {
-        let unsure: Vec<PeerId> =
+        let outdated: Vec<PeerId> =
             self.peers.iter().filter(|(_, known)| known.seen != self.version).map(|(peer, _)| *peer).collect();
-        unsure.into_iter().for_each(|peer| self.send_hello(cx, peer));
+        outdated.into_iter().for_each(|peer| self.send_hello(cx, peer));
         self.report(cx);
     }
 
@@ -233,9 +233,9 @@ impl Exchange {
 
     /// Gossips the peer list to a few peers that may have an outdated one.
     fn gossip_peer_list(&mut self, cx: &mut Context<'_, Self>) {
-        let unsure = self.peers.iter().filter(|(_, known)| known.told != self.met);
-        let unsure: Vec<PeerId> = unsure.map(|(peer, _)| *peer).collect();
-        for peer in cx.rng.sample(&unsure, GOSSIP_FANOUT) {
+        let outdated = self.peers.iter().filter(|(_, known)| known.told != self.met);
+        let outdated: Vec<PeerId> = outdated.map(|(peer, _)| *peer).collect();
+        for peer in cx.rng.sample(&outdated, GOSSIP_FANOUT) {
             self.send_peer_list(cx, peer);
         }
     }

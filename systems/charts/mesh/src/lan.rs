@@ -99,14 +99,14 @@ impl Lan {
     ///
     /// # Errors
     /// If a file cannot be read or written, or a method needs multicast and the network does not support it.
-    pub async fn search(broker: &Broker, folder: &Path, ways: &[Search]) -> Result<Self, LanError> {
-        Self::search_at(broker, folder, this_address(), ways).await
+    pub async fn search(broker: &Broker, folder: &Path, methods: &[Search]) -> Result<Self, LanError> {
+        Self::search_at(broker, folder, this_address(), methods).await
     }
 
-    async fn search_at(broker: &Broker, folder: &Path, this: Ipv4Addr, ways: &[Search]) -> Result<Self, LanError> {
+    async fn search_at(broker: &Broker, folder: &Path, this: Ipv4Addr, methods: &[Search]) -> Result<Self, LanError> {
         let mut found = discovery::named(vec![this.to_string()], broker.port()).await;
-        for way in ways {
-            found.extend(way.addresses(this, broker.port()).await?);
+        for method in methods {
+            found.extend(method.addresses(this, broker.port()).await?);
         }
         // An empty result is not cached, because a broker may start at any moment.
         if !found.is_empty() {

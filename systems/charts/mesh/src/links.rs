@@ -35,7 +35,7 @@ struct Inner {
     subscriptions: Mutex<Subscriptions>,
     others: watch::Receiver<usize>,
     /// Number of batches published. `through` is the number that all subscribers have acknowledged.
-    said: AtomicU64,
+    published: AtomicU64,
     through: watch::Receiver<u64>,
 }
 
@@ -64,10 +64,15 @@ impl Links {
             |(number, other): (u32, &Contact)| Member { number, key: other.key, addresses: vec![other.address] };
         settings.members = (2..).zip(others).map(member).collect();
         let (net, indications) = rumormill_net::Node::<Exchange>::start_on_thread(settings, ()).await?;
-        let ((tell, others), (report_acknowledged, through)) = (watch::channel(0), watch::channel(0));
-        let links =
-            Self(Arc::new(Inner { net, subscriptions: Mutex::default(), others, said: AtomicU64::new(0), through }));
-        tokio::spawn(dispatch(Arc::downgrade(&links.0), indications, tell, report_acknowledged));
+        let ((sender, others), (report_acknowledged, through)) = (watch::channel(0), watch::channel(0));
+        let links = Self(Arc::new(Inner {
+            net,
+            subscriptions: Mutex::default(),
+            others,
+            published: AtomicU64::new(0),
+            through,
+        }));
+        tokio::spawn(dispatch(Arc::downgrade(&links.0), indications, sender, report_acknowledged));
         Ok(links)
     }
 
@@ -85,7 +90,7 @@ impl Links {
 
     /// Publishes a batch, waiting while the window is full. Returns false if the links have stopped.
     pub(crate) async fn publish(&self, network: Network, key: String, body: Vec<u8>) -> bool {
-        let number = self.0.said.fetch_add(1, Ordering::Relaxed) + 1;
+        let number = self.0.published.fetch_add(1, Ordering::Relaxed) + 1;
         if self.0.through.clone().wait_for(|through| number <= through + WINDOW).await.is_err() {
             return false;
         }
@@ -96,12 +101,12 @@ impl Links {
     /// Subscribes to a pattern of routing keys, until the result is dropped.
     pub(crate) async fn subscribe(&self, network: Network, pattern: &str) -> Subscription {
         let topic = Topic { network: network as u8, pattern: pattern.into() };
-        let (tell, incoming) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
+        let (sender, incoming) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
         let number = {
             let mut subscriptions = self.0.subscriptions();
             subscriptions.next += 1;
             let number = subscriptions.next;
-            subscriptions.all.insert(number, (topic.clone(), tell));
+            subscriptions.all.insert(number, (topic.clone(), sender));
             number
         };
         // If the links have stopped, the subscription receives nothing.
@@ -152,7 +157,7 @@ async fn dispatch(
                     .all
                     .values()
                     .filter(|(topic, _)| is_for(topic))
-                    .map(|(_, tell)| tell.clone())
+                    .map(|(_, sender)| sender.clone())
                     .collect();
                 drop(links);
                 let body = Bytes::from(letter.body);

@@ -121,7 +121,7 @@ impl ListenerEvent {
             return Self::Refused("the message is too long");
         }
         match Message::open(keys, body) {
-            Ok(said) => Self::Said(said, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
+            Ok(message) => Self::Said(message, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
             Err(why) => Self::Refused(why),
         }
     }

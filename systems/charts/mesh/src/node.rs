@@ -148,9 +148,9 @@ impl NetworkedChart {
         let (commands, next) = mpsc::channel(WAITING_MAX);
         let mut machine = Machine::named(chart, settings.name.clone(), data);
         machine.instrument(settings.trace.is_some() || settings.spy.is_some() || !settings.live.is_empty());
-        let (tell, state) = watch::channel(machine.state());
+        let (state_sender, state) = watch::channel(machine.state());
         let printing = printer::print(&settings);
-        let task = tokio::spawn(Running::new(machine, settings, chart.drawing()).run(next, tell));
+        let task = tokio::spawn(Running::new(machine, settings, chart.drawing()).run(next, state_sender));
         Self { commands, state, task, _printing: printing }
     }
 
@@ -182,7 +182,7 @@ struct Running<D> {
     machine: Machine<D, Value>,
     settings: Settings,
     drawing: Drawing,
-    begun: tokio::time::Instant,
+    started: tokio::time::Instant,
     clock: Clock,
     known: Deduplicator,
     mesh: Publisher,
@@ -191,7 +191,7 @@ struct Running<D> {
 }
 
 /// An event for the machine, with the message that carried it, if any.
-type Taken = (Event<Value>, Option<Cause>);
+type CausedEvent = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
     fn new(machine: Machine<D, Value>, settings: Settings, drawing: Drawing) -> Self {
@@ -199,7 +199,7 @@ impl<D: Send + 'static> Running<D> {
         Self {
             machine,
             drawing,
-            begun: tokio::time::Instant::now(),
+            started: tokio::time::Instant::now(),
             clock: Clock::default(),
             known: Deduplicator::default(),
             mesh: start_publisher(Network::Mesh, &settings.mesh),
@@ -221,9 +221,9 @@ impl<D: Send + 'static> Running<D> {
         let mut show = tokio::time::interval_at(tokio::time::Instant::now() + descriptor::FIRST, descriptor::EVERY);
         show.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            state.send_if_modified(|told| std::mem::replace(told, self.machine.state()) != self.machine.state());
+            state.send_if_modified(|current| std::mem::replace(current, self.machine.state()) != self.machine.state());
             let due = self.machine.due().unwrap_or(Instant::MAX).since(self.now());
-            let taken = tokio::select! {
+            let received = tokio::select! {
                 // The sleep is capped at about a year. Waking early is harmless.
                 () = tokio::time::sleep(due.min(Duration::from_secs(1 << 25))) => None,
                 command = commands.recv() => match command {
@@ -247,7 +247,7 @@ impl<D: Send + 'static> Running<D> {
             let now = self.now();
             self.machine.advance(now);
             self.publish_output(None).await;
-            if let Some((event, cause)) = taken {
+            if let Some((event, cause)) = received {
                 // The machine has run to completion, so its queue has room.
                 let _ = self.machine.post(event);
                 self.machine.run();
@@ -257,11 +257,11 @@ impl<D: Send + 'static> Running<D> {
     }
 
     fn now(&self) -> Instant {
-        Instant::ZERO + self.begun.elapsed()
+        Instant::ZERO + self.started.elapsed()
     }
 
     /// Converts a listener event to a statechart event, if it carries one.
-    fn on_listener_event(&mut self, incoming: ListenerEvent, routing_key: &str) -> Option<Taken> {
+    fn on_listener_event(&mut self, incoming: ListenerEvent, routing_key: &str) -> Option<CausedEvent> {
         if let ListenerEvent::Said(_, Some(stamp)) = &incoming
             && !self.is_new(stamp)
         {
@@ -311,9 +311,9 @@ impl<D: Send + 'static> Running<D> {
         }
         let (stamp, state) = (self.stamp(None), self.machine.state().into());
         let Some(descriptor) = (ChartDescriptor { chart: self.drawing.clone(), state }).write() else { return };
-        let said = Message::Text(descriptor);
+        let message = Message::Text(descriptor);
         for publisher in [&self.trace, &self.spy].into_iter().flatten().filter(|publisher| publisher.is_idle()) {
-            publisher.try_publish(descriptor::KEY, &said, &stamp);
+            publisher.try_publish(descriptor::KEY, &message, &stamp);
         }
     }
 
@@ -323,8 +323,8 @@ impl<D: Send + 'static> Running<D> {
         for (key, Event { signal, payload }) in self.machine.take_sent() {
             let from = self.settings.address.map(|address| address.to_string()).unwrap_or_default();
             let key = if key.is_empty() { self.settings.says.clone() } else { key };
-            let (said, stamp) = (Message::Event { from, signal: signal.into_owned(), payload }, self.stamp(cause));
-            self.mesh.publish_stamped(key, &said, Some(&stamp)).await;
+            let (message, stamp) = (Message::Event { from, signal: signal.into_owned(), payload }, self.stamp(cause));
+            self.mesh.publish_stamped(key, &message, Some(&stamp)).await;
         }
         let (name, machine, now) = (&self.settings.name, &mut self.machine, Local::now());
         let steps: Vec<String> = machine.trace().into_iter().map(|step| line::trace(step, now)).collect();

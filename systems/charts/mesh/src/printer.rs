@@ -31,8 +31,8 @@ pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
         let Some(keys) = keys else { continue };
         let (mut snoop, own) = (Snoop::start(settings.carrier.clone(), &[network], keys), settings.name.clone());
         printing.spawn(async move {
-            while let Some(told) = snoop.next().await {
-                match told {
+            while let Some(event) = snoop.next().await {
+                match event {
                     // Stop once the output is closed.
                     SnoopEvent::Line(line, _) if writeln!(stdout(), "{}", line.show(Some(&own), colors)).is_err() => {
                         return;

@@ -49,7 +49,7 @@ enum Update {
 pub struct Snoop {
     updates: Receiver<Update>,
     /// The disconnected networks.
-    away: BTreeSet<Network>,
+    disconnected: BTreeSet<Network>,
     is_alone: bool,
     /// Whether the current disconnection has been reported.
     is_reported: bool,
@@ -61,25 +61,25 @@ impl Snoop {
     /// Starts observing these snoop networks, which must not include the mesh. Each accepts all of `keys`.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, networks: &[Network], keys: &Keys) -> Self {
-        let (transport, (tell, updates)) = (transport.into(), channel(WAITING_MAX));
+        let (transport, (sender, updates)) = (transport.into(), channel(WAITING_MAX));
         let mut listeners = JoinSet::new();
         for &network in networks {
             // Lines and descriptors have different routing keys.
             let mut listener = Listener::start(transport.clone(), network, "#", keys.clone());
-            let tell = tell.clone();
+            let sender = sender.clone();
             listeners.spawn(async move {
                 while let Some(incoming) = listener.next().await
-                    && tell.send(Update::Heard(network, incoming, listener.refused_key().into())).await.is_ok()
+                    && sender.send(Update::Heard(network, incoming, listener.refused_key().into())).await.is_ok()
                 {
                 }
             });
         }
         let is_alone = matches!(transport, Transport::Links(_));
         if let Transport::Links(links) = transport {
-            listeners.spawn(look_for_others(links, tell));
+            listeners.spawn(watch_peers(links, sender));
         }
-        let away = networks.iter().copied().collect();
-        Self { updates, away, is_alone, is_reported: false, refused: BTreeSet::new(), _listeners: listeners }
+        let disconnected = networks.iter().copied().collect();
+        Self { updates, disconnected, is_alone, is_reported: false, refused: BTreeSet::new(), _listeners: listeners }
     }
 
     /// Returns the next event, or `None` once all listeners have ended.
@@ -95,19 +95,19 @@ impl Snoop {
     fn read(&mut self, updates: Update) -> Option<SnoopEvent> {
         let (network, incoming, key) = match updates {
             Update::Heard(network, incoming, key) => (network, incoming, key),
-            Update::Others(are_there) => {
-                self.is_alone = !are_there;
-                return if are_there { self.here() } else { self.once(SnoopEvent::Alone) };
+            Update::Others(has_peers) => {
+                self.is_alone = !has_peers;
+                return if has_peers { self.report_connected() } else { self.report_disconnected(SnoopEvent::Alone) };
             }
         };
         match incoming {
             ListenerEvent::Here => {
-                self.away.remove(&network);
-                self.here()
+                self.disconnected.remove(&network);
+                self.report_connected()
             }
             ListenerEvent::Away(error) => {
-                self.away.insert(network);
-                self.once(SnoopEvent::Away(error.to_string()))
+                self.disconnected.insert(network);
+                self.report_disconnected(SnoopEvent::Away(error.to_string()))
             }
             ListenerEvent::Refused(why) => self
                 .refused
@@ -122,13 +122,13 @@ impl Snoop {
     }
 
     /// Reports a disconnection, unless one has been reported already.
-    fn once(&mut self, event: SnoopEvent) -> Option<SnoopEvent> {
+    fn report_disconnected(&mut self, event: SnoopEvent) -> Option<SnoopEvent> {
         (!std::mem::replace(&mut self.is_reported, true)).then_some(event)
     }
 
     /// Reports a connection, if all networks are connected.
-    fn here(&mut self) -> Option<SnoopEvent> {
-        (self.away.is_empty() && !self.is_alone).then(|| {
+    fn report_connected(&mut self) -> Option<SnoopEvent> {
+        (self.disconnected.is_empty() && !self.is_alone).then(|| {
             self.is_reported = false;
             SnoopEvent::Here
         })
@@ -136,14 +136,14 @@ impl Snoop {
 }
 
 /// Reports whether any other program has a link to this one.
-async fn look_for_others(links: Links, tell: Sender<Update>) {
+async fn watch_peers(links: Links, sender: Sender<Update>) {
     let mut others = links.others();
     loop {
-        let are_there = timeout(ALONE_MAX, others.wait_for(|count| *count > 0)).await.is_ok();
-        if tell.send(Update::Others(are_there)).await.is_err() {
+        let has_peers = timeout(ALONE_MAX, others.wait_for(|count| *count > 0)).await.is_ok();
+        if sender.send(Update::Others(has_peers)).await.is_err() {
             return;
         }
-        if are_there && others.wait_for(|count| *count == 0).await.is_err() {
+        if has_peers && others.wait_for(|count| *count == 0).await.is_err() {
             return;
         }
     }

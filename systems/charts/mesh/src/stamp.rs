@@ -83,9 +83,9 @@ mod tests {
     fn timestamps_follow_causality_despite_clock_skew() {
         let (early, late) = (UNIX_EPOCH + Duration::from_secs(10), UNIX_EPOCH + Duration::from_secs(12));
         let (mut behind, mut ahead) = (Clock::default(), Clock::default());
-        let said = ahead.next(late);
-        assert_eq!(said, 12_000_000);
-        behind.observe(said, early);
+        let sent = ahead.next(late);
+        assert_eq!(sent, 12_000_000);
+        behind.observe(sent, early);
         assert_eq!([behind.next(early), behind.next(early)], [12_000_001, 12_000_002]);
         // A timestamp far in the future is ignored.
         behind.observe(u64::MAX, early);
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stamp_opens_only_with_its_key() {
+    fn a_stamp_decrypts_only_with_its_key() {
         let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
         let cause = Cause { by: "east".into(), time: 1, signal: "GO".into() };
         let stamp = Stamp { by: "north".into(), time: 2, cause: Some(cause), chart: None };

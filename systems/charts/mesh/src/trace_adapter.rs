@@ -29,12 +29,12 @@ pub(crate) const LABEL: &str = "label";
 /// it.
 #[derive(Clone, Debug)]
 pub struct TraceAdapter {
-    begun: u64,
+    started: u64,
     charts: BTreeMap<String, Chart>,
     /// Number of events about the network itself.
-    remarks: u64,
+    note_count: u64,
     /// Whether the snoop is disconnected, in which case silence does not show that a chart has stopped.
-    is_away: bool,
+    is_disconnected: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,9 +46,9 @@ struct Chart {
     /// Its current state, and when it was entered.
     state: Option<(String, u64)>,
     /// The most recent messages that it received, with their delivery events.
-    heard: VecDeque<(Cause, EventId)>,
+    deliveries: VecDeque<(Cause, EventId)>,
     /// The local time of its last descriptor, or `None` if it sends none or has stopped.
-    shown: Option<u64>,
+    last_descriptor: Option<u64>,
     is_gone: bool,
 }
 
@@ -56,7 +56,7 @@ impl TraceAdapter {
     /// Creates an adapter whose run starts at `now`.
     #[must_use]
     pub fn new(now: SystemTime) -> Self {
-        Self { begun: micros(now), charts: BTreeMap::new(), remarks: 0, is_away: false }
+        Self { started: micros(now), charts: BTreeMap::new(), note_count: 0, is_disconnected: false }
     }
 
     /// Returns the number of charts seen so far.
@@ -66,21 +66,21 @@ impl TraceAdapter {
     }
 
     /// Converts a snoop event.
-    pub fn take(&mut self, now: SystemTime, told: &SnoopEvent, out: &mut impl Sink) {
-        match told {
+    pub fn take(&mut self, now: SystemTime, incoming: &SnoopEvent, out: &mut impl Sink) {
+        match incoming {
             SnoopEvent::Line(line, stamp) => self.add(now, line, stamp.as_ref(), out),
             SnoopEvent::Portrait(descriptor, stamp) => self.show(now, descriptor, stamp, out),
             SnoopEvent::Refused(why) => self.note(now, "refused", &format!("refused a message: {why}"), out),
             SnoopEvent::Away(why) => {
-                self.is_away = true;
+                self.is_disconnected = true;
                 self.note(now, "away", &format!("{why}; trying again"), out);
             }
             SnoopEvent::Alone => self.note(now, "away", "no other program responds; trying again", out),
             SnoopEvent::Here => {
-                self.is_away = false;
+                self.is_disconnected = false;
                 self.note(now, "here", "listening to the network", out);
                 let now = micros(now);
-                self.charts.values_mut().filter_map(|chart| chart.shown.as_mut()).for_each(|shown| *shown = now);
+                self.charts.values_mut().filter_map(|chart| chart.last_descriptor.as_mut()).for_each(|at| *at = now);
             }
         }
     }
@@ -91,19 +91,19 @@ impl TraceAdapter {
         if name.is_empty() || !self.touch(name, time, out) {
             return;
         }
-        self.follows(name, stamp);
-        let heard = stamp.and_then(|stamp| self.deliver(name, time, stamp.cause.as_ref()?, out));
+        self.set_definition(name, stamp);
+        let delivery = stamp.and_then(|stamp| self.deliver(name, time, stamp.cause.as_ref()?, out));
         let words = truncate(line.words(), LINE_CHARS_MAX);
         let Some((from, to)) = line.states() else {
             let network = if line.network == Network::Spy { "spy" } else { "trace" };
             self.emit(name, time, Kind::Note, out, |event| {
-                (event.cause, event.name, event.text) = (heard, network.into(), words.into());
+                (event.cause, event.name, event.text) = (delivery, network.into(), words.into());
             });
             return;
         };
         // An event without an external cause was posted by the chart itself.
-        let own = line.signal().filter(|_| heard.is_none() && from != "top");
-        let cause = heard.or_else(|| {
+        let own = line.signal().filter(|_| delivery.is_none() && from != "top");
+        let cause = delivery.or_else(|| {
             let signal = truncate(own?, NAME_CHARS_MAX).to_string();
             self.emit(name, time, Kind::Indicated, out, |event| event.name = signal.into())
         });
@@ -116,9 +116,9 @@ impl TraceAdapter {
         if name.is_empty() || !self.touch(name, time, out) {
             return;
         }
-        self.follows(name, Some(stamp));
+        self.set_definition(name, Some(stamp));
         let Some(chart) = self.charts.get_mut(name) else { return };
-        chart.shown = Some(micros(now));
+        chart.last_descriptor = Some(micros(now));
         let before = chart.state.clone();
         let has_changed = before.as_ref().is_none_or(|(state, since)| *state != descriptor.state && *since < time);
         if has_changed {
@@ -130,23 +130,23 @@ impl TraceAdapter {
     /// Marks the charts whose descriptors have ceased as stopped. Call it periodically.
     pub fn pass(&mut self, now: SystemTime, out: &mut impl Sink) {
         let time = micros(now);
-        let is_late = |shown: u64| time.saturating_sub(shown) > GONE_AFTER.as_micros() as u64;
-        if self.is_away {
+        let is_late = |last_descriptor: u64| time.saturating_sub(last_descriptor) > GONE_AFTER.as_micros() as u64;
+        if self.is_disconnected {
             return;
         }
-        let late = self.charts.iter().filter(|(_, chart)| chart.shown.is_some_and(is_late));
+        let late = self.charts.iter().filter(|(_, chart)| chart.last_descriptor.is_some_and(is_late));
         for name in late.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.emit(&name, time, Kind::Stopped, out, |event| event.text = "it no longer announces itself".into());
             if let Some(chart) = self.charts.get_mut(&name) {
-                (chart.shown, chart.state, chart.is_gone) = (None, None, true);
+                (chart.last_descriptor, chart.state, chart.is_gone) = (None, None, true);
             }
         }
     }
 
     /// Emits a note about the network itself.
     fn note(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
-        self.remarks += 1;
-        let mut event = Event::new(EventId::new(0, self.remarks), self.instant(micros(now)), PeerId(0), Kind::Note);
+        self.note_count += 1;
+        let mut event = Event::new(EventId::new(0, self.note_count), self.instant(micros(now)), PeerId(0), Kind::Note);
         (event.name, event.text) = (name.into(), text.into());
         out.event(&event);
     }
@@ -175,10 +175,10 @@ impl TraceAdapter {
     }
 
     /// Sets a chart's statechart definition from its first message.
-    fn follows(&mut self, name: &str, stamp: Option<&Stamp>) {
+    fn set_definition(&mut self, name: &str, stamp: Option<&Stamp>) {
         let Some(chart) = self.charts.get_mut(name).filter(|chart| chart.community.is_empty()) else { return };
-        let follows = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|follows| !follows.is_empty());
-        chart.community = truncate(follows.unwrap_or(name), NAME_CHARS_MAX).into();
+        let definition = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|definition| !definition.is_empty());
+        chart.community = truncate(definition.unwrap_or(name), NAME_CHARS_MAX).into();
     }
 
     /// Emits the events of a transition.
@@ -215,8 +215,8 @@ impl TraceAdapter {
     fn deliver(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
         let [by, signal] = [&cause.by, &cause.signal].map(|text| truncate(text, NAME_CHARS_MAX).to_string());
         let cause = Cause { by, time: cause.time, signal };
-        let heard = self.charts.get(name).into_iter().flat_map(|chart| &chart.heard);
-        if let Some((_, event)) = heard.into_iter().find(|(known, _)| *known == cause) {
+        let deliveries = self.charts.get(name).into_iter().flat_map(|chart| &chart.deliveries);
+        if let Some((_, event)) = deliveries.into_iter().find(|(known, _)| *known == cause) {
             return Some(*event);
         }
         // Clock skew must not order the send event after the delivery.
@@ -231,9 +231,9 @@ impl TraceAdapter {
         let event = self.emit(name, time, Kind::Delivered, out, |event| {
             (event.other, event.cause, event.name) = (from, sent, cause.signal.clone().into());
         })?;
-        let heard = &mut self.charts.get_mut(name)?.heard;
-        heard.truncate(CAUSES_MAX - 1);
-        heard.push_front((cause, event));
+        let deliveries = &mut self.charts.get_mut(name)?.deliveries;
+        deliveries.truncate(CAUSES_MAX - 1);
+        deliveries.push_front((cause, event));
         Some(event)
     }
 
@@ -261,7 +261,7 @@ impl TraceAdapter {
 
     /// Converts a timestamp to the time since the start of the run.
     const fn instant(&self, time: u64) -> Instant {
-        Instant::from_nanos(time.saturating_sub(self.begun).saturating_mul(1_000))
+        Instant::from_nanos(time.saturating_sub(self.started).saturating_mul(1_000))
     }
 }
 
@@ -288,9 +288,9 @@ mod tests {
             Self(TraceAdapter::new(UNIX_EPOCH), Vec::new())
         }
 
-        fn take(&mut self, seconds: u64, told: &SnoopEvent) -> Vec<(Kind, String)> {
+        fn take(&mut self, seconds: u64, incoming: &SnoopEvent) -> Vec<(Kind, String)> {
             let before = self.1.len();
-            self.0.take(at(seconds), told, &mut self.1);
+            self.0.take(at(seconds), incoming, &mut self.1);
             self.since(before)
         }
 
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn descriptors_show_an_idle_chart_and_their_absence_stops_it() {
+    fn an_idle_chart_counts_as_running_until_its_descriptors_stop() {
         let mut fixture = Fixture::new();
         assert_eq!(fixture.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
         assert_eq!(fixture.1.last().unwrap().community, "light");
@@ -352,8 +352,8 @@ mod tests {
         let mut fixture = Fixture::new();
         let exited = |state: &str| (Kind::Exited, state.to_string());
         let mut step = |text: &str| {
-            let told = fixture.take(1, &line(Network::Trace, 1, &format!("[now] [east] {text}"), Some(1)));
-            told.into_iter().filter(|(kind, _)| !matches!(kind, Kind::Sent | Kind::Delivered)).collect::<Vec<_>>()
+            let emitted = fixture.take(1, &line(Network::Trace, 1, &format!("[now] [east] {text}"), Some(1)));
+            emitted.into_iter().filter(|(kind, _)| !matches!(kind, Kind::Sent | Kind::Delivered)).collect::<Vec<_>>()
         };
         assert_eq!(step("e->start_at() top->red").last(), Some(&entered("red")));
         assert_eq!(step("e->GO() green->yellow"), [exited("red"), exited("green"), entered("yellow")]);

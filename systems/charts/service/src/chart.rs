@@ -107,11 +107,11 @@ fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     })?;
     let chart = own.and_then(|_| workbench.registry.get(&file.protocol)?.chart());
     let chart = chart.or_else(|| file.charts.iter().find(|chart| chart.name == seen.name).cloned());
-    Ok(with_seen(chart.unwrap_or_else(|| begun(seen)), seen))
+    Ok(with_seen(chart.unwrap_or_else(|| empty_chart(seen)), seen))
 }
 
 /// Returns an empty chart, for peers whose protocol publishes none.
-fn begun(seen: &SeenChart) -> Chart {
+fn empty_chart(seen: &SeenChart) -> Chart {
     Chart::new(seen.name.clone(), seen.initial.clone().unwrap_or_default())
 }
 
@@ -130,15 +130,15 @@ fn with_seen(mut chart: Chart, seen: &SeenChart) -> Chart {
     if known > 0 && chart.states.len() > known {
         output::note("peers were in states that their protocol does not publish");
     }
-    for way in &seen.transitions {
+    for edge in &seen.transitions {
         // A transition's trigger is not always known.
-        let unknown = way.triggers.is_empty().then_some("");
-        for trigger in way.triggers.iter().map(|(trigger, _)| trigger.as_str()).chain(unknown) {
+        let unknown = edge.triggers.is_empty().then_some("");
+        for trigger in edge.triggers.iter().map(|(trigger, _)| trigger.as_str()).chain(unknown) {
             let is_known = |other: &Transition| {
-                other.from == way.from && other.to == way.to && (trigger.is_empty() || other.trigger == trigger)
+                other.from == edge.from && other.to == edge.to && (trigger.is_empty() || other.trigger == trigger)
             };
             if !chart.transitions.iter().any(is_known) {
-                chart = chart.transition(way.from.clone(), way.to.clone(), trigger.to_owned());
+                chart = chart.transition(edge.from.clone(), edge.to.clone(), trigger.to_owned());
             }
         }
     }
@@ -156,7 +156,7 @@ mod tests {
         seen.publish(&did);
         seen.transitions[1].triggers.clear();
         let chart = with_seen(Chart::new("it", "a").state("a"), &seen);
-        let ways: Vec<_> = chart.transitions.iter().map(|way| (&*way.from, &*way.to, &*way.trigger)).collect();
-        assert_eq!((chart.states.len(), ways), (2, vec![("a", "b", "GO"), ("b", "a", "")]));
+        let edges: Vec<_> = chart.transitions.iter().map(|edge| (&*edge.from, &*edge.to, &*edge.trigger)).collect();
+        assert_eq!((chart.states.len(), edges), (2, vec![("a", "b", "GO"), ("b", "a", "")]));
     }
 }

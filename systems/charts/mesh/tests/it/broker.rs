@@ -52,9 +52,9 @@ async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
     let mut totals = listen(Network::Mesh, "*.total", &mesh);
     let mut trace = listen(Network::Trace, Network::Trace.key(), &snoop);
     let mut spy = listen(Network::Spy, Network::Spy.key(), &snoop);
-    let mut stranger = listen(Network::Mesh, "strange", &snoop);
+    let mut wrong_key = listen(Network::Mesh, "strange", &snoop);
     let mut far_totals = Listener::start(far.broker(), Network::Mesh, "*.total", mesh.clone());
-    for listener in [&mut totals, &mut trace, &mut spy, &mut stranger, &mut far_totals] {
+    for listener in [&mut totals, &mut trace, &mut spy, &mut wrong_key, &mut far_totals] {
         wait_for_event(listener, is_connected).await;
     }
 
@@ -68,8 +68,8 @@ async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
     let mut add = async |key: &str, count: u64| {
         time += 1;
         let stamp = Stamp { by: "tester".into(), time, cause: None, chart: None };
-        let said = Message::Event { from: "127.0.0.1".into(), signal: "ADD".into(), payload: json!(count) };
-        publisher.publish_stamped(key, &said, Some(&stamp)).await;
+        let message = Message::Event { from: "127.0.0.1".into(), signal: "ADD".into(), payload: json!(count) };
+        publisher.publish_stamped(key, &message, Some(&stamp)).await;
     };
     // Retry until the node has subscribed, because earlier messages are discarded.
     let first = wait_for_event(&mut spy, |incoming| match incoming {
@@ -93,9 +93,9 @@ async fn charts_exchange_events_and_snoop_lines_across_a_broker_restart() {
     // A listener with another key rejects each of the two copies once, and neither is redelivered.
     let is_refused = |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(());
     for _ in 0..2 {
-        wait_for_event(&mut stranger, is_refused).await;
+        wait_for_event(&mut wrong_key, is_refused).await;
     }
-    assert!(timeout(Duration::from_secs(1), wait_for_event(&mut stranger, is_refused)).await.is_err());
+    assert!(timeout(Duration::from_secs(1), wait_for_event(&mut wrong_key, is_refused)).await.is_err());
 
     rabbit.end();
     wait_for_event(&mut totals, |incoming| matches!(incoming, ListenerEvent::Away(_)).then_some(())).await;

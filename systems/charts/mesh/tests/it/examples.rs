@@ -35,9 +35,9 @@ fn the_thermostat_example_runs_as_three_programs() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = example("thermostat");
     let mut child = command.env("TMPDIR", folder.path()).stdout(Stdio::piped()).spawn().unwrap();
-    let (tell, printed) = channel();
+    let (sender, printed) = channel();
     let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| tell.send(line)));
+    std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
     let next = || printed.recv_timeout(Duration::from_secs(60));
     let first = next();
     let states: Vec<String> = (0..5).map_while(|_| next().ok()).collect();

@@ -79,14 +79,14 @@ fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<
 #[test]
 fn a_message_reaches_exactly_the_subscribers_of_its_key() {
     let mut peers = [peer(1, &[]), peer(2, &[1]), peer(3, &[1])];
-    for place in [1, 2] {
-        let effects = peers[place].timer(());
-        deliver(&mut peers, place, effects);
+    for index in [1, 2] {
+        let effects = peers[index].timer(());
+        deliver(&mut peers, index, effects);
     }
     let topic = |network, pattern: &str| Topic { network, pattern: pattern.into() };
-    for (place, incoming) in [(0, topic(0, "a.*")), (1, topic(0, "#.b")), (2, topic(1, "#"))] {
-        let effects = peers[place].request(Request::Hear(incoming));
-        deliver(&mut peers, place, effects);
+    for (index, incoming) in [(0, topic(0, "a.*")), (1, topic(0, "#.b")), (2, topic(1, "#"))] {
+        let effects = peers[index].request(Request::Hear(incoming));
+        deliver(&mut peers, index, effects);
     }
     let say = |peers: &mut [TestPeer<Exchange>], by: usize, network, key: &str| -> Vec<u64> {
         let letter = Letter { network, key: key.into(), body: b"GO".to_vec() };
@@ -118,10 +118,10 @@ fn acknowledgements_advance_the_publishers_window() {
         })
     };
     // No message has been acknowledged yet.
-    let said: Vec<_> = (0..WINDOW).map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
-    assert!(said.iter().all(|effects| through(effects).is_none()));
+    let published: Vec<_> = (0..WINDOW).map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
+    assert!(published.iter().all(|effects| through(effects).is_none()));
     let mut counts = Vec::new();
-    for effect in said.into_iter().flatten() {
+    for effect in published.into_iter().flatten() {
         let Effect::Send { message, .. } = effect else { continue };
         for answer in peers[1].message(PeerId(1), message) {
             if let Effect::Send { message, .. } = answer {
@@ -137,8 +137,8 @@ fn acknowledgements_advance_the_publishers_window() {
         let answers = peers[1].message(PeerId(1), message);
         assert!(answers.iter().all(|answer| !matches!(answer, Effect::Send { .. })));
     }
-    let is_taken = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Taken(515), .. });
-    assert!(peers[1].timer(()).iter().any(is_taken));
+    let is_ack = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Taken(515), .. });
+    assert!(peers[1].timer(()).iter().any(is_ack));
     // A disconnected subscriber is not waited for.
     (0..64).for_each(|_| drop(peers[0].request(Request::Say(letter.clone()))));
     let effects = peers[0].activate(|exchange, cx| exchange.on_link(cx, PeerId(2), Link::Down));

@@ -46,9 +46,9 @@ async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
     // The third program learns of the second from the first.
     let (third, _three) = program(&[first.contact()]).await;
     let mut doubled = Listener::start(second.clone(), Network::Mesh, "doubled", mesh.clone());
-    let mut stranger = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
+    let mut wrong_key = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
     let mut spy = Listener::start(second.clone(), Network::Spy, Network::Spy.key(), snoop.clone());
-    for listener in [&mut doubled, &mut stranger, &mut spy] {
+    for listener in [&mut doubled, &mut wrong_key, &mut spy] {
         assert_eq!(wait_for_event(listener).await, ListenerEvent::Here);
     }
     for links in [&first, &second, &third] {
@@ -73,7 +73,7 @@ async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
         let stamp = Stamp { by: "asker".into(), time, cause: None, chart: None };
         publisher.publish_stamped("double", &ask(payload.clone()), Some(&stamp)).await;
         let right = json!([payload, payload]);
-        let said = loop {
+        let reply = loop {
             // Responses to the retries may still arrive.
             match wait_for_event(&mut doubled).await {
                 ListenerEvent::Said(Message::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
@@ -81,12 +81,12 @@ async fn charts_exchange_events_and_snoop_lines_over_direct_links() {
             }
         };
         let cause = Cause { by: "asker".into(), time, signal: "DOUBLE".into() };
-        assert!(said.by == "doubler" && said.time > time && said.cause == Some(cause), "{said:?}");
+        assert!(reply.by == "doubler" && reply.time > time && reply.cause == Some(cause), "{reply:?}");
     }
     // A listener with another key rejects the message once.
     publisher.publish("strange", &ask(Value::Null)).await;
-    assert!(matches!(wait_for_event(&mut stranger).await, ListenerEvent::Refused(_)));
-    assert!(timeout(Duration::from_millis(500), stranger.next()).await.is_err());
+    assert!(matches!(wait_for_event(&mut wrong_key).await, ListenerEvent::Refused(_)));
+    assert!(timeout(Duration::from_millis(500), wrong_key.next()).await.is_err());
 
     // A program can leave without blocking the others, and a new one can publish immediately.
     drop((publisher, third));

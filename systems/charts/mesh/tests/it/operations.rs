@@ -29,7 +29,7 @@ async fn disconnect_reason(url: String, keys: &Keys) -> String {
 }
 
 /// Publishes `text` repeatedly until the listener receives it.
-async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str) {
+async fn publish_until_received(publisher: &Publisher, listener: &mut Listener, text: &str) {
     let message = Message::Text(text.into());
     let publish = async {
         loop {
@@ -37,8 +37,8 @@ async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str
             sleep(Duration::from_millis(200)).await;
         }
     };
-    let is_it = |incoming| matches!(incoming, ListenerEvent::Said(said, _) if said == message).then_some(());
-    tokio::select! { () = publish => {}, () = wait_for_event(listener, is_it) => {} }
+    let is_expected = |incoming| matches!(incoming, ListenerEvent::Said(body, _) if body == message).then_some(());
+    tokio::select! { () = publish => {}, () = wait_for_event(listener, is_expected) => {} }
 }
 
 #[tokio::test]
@@ -79,20 +79,20 @@ async fn clients_recover_from_broker_reconfiguration_or_report_the_cause() {
     let mut listener = Listener::start(broker.clone(), Network::Mesh, "#", keys.clone());
     wait_for_event(&mut listener, is_connected).await;
     let publisher = Publisher::start(broker, Network::Mesh, keys);
-    gets_through(&publisher, &mut listener, "over TLS").await;
+    publish_until_received(&publisher, &mut listener, "over TLS").await;
 
     let queues: Value = serde_json::from_slice(&control(&rabbit, "--formatter json list_queues name")).unwrap();
     control(&rabbit, &format!("delete_queue {}", queues[0]["name"].as_str().unwrap()));
-    gets_through(&publisher, &mut listener, "after the queue was deleted").await;
+    publish_until_received(&publisher, &mut listener, "after the queue was deleted").await;
 
     let connection =
         Connection::open(&OpenConnectionArguments::new("127.0.0.1", port, "guest", "guest")).await.unwrap();
     let channel = connection.open_channel(None).await.unwrap();
     channel.exchange_delete(ExchangeDeleteArguments::new("miros.mesh.exchange")).await.unwrap();
-    gets_through(&publisher, &mut listener, "after the exchange was deleted").await;
+    publish_until_received(&publisher, &mut listener, "after the exchange was deleted").await;
 
-    let stranger = Publisher::start(rabbit.broker(), Network::Mesh, Keys::generate().parse().unwrap());
-    stranger.publish("wrong.key", &Message::Text("x".into())).await;
+    let wrong_key = Publisher::start(rabbit.broker(), Network::Mesh, Keys::generate().parse().unwrap());
+    wrong_key.publish("wrong.key", &Message::Text("x".into())).await;
     wait_for_event(&mut listener, |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(())).await;
     assert_eq!(listener.refused_key(), "wrong.key");
 

@@ -47,7 +47,7 @@ impl PythonChart {
     async fn start(python: &Path, port: u16, keys: &NetworkKeys) -> Self {
         for _ in 0..8 {
             let mut python_chart = Self::spawn(python, port, keys);
-            if timeout(Duration::from_secs(10), python_chart.prints(&["STARTED"])).await.is_ok() {
+            if timeout(Duration::from_secs(10), python_chart.wait_for_output(&["STARTED"])).await.is_ok() {
                 return python_chart;
             }
             eprintln!("Python hangs; restarting it");
@@ -76,14 +76,14 @@ impl PythonChart {
             ("CONNECTION_ATTEMPTS", "3"),
         ]);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (tell, printed) = unbounded_channel();
+        let (sender, printed) = unbounded_channel();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| tell.send(line)));
+        std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
         Self { child, printed, _folder: folder }
     }
 
     /// Waits until each of these strings has appeared in the output.
-    async fn prints(&mut self, wanted: &[&str]) {
+    async fn wait_for_output(&mut self, wanted: &[&str]) {
         let mut missing = wanted.to_vec();
         while !missing.is_empty() {
             let line = timeout(TIMEOUT, self.printed.recv()).await;
@@ -192,17 +192,17 @@ async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
 
     // Python first probes for a broker, with a text message.
     let mut python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
-    let is_scout =
+    let is_probe =
         |incoming| matches!(incoming, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
-    wait_for_event(&mut all, is_scout).await;
+    wait_for_event(&mut all, is_probe).await;
 
     // The Rust chart joins while Python is already running.
     let mut settings = Settings::new("crab_ao", broker.clone(), "rust.#", mesh.clone());
     (settings.trace, settings.spy) = (Some(trace.clone()), Some(spy.clone()));
     // Python is confined to loopback here, and so knows its broker by that address.
     settings.address = Some([127, 0, 0, 1].into());
-    let (tell, mut answers) = unbounded_channel();
-    let node = NetworkedChart::start(&asker(), tell, settings);
+    let (sender, mut answers) = unbounded_channel();
+    let node = NetworkedChart::start(&asker(), sender, settings);
     line(&mut spied, Network::Spy, "crab_ao", "START").await;
     wait_until_subscribed(&node, &mut answers).await;
     for _ in 0..ROUNDS {
@@ -222,17 +222,17 @@ async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
     assert_eq!(asked.show(None, Colors::Off).to_string(), " [+s] snake_ao WORK:idle");
     let theirs = ["[\x1b[35mcrab_ao\x1b[0m] e->SEND() asking->asking", " [+s] \x1b[35mcrab_ao \x1b[0mSEND:asking"];
     let own = ["[\x1b[34msnake_ao\x1b[0m] e->WORK() idle->busy", " [+s] \x1b[34msnake_ao\x1b[0m WORK:idle"];
-    python_chart.prints(&[theirs, own].concat()).await;
+    python_chart.wait_for_output(&[theirs, own].concat()).await;
 
     node.snoop_scribble("a note from Rust").await;
-    python_chart.prints(&["crab_ao\x1b[0m] # a note from Rust"]).await;
+    python_chart.wait_for_output(&["crab_ao\x1b[0m] # a note from Rust"]).await;
 
     // A listener with another key rejects a message once, and it is not redelivered.
-    let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
-    wait_for_event(&mut stranger, is_connected).await;
+    let mut wrong_key = Listener::start(broker, Network::Mesh, "rust.said", trace);
+    wait_for_event(&mut wrong_key, is_connected).await;
     ask(&node, &mut answers, json!("secret")).await;
-    wait_for_event(&mut stranger, |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(())).await;
-    assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
+    wait_for_event(&mut wrong_key, |incoming| matches!(incoming, ListenerEvent::Refused(_)).then_some(())).await;
+    assert!(timeout(Duration::from_secs(1), wrong_key.next()).await.is_err());
     compare_objects(&rabbit);
 
     // `broker.rs` already covers a restart without Python, so only full runs continue.
@@ -250,11 +250,11 @@ async fn rust_and_python_charts_exchange_events_and_snoop_on_each_other() {
     rabbit.begin().await;
     wait_for_event(&mut all, is_connected).await;
     for number in 0..ROUNDS {
-        let said = |incoming| match incoming {
+        let sender_and_payload = |incoming| match incoming {
             ListenerEvent::Said(Message::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
             _ => None,
         };
-        assert_eq!(wait_for_event(&mut all, said).await, ("crab_ao".into(), json!(number)));
+        assert_eq!(wait_for_event(&mut all, sender_and_payload).await, ("crab_ao".into(), json!(number)));
     }
     let _python_chart = PythonChart::start(&python, rabbit.port, &texts).await;
     wait_until_subscribed(&node, &mut answers).await;

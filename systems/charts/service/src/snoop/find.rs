@@ -26,10 +26,10 @@ pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Resu
         Find::Mdns => tokio::join!(Links::find(at.into()), Search::Mdns.brokers(at, like)),
     };
     let (programs, brokers) = (programs.map_err(Failure::run)?, brokers.map_err(Failure::run)?);
-    let places = brokers.into_iter().map(|broker| Address::Broker(Box::new(broker)));
+    let addresses = brokers.into_iter().map(|broker| Address::Broker(Box::new(broker)));
     let programs = (!programs.is_empty()).then_some(Address::Programs(programs));
-    let mut places = programs.into_iter().chain(places);
-    let Some(place) = places.next() else {
+    let mut addresses = programs.into_iter().chain(addresses);
+    let Some(address) = addresses.next() else {
         let port = like.port();
         let who = if how == Find::Mdns {
             "program announces itself, and no broker is announced on"
@@ -40,9 +40,9 @@ pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Resu
             format!("no {who} port {port} in the network of {at}; specify the charts' address with --join or --broker");
         return Err(Failure::Run(anyhow!(why)));
     };
-    let others: Vec<String> = places.map(|place| place.to_string()).collect();
+    let others: Vec<String> = addresses.map(|address| address.to_string()).collect();
     if !others.is_empty() {
-        output::note(&format!("found {place}, and also {}: see --broker", others.join(", ")));
+        output::note(&format!("found {address}, and also {}: see --broker", others.join(", ")));
     }
-    Ok(place)
+    Ok(address)
 }

@@ -70,11 +70,11 @@ const fn networks(hears: SnoopMode) -> &'static [Network] {
 async fn listen(charts: &Charts, mut sink: NetworkSink) -> std::io::Result<()> {
     let (mut snoop, _folder) = charts.place.snoop(charts.networks, &charts.keys).await?;
     let mut adapter = TraceAdapter::new(sink.began());
-    let mut look = tokio::time::interval(CHECK_EVERY);
+    let mut check_timer = tokio::time::interval(CHECK_EVERY);
     loop {
         let event = tokio::select! {
             event = snoop.next() => event,
-            _ = look.tick() => {
+            _ = check_timer.tick() => {
                 adapter.pass(SystemTime::now(), &mut sink);
                 continue;
             }
