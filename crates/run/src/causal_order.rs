@@ -20,7 +20,7 @@ const SENDS_KEPT: usize = 1 << 19;
 
 #[derive(Default)]
 pub(crate) struct CausalOrder {
-    peers: BTreeMap<u32, Lane>,
+    peers: BTreeMap<u32, PeerQueue>,
     /// Pairs of an awaited cause and the peer that is blocked on it.
     blocked: BTreeSet<(EventId, u32)>,
     waiting: usize,
@@ -31,7 +31,7 @@ pub(crate) struct CausalOrder {
 
 /// One peer's events, in increasing order of id.
 #[derive(Default)]
-struct Lane {
+struct PeerQueue {
     /// Buffered events with their arrival times.
     waiting: VecDeque<(Instant, Event)>,
     last: Option<EventId>,
@@ -42,10 +42,10 @@ impl CausalOrder {
     /// Adds an event, and emits every event that is no longer blocked.
     pub fn push(&mut self, event: Event, out: &mut impl FnMut(Event)) {
         let peer = event.id.peerid();
-        let lane = self.peers.entry(peer).or_default();
-        lane.waiting.push_back((self.now, event));
+        let queue = self.peers.entry(peer).or_default();
+        queue.waiting.push_back((self.now, event));
         self.waiting += 1;
-        if lane.waiting.len() == 1 {
+        if queue.waiting.len() == 1 {
             self.release(vec![peer], out);
         }
     }
@@ -59,14 +59,15 @@ impl CausalOrder {
 
     fn release(&mut self, mut peers: Vec<u32>, out: &mut impl FnMut(Event)) {
         while let Some(peer) = peers.pop() {
-            while let Some((arrived, first)) = self.peers.get(&peer).and_then(|lane| lane.waiting.front()) {
+            while let Some((arrived, first)) = self.peers.get(&peer).and_then(|queue| queue.waiting.front()) {
                 let may_wait = self.now.since(*arrived) < WAIT && self.waiting <= WAITING_MAX;
                 if let Some(cause) = first.cause.filter(|cause| cause.peerid() != peer && cause.peerid() != 0) {
-                    let lane = self.peers.get(&cause.peerid());
+                    let queue = self.peers.get(&cause.peerid());
                     // The timeout does not apply if the cause is already buffered.
-                    let has_arrived = lane.and_then(|lane| lane.waiting.back()).is_some_and(|(_, it)| it.id >= cause);
-                    let is_dropped = lane.and_then(|lane| lane.waiting.front()).is_some_and(|(_, it)| it.id > cause);
-                    if lane.and_then(|lane| lane.last) < Some(cause) && !is_dropped && (may_wait || has_arrived) {
+                    let has_arrived =
+                        queue.and_then(|queue| queue.waiting.back()).is_some_and(|(_, it)| it.id >= cause);
+                    let is_dropped = queue.and_then(|queue| queue.waiting.front()).is_some_and(|(_, it)| it.id > cause);
+                    if queue.and_then(|queue| queue.last) < Some(cause) && !is_dropped && (may_wait || has_arrived) {
                         self.blocked.insert((cause, peer));
                         break;
                     }
@@ -81,12 +82,12 @@ impl CausalOrder {
 
     /// Removes a peer's first event, and corrects its time.
     fn take(&mut self, peer: u32) -> Option<Event> {
-        let lane = self.peers.get_mut(&peer)?;
-        let (_, mut event) = lane.waiting.pop_front()?;
+        let queue = self.peers.get_mut(&peer)?;
+        let (_, mut event) = queue.waiting.pop_front()?;
         self.waiting -= 1;
         let sent = event.cause.and_then(|cause| self.sends.iter().find_map(|sends| sends.get(&cause).copied()));
-        event.time = event.time.max(lane.time).max(sent.unwrap_or_default());
-        (lane.time, lane.last) = (event.time, lane.last.max(Some(event.id)));
+        event.time = event.time.max(queue.time).max(sent.unwrap_or_default());
+        (queue.time, queue.last) = (event.time, queue.last.max(Some(event.id)));
         if event.kind == Kind::Sent {
             if self.sends[0].len() >= SENDS_KEPT {
                 self.sends.swap(0, 1);
@@ -114,19 +115,19 @@ mod tests {
     #[test]
     fn deliveries_follow_their_sends_despite_clock_skew_and_lag() {
         for seed in 0..50 {
-            let (mut rng, mut lanes, mut sent) = (Rng::new(seed), [const { VecDeque::new() }; 4], Vec::new());
+            let (mut rng, mut queues, mut sent) = (Rng::new(seed), [const { VecDeque::new() }; 4], Vec::new());
             let skews = [0; 4].map(|_| rng.below(100));
             for time in 0..200 {
                 let peer = rng.below(4) as usize;
                 let cause = rng.choose(&sent).copied().filter(|_| rng.chance(0.5));
                 let event = event(peer as u32 + 1, time, time + skews[peer], cause);
                 sent.extend(cause.is_none().then_some(event.id));
-                lanes[peer].push_back(event);
+                queues[peer].push_back(event);
             }
             let (mut order, mut out) = (CausalOrder::default(), Vec::new());
-            while lanes.iter().any(|lane| !lane.is_empty()) {
-                let lane = &mut lanes[rng.below(4) as usize];
-                let batch = lane.drain(..lane.len().min(rng.below(30) as usize));
+            while queues.iter().any(|queue| !queue.is_empty()) {
+                let queue = &mut queues[rng.below(4) as usize];
+                let batch = queue.drain(..queue.len().min(rng.below(30) as usize));
                 batch.for_each(|event| order.push(event, &mut |event| out.push(event)));
             }
             assert_eq!(out.len(), 200);

@@ -16,7 +16,7 @@ pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>,
     for name in wanted.iter().filter(|name| *name != ALL) {
         if select(name, &names).is_none() {
             let next = match did_you_mean(name, names.iter().flat_map(|&known| [known, label(known)])) {
-                Some(meant) => format!("did you mean {}?", label(meant)),
+                Some(suggestion) => format!("did you mean {}?", label(suggestion)),
                 None => format!("available: {}", labels(&names)),
             };
             return Err(Problem::field("check", format!("unknown property \"{name}\"")).next(next));

@@ -194,7 +194,7 @@ pub(super) struct PendingFaults {
     pub(super) speed: Option<Speed>,
     pub(super) faults: Vec<FaultRequest>,
     /// The total number of manual faults, including pending ones.
-    by_hand: u32,
+    manual_faults: u32,
     is_over: bool,
     pub(super) progress: Progress,
 }
@@ -226,10 +226,10 @@ impl Control {
         if pending.is_over {
             return Err(InjectError::Over);
         }
-        if pending.by_hand == MANUAL_FAULTS_MAX {
+        if pending.manual_faults == MANUAL_FAULTS_MAX {
             return Err(InjectError::Full);
         }
-        pending.by_hand += 1;
+        pending.manual_faults += 1;
         pending.faults.push(FaultRequest { fault, answer });
         drop(pending);
         self.wakeup.notify_all();

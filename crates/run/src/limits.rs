@@ -53,7 +53,7 @@ pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
     match resolved.order.peers_per_process {
         0 if peers <= OWN_PROCESS_UP_TO => 1,
         0 => peers.div_ceil(SHARED_PROCESSES),
-        asked => asked.min(peers),
+        requested => requested.min(peers),
     }
 }
 

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_container_on_a_large_host_has_room() {
+    fn a_small_container_on_a_large_host_is_not_reported_as_full() {
         let pools = pools_with("0::/\n", &[("memory.max", mib(1024)), ("memory.current", mib(24))]);
         assert_eq!(pools, [HOST, Memory { available: 1000 * MIB, total: 1024 * MIB }]);
         assert!(!pools.iter().any(Memory::is_nearly_full));
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_system_without_these_files_has_no_limits() {
+    fn missing_proc_and_cgroup_files_mean_no_limits() {
         assert_eq!(pools_below(tempfile::tempdir().unwrap().path()), []);
     }
 }

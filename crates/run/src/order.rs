@@ -148,7 +148,7 @@ impl Resolved {
         let settings = resolved.settings();
         protocol
             .check_settings(&settings)
-            .map_err(|error| Problem::field(settings_field(error.field()), tail(&error.to_string())))?;
+            .map_err(|error| Problem::field(settings_field(error.field()), without_field(&error.to_string())))?;
         Ok(resolved)
     }
 
@@ -205,7 +205,9 @@ impl Resolved {
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {
     use rumormill_core::ParameterError::{Missing, Range, Type};
     match error {
-        Missing { name } | Type { name, .. } | Range { name, .. } => Problem::field(name, tail(&error.to_string())),
+        Missing { name } | Type { name, .. } | Range { name, .. } => {
+            Problem::field(name, without_field(&error.to_string()))
+        }
         other => Problem::new(other.to_string()),
     }
 }
@@ -217,6 +219,6 @@ fn settings_field(path: &str) -> &str {
 }
 
 /// Strips the `field: ` prefix from a message.
-fn tail(sentence: &str) -> String {
-    sentence.split_once(": ").map_or(sentence, |(_, tail)| tail).into()
+fn without_field(sentence: &str) -> String {
+    sentence.split_once(": ").map_or(sentence, |(_, rest)| rest).into()
 }

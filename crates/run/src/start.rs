@@ -55,11 +55,11 @@ pub(super) fn start(
         cluster,
         control: Arc::clone(&control),
         wants_events: recorder.is_some() || observer.wants_events(),
-        sinks: EventSinks(Arc::new(Mutex::new(Out { recorder, observer, trace_checker: None }))),
+        sinks: EventSinks(Arc::new(Mutex::new(Consumers { recorder, observer, trace_checker: None }))),
         began: Wall::now(),
     };
     let thread = std::thread::Builder::new().name(format!("run {}", file.experiment));
-    let thread = thread.spawn(move || run.go()).map_err(StartError::Thread)?;
+    let thread = thread.spawn(move || run.execute()).map_err(StartError::Thread)?;
     Ok(RunHandle { control, controller, thread, file, folder })
 }
 
@@ -86,7 +86,7 @@ pub(super) struct End {
 
 impl Running {
     /// Executes the run, and notifies the recorder and the observer of its end, even after a panic.
-    fn go(mut self) -> RunFile {
+    fn execute(mut self) -> RunFile {
         let ran = catch_unwind(AssertUnwindSafe(|| match self.resolved.order.mode {
             Mode::Sim => self.simulate(),
             _ => {
@@ -160,9 +160,9 @@ fn prefix(file: &RunFile) -> String {
 
 /// The consumers of a run's events. Only one thread locks them for each event, so the lock is uncontended.
 #[derive(Clone)]
-pub(super) struct EventSinks(Arc<Mutex<Out>>);
+pub(super) struct EventSinks(Arc<Mutex<Consumers>>);
 
-pub(super) struct Out {
+pub(super) struct Consumers {
     pub(super) recorder: Option<Recorder>,
     pub(super) observer: Box<dyn Observer>,
     /// Set only when properties of real peers are checked.
@@ -170,12 +170,12 @@ pub(super) struct Out {
 }
 
 impl EventSinks {
-    pub(super) fn lock(&self) -> std::sync::MutexGuard<'_, Out> {
+    pub(super) fn lock(&self) -> std::sync::MutexGuard<'_, Consumers> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Out {
+impl Consumers {
     fn emit(&mut self, event: &Event) {
         if let Some(recorder) = &mut self.recorder {
             recorder.event(event);

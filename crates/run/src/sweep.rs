@@ -153,11 +153,11 @@ impl Workbench {
         progress: impl Fn(&RunOfSweep) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Vec<RunOfSweep>, Problems> {
-        self.sweep_in_turns(sweep, (0, 1), threads, &progress, cancel)
+        self.sweep_strided(sweep, (0, 1), threads, &progress, cancel)
     }
 
     /// Executes every `step`th run of a sweep, starting at index `first`.
-    pub(crate) fn sweep_in_turns(
+    pub(crate) fn sweep_strided(
         &self,
         sweep: &Sweep,
         (first, step): (usize, usize),
@@ -240,7 +240,7 @@ impl Sweep {
 }
 
 impl Point {
-    fn of(value: &serde_json::Value, asked: u64, runs: &[&RunOfSweep]) -> Self {
+    fn of(value: &serde_json::Value, requested: u64, runs: &[&RunOfSweep]) -> Self {
         let mut outcomes = BTreeMap::new();
         let mut values: BTreeMap<String, (&'static str, Vec<f64>)> = BTreeMap::new();
         for run in runs {
@@ -251,7 +251,7 @@ impl Point {
         }
         Self {
             value: value.clone(),
-            runs: asked,
+            runs: requested,
             done: runs.len() as u64,
             outcomes,
             failing: runs.iter().filter(|run| run.outcome != Outcome::Completed).map(|run| run.seed).collect(),

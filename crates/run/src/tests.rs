@@ -107,16 +107,19 @@ fn a_run_in_real_time_can_be_stopped() {
 
 #[test]
 fn invalid_requests_are_rejected_before_the_run() {
-    let wrong = |order: Order| workbench().resolve(order).unwrap_err().to_string();
-    assert!(wrong(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
-    assert!(wrong(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
-    let crowd = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
-    assert_eq!(wrong(crowd), "peers: 5000 real peers exceed the limit of 1000 (run it as sim, or use fewer peers)");
-    let lonely = Order { mode: Mode::Processes, peers_per_process: 1, ..order(&[("peers", json!(500))]) };
-    assert!(wrong(lonely).starts_with("peers-per-process: 500 processes"));
-    assert!(wrong(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));
-    assert!(wrong(Order { time_limit: Some(Duration::ZERO), ..order(&[]) }).starts_with("time-limit: "));
-    assert!(wrong(Order::new("flod")).contains("did you mean flood?"));
+    let error_of = |order: Order| workbench().resolve(order).unwrap_err().to_string();
+    assert!(error_of(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
+    assert!(error_of(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
+    let too_many_peers = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
+    assert_eq!(
+        error_of(too_many_peers),
+        "peers: 5000 real peers exceed the limit of 1000 (run it as sim, or use fewer peers)"
+    );
+    let too_many_processes = Order { mode: Mode::Processes, peers_per_process: 1, ..order(&[("peers", json!(500))]) };
+    assert!(error_of(too_many_processes).starts_with("peers-per-process: 500 processes"));
+    assert!(error_of(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));
+    assert!(error_of(Order { time_limit: Some(Duration::ZERO), ..order(&[]) }).starts_with("time-limit: "));
+    assert!(error_of(Order::new("flod")).contains("did you mean flood?"));
     let mut empty = workbench();
     empty.registry = Registry::empty().protocol::<rumormill_flood_protocol::Flood>("floods");
     assert!(empty.resolve(order(&[])).unwrap_err().to_string().contains("did you mean floods?"));
@@ -156,7 +159,7 @@ fn an_injected_bug_is_found_shrunk_and_saved() {
 }
 
 #[test]
-fn flood_under_faults_holds_for_every_seed() {
+fn flood_under_faults_passes_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);

@@ -88,16 +88,16 @@ fn branching_does_not_need_the_experiment_file() {
 fn an_invalid_change_is_reported_with_its_field() {
     let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
     let (file, _) = parent(&workbench, &folder);
-    let wrong = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();
+    let error_of = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();
     let fault = |fault| Change { faults: vec![Fault::Heal, fault], ..Change::default() };
     let value = |name: &str, value| Change { values: [(name.to_string(), value)].into(), ..Change::default() };
     let crash = Fault::Crash { peers: Peers::Numbers(vec![11]) };
-    assert!(wrong(fault(crash)).starts_with("faults[1].peers: peer 11 does not exist"));
-    let asked = Fault::Request { peers: Peers::All, text: "sing".into() };
-    assert!(wrong(fault(asked)).starts_with("faults[1].text: \"sing\" is not a request"));
-    assert!(wrong(value("peers", json!(7))).starts_with("peers: "), "{}", wrong(value("peers", json!(7))));
-    assert!(wrong(value("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
-    assert!(wrong(value("loss", json!("much"))).starts_with("loss: "));
+    assert!(error_of(fault(crash)).starts_with("faults[1].peers: peer 11 does not exist"));
+    let request = Fault::Request { peers: Peers::All, text: "sing".into() };
+    assert!(error_of(fault(request)).starts_with("faults[1].text: \"sing\" is not a request"));
+    assert!(error_of(value("peers", json!(7))).starts_with("peers: "), "{}", error_of(value("peers", json!(7))));
+    assert!(error_of(value("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
+    assert!(error_of(value("loss", json!("much"))).starts_with("loss: "));
     assert!(
         workbench.branch_time(&file, Duration::from_secs(1_000)).unwrap_err().to_string().starts_with("at: the run")
     );

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::Job;
-use super::bundle::{Bundle, under};
+use super::bundle::{Bundle, unpacked_path};
 use super::shard::Payload;
 use crate::Workbench;
 use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
@@ -112,7 +112,7 @@ fn relocate(parameters: &mut Parameters, copy: &Path, python: Option<String>) {
     if let Some(Value::Text(text)) = parameters.0.get_mut(PROGRAM_PARAMETER)
         && let Ok(mut program) = serde_json::from_str::<Program>(text)
     {
-        program.folder = under(copy, &program.folder);
+        program.folder = unpacked_path(copy, &program.folder);
         *text = serde_json::to_string(&program).unwrap_or_default();
         parameters.0.extend(python.map(|name| (INTERPRETER_PARAMETER.into(), Value::Text(name))));
     }

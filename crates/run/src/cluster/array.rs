@@ -28,7 +28,7 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
 /// The bounds of the interval for polling Slurm's controller, which grows with the job's age.
-const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+const SLURM_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 
 /// A Slurm job array and its folder on the shared file system.
 #[derive(Debug, Serialize, Deserialize)]
@@ -108,18 +108,18 @@ impl Array {
     /// # Errors
     /// When the folder does not contain a job, or a different build created it.
     pub fn open(folder: &Path) -> Result<Self, Problems> {
-        let wrong = |why: &dyn std::fmt::Display| {
+        let invalid = |why: &dyn std::fmt::Display| {
             Problem::new(format!("{} is not a job's folder: {FILE}: {why}", folder.display()))
                 .next("name the folder that --detach printed")
         };
-        let text = fs::read(folder.join(FILE)).map_err(|error| wrong(&error))?;
-        let document: serde_json::Value = serde_json::from_slice(&text).map_err(|error| wrong(&error))?;
+        let text = fs::read(folder.join(FILE)).map_err(|error| invalid(&error))?;
+        let document: serde_json::Value = serde_json::from_slice(&text).map_err(|error| invalid(&error))?;
         let (theirs, ours) = (document["job"]["build"].as_str(), rumormill_net::cluster::build().map_err(problem)?);
         if let Some(theirs) = theirs.filter(|theirs| *theirs != ours) {
             let message = format!("the job is of a different build ({theirs}) than this program ({ours})");
             return Err(Problem::new(message).next(format!("use its own: {}", folder.join(PROGRAM).display())).into());
         }
-        Ok(Self { folder: folder.into(), ..serde_json::from_value(document).map_err(|error| wrong(&error))? })
+        Ok(Self { folder: folder.into(), ..serde_json::from_value(document).map_err(|error| invalid(&error))? })
     }
 
     fn save(&self) -> Result<(), Problems> {
@@ -235,7 +235,7 @@ impl Array {
         cancel: &AtomicBool,
     ) -> Result<Followed, Problems> {
         let (began, mut damaged, mut was_inactive) = (Instant::now(), BTreeSet::new(), false);
-        let (mut next_question, mut next_progress, mut is_down, mut reasons) = (began, began, false, BTreeSet::new());
+        let (mut next_slurm_poll, mut next_progress, mut is_down, mut reasons) = (began, began, false, BTreeSet::new());
         loop {
             self.collect(results, &mut damaged, watch);
             if results.missing().is_empty() {
@@ -249,7 +249,7 @@ impl Array {
                 let runs = |number| fs::read_to_string(self.shard_file(number, "progress")).ok()?.parse().ok();
                 watch(JobEvent::Progress(results.progress(|number| runs(number).unwrap_or(0))));
             }
-            if Instant::now() >= next_question {
+            if Instant::now() >= next_slurm_poll {
                 match self.id.as_deref().map(slurm::state).transpose().map(Option::unwrap_or_default) {
                     Ok(state) if state.exit_codes.contains(&NO_FOLDER) => return Ok(Followed::NotShared),
                     Ok(slurm::ArrayState { stuck: Some(why), .. }) => return Err(problem(why)),
@@ -268,7 +268,8 @@ impl Array {
                         watch(JobEvent::Outage(&error.to_string()));
                     }
                 }
-                next_question = Instant::now() + (began.elapsed() / 10).clamp(ASK_EVERY.0, ASK_EVERY.1);
+                next_slurm_poll =
+                    Instant::now() + (began.elapsed() / 10).clamp(SLURM_POLL_INTERVAL.0, SLURM_POLL_INTERVAL.1);
             }
             std::thread::sleep(POLL_EVERY);
         }

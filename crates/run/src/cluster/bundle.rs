@@ -14,7 +14,7 @@ const BYTES_MAX: u64 = 256 << 20;
 const FILES_MAX: usize = 20_000;
 
 /// The subfolders of a program's folder that are not shipped, besides hidden ones and virtual environments.
-const LEFT_OUT: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
+const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
 
 /// Files by their absolute paths on the submitting machine, each with its mode.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -77,7 +77,7 @@ pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Res
 }
 
 /// Maps an absolute path on the submitting machine to its location in a bundle unpacked in `root`.
-pub(crate) fn under(root: &Path, path: &Path) -> PathBuf {
+pub(crate) fn unpacked_path(root: &Path, path: &Path) -> PathBuf {
     let mut inside = PathBuf::new();
     for component in path.components() {
         match component {
@@ -112,7 +112,7 @@ impl Bundle {
             }
             if about.is_dir() {
                 let entries = fs::read_dir(&path).map_err(named)?.flatten().map(|entry| entry.path());
-                pending.extend(entries.filter(|entry| travels(entry)));
+                pending.extend(entries.filter(|entry| is_bundled(entry)));
             } else if about.is_file() {
                 let content = fs::read(&path).map_err(named)?;
                 bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
@@ -130,9 +130,9 @@ impl Bundle {
     }
 
     pub fn unpack(&self, root: &Path) -> io::Result<()> {
-        self.folder.iter().try_for_each(|folder| fs::create_dir_all(under(root, folder)))?;
+        self.folder.iter().try_for_each(|folder| fs::create_dir_all(unpacked_path(root, folder)))?;
         self.files.iter().try_for_each(|(path, (mode, content))| {
-            let path = under(root, path);
+            let path = unpacked_path(root, path);
             fs::create_dir_all(rumormill_fs::parent(&path))?;
             fs::write(&path, content)?;
             fs::set_permissions(&path, Permissions::from_mode(*mode))
@@ -140,8 +140,8 @@ impl Bundle {
     }
 }
 
-fn travels(path: &Path) -> bool {
+fn is_bundled(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let is_left_out = path.is_dir() && (LEFT_OUT.contains(&&*name) || path.join("pyvenv.cfg").exists());
-    !name.starts_with('.') && !is_left_out && path.extension().is_none_or(|it| it != super::EXTENSION)
+    let is_excluded = path.is_dir() && (EXCLUDED_FOLDERS.contains(&&*name) || path.join("pyvenv.cfg").exists());
+    !name.starts_with('.') && !is_excluded && path.extension().is_none_or(|it| it != super::EXTENSION)
 }

@@ -103,16 +103,16 @@ impl Workbench {
         }
         let text = |path: PathBuf| path.to_string_lossy().into_owned();
         let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
-        let copy = copy.zip(job.file.as_ref()).map(|(root, file)| text(bundle::under(root, file)));
+        let copy = copy.zip(job.file.as_ref()).map(|(root, file)| text(bundle::unpacked_path(root, file)));
         let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
-        let is_it = |name: &String| {
+        let matches_fingerprint = |name: &String| {
             self.gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
         };
         let changed = || {
             let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
             Problem::new(message).next("restore it and the files that it names")
         };
-        Ok(job.order(names.find(is_it).ok_or_else(changed)?))
+        Ok(job.order(names.find(matches_fingerprint).ok_or_else(changed)?))
     }
 
     pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {

@@ -56,34 +56,34 @@ impl Workbench {
                 connected = cluster.connect(&self.peer.binary) => connected.map_err(problem)?,
                 () = cancelled() => return Ok(()),
             };
-            let dealt = tokio::select! {
-                dealt = deal(agents, &task, results, watch) => dealt,
+            let dispatched = tokio::select! {
+                dispatched = dispatch_shards(agents, &task, results, watch) => dispatched,
                 () = cancelled() => Ok(()),
             };
             launchers.finish().await;
-            dealt
+            dispatched
         })
     }
 }
 
-async fn deal(
+async fn dispatch_shards(
     agents: Vec<Agent>,
     task: &Task,
     results: &mut Results,
     watch: &dyn Fn(JobEvent<'_>),
 ) -> Result<(), Problems> {
-    let ((tell, mut reports), mut readers) = (mpsc::channel(agents.len()), JoinSet::new());
+    let ((report_sender, mut reports), mut readers) = (mpsc::channel(agents.len()), JoinSet::new());
     // For each live host: its sender, its current shard, and the number of runs completed in that shard.
     let mut hosts = BTreeMap::new();
     for Agent { host, channel, .. } in agents {
         channel.sender.send(task).await;
         hosts.insert(host.clone(), (channel.sender, None::<(u32, u64)>));
-        let (tell, mut receiver) = (tell.clone(), channel.receiver);
+        let (report_sender, mut receiver) = (report_sender.clone(), channel.receiver);
         readers.spawn(async move {
             loop {
                 let report = receiver.recv::<Report>().await;
                 let is_last = report.is_err();
-                if tell.send((host.clone(), report)).await.is_err() || is_last {
+                if report_sender.send((host.clone(), report)).await.is_err() || is_last {
                     return;
                 }
             }

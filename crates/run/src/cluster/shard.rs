@@ -60,19 +60,21 @@ impl Shard {
     /// # Errors
     /// When the file is unreadable, corrupt, or from a different build.
     pub fn read(path: &Path) -> Result<Self, Problems> {
-        let wrong = |why: &str| problem(format!("{}: {why}", path.display()));
-        let bytes = std::fs::read(path).map_err(|error| wrong(&error.to_string()))?;
+        let invalid = |why: &str| problem(format!("{}: {why}", path.display()));
+        let bytes = std::fs::read(path).map_err(|error| invalid(&error.to_string()))?;
         if !bytes.starts_with(MAGIC) {
-            return Err(wrong("this is not a shard's result of this version; --shard I/N writes one"));
+            return Err(invalid("this is not a shard's result of this version; --shard I/N writes one"));
         }
         let intact = bytes.split_last_chunk().filter(|(content, hash)| blake3::hash(content) == **hash);
-        let (content, _) = intact.ok_or_else(|| wrong("the file is incomplete or damaged; run that shard again"))?;
+        let (content, _) = intact.ok_or_else(|| invalid("the file is incomplete or damaged; run that shard again"))?;
         let mut parts = content.splitn(3, |byte| *byte == b'\n').skip(1);
         let ours = rumormill_net::cluster::build().map_err(problem)?;
         let header = parts.next().and_then(|header| serde_json::from_slice::<(Job, u32)>(header).ok());
         let header = header.filter(|(job, number)| job.build == ours && (1..=job.shards).contains(number));
         let ((job, number), payload) = (header.zip(parts.next().and_then(|bytes| postcard::from_bytes(bytes).ok())))
-            .ok_or_else(|| wrong("a different build wrote it; use one executable for all shards and for the merge"))?;
+            .ok_or_else(|| {
+                invalid("a different build wrote it; use one executable for all shards and for the merge")
+            })?;
         Ok(Self { job, number, payload })
     }
 }
@@ -206,8 +208,8 @@ impl Workbench {
         }
         let order = self.order_of(job, copy, false)?;
         let payload = if let Some(sweep) = job.sweep(order.clone()) {
-            let turn = (number as usize - 1, job.shards as usize);
-            let runs = self.sweep_in_turns(&sweep, turn, threads, &|_| progress(), cancel)?;
+            let stride = (number as usize - 1, job.shards as usize);
+            let runs = self.sweep_strided(&sweep, stride, threads, &|_| progress(), cancel)?;
             let owned = |(name, unit, value): (String, &str, f64)| (name, unit.into(), value);
             let run =
                 |run: RunOfSweep| (run.point, run.seed, run.outcome, run.measures.into_iter().map(owned).collect());

@@ -40,7 +40,8 @@ impl Registry {
 
     fn named(&self, name: &str, advice: String) -> Found {
         self.get(name).cloned().ok_or_else(|| {
-            let advice = did_you_mean(name, self.names()).map_or(advice, |meant| format!("did you mean {meant}?"));
+            let advice =
+                did_you_mean(name, self.names()).map_or(advice, |suggestion| format!("did you mean {suggestion}?"));
             Problem::new(format!("this program has no protocol \"{name}\"")).next(advice)
         })
     }

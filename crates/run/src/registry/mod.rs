@@ -295,7 +295,8 @@ impl<P: Simulate> Entry<P> {
 }
 
 type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation<P>, SettingsError>;
-type RecordedConstructor<P> = fn(<P as Protocol>::Config, Settings, Tap) -> Result<Simulation<P, Tap>, SettingsError>;
+type RecordedConstructor<P> =
+    fn(<P as Protocol>::Config, Settings, BoxedSink) -> Result<Simulation<P, BoxedSink>, SettingsError>;
 
 /// The memory that the erased engine needs for a state of `bytes`: a wide pointer and a heap block, which allocators
 /// round up to 16 bytes.
@@ -351,7 +352,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
         Ok(match sink {
             None => Box::new((self.unrecorded)(config, settings)?),
-            Some(sink) => Box::new((self.recorded)(config, settings, Tap(sink))?),
+            Some(sink) => Box::new((self.recorded)(config, settings, BoxedSink(sink))?),
         })
     }
 
@@ -370,7 +371,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         let checks = Checks { exactly_from: checked.exactly_from, ..Checks::new(chosen(checked.names)) };
         Ok(match sink {
             None => Box::new(Simulation::<P>::checked_only(config, settings, &checks)?),
-            Some(sink) => Box::new(Simulation::<P, _>::checked(config, settings, &checks, Tap(sink))?),
+            Some(sink) => Box::new(Simulation::<P, _>::checked(config, settings, &checks, BoxedSink(sink))?),
         })
     }
 
@@ -406,9 +407,9 @@ impl<P: Simulate> Runnable for Entry<P> {
 }
 
 /// A type-erased sink.
-struct Tap(Box<dyn Sink + Send>);
+struct BoxedSink(Box<dyn Sink + Send>);
 
-impl Sink for Tap {
+impl Sink for BoxedSink {
     fn event(&mut self, event: &rumormill_core::trace::Event) {
         self.0.event(event);
     }
@@ -444,7 +445,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_registrations_give_the_same_run_and_report_their_own_memory() {
+    fn erased_and_monomorphized_runs_differ_only_in_state_size() {
         let registry = Registry::empty().protocol::<Flood>("erased").protocol_monomorphized::<Flood>("inline");
         let values = [
             ("peers", Value::Count(30)),

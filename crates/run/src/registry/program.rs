@@ -15,7 +15,7 @@ use rumormill_programs::{Invocation, python};
 use rumormill_sim::search::Subject;
 use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 
-use super::{Checked, PropertyLine, Runnable, SimulateError, Simulated, Tap, checks};
+use super::{BoxedSink, Checked, PropertyLine, Runnable, SimulateError, Simulated, checks};
 use crate::rewind::{Rewind, Rewinder};
 
 /// The parameter that passes the program to a peer process. No experiment can declare it.
@@ -67,7 +67,7 @@ impl External {
     }
 
     /// For a Python protocol, replaces advice about Rust's `Launch` trait with its Python equivalent.
-    fn in_own_terms(&self, mut error: SettingsError) -> SettingsError {
+    fn with_python_advice(&self, mut error: SettingsError) -> SettingsError {
         if let SettingsError::Value { why, .. } = &mut error
             && self.program.kind == ProgramKind::Python
             && why.contains("Launch::")
@@ -107,14 +107,14 @@ impl Runnable for External {
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
         match self.config(&settings.parameters, false) {
-            Ok(config) => settings.validate_against::<Remote>(&config).map_err(|error| self.in_own_terms(error)),
+            Ok(config) => settings.validate_against::<Remote>(&config).map_err(|error| self.with_python_advice(error)),
             Err(_) => settings.validate(),
         }
     }
 
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
         let rewinder = Rewinder::<Remote>::new(self.config(parameters, false)?, self.settings(parameters, settings))?;
-        Ok(Box::new(rewinder.showing(|state| state.downcast_ref().map(Remote::tree))))
+        Ok(Box::new(rewinder.with_tree_converter(|state| state.downcast_ref().map(Remote::tree))))
     }
 
     fn decode(&self, bytes: &[u8]) -> Option<String> {
@@ -130,7 +130,7 @@ impl Runnable for External {
         let (config, settings) = (self.config(parameters, true)?, self.settings(parameters, settings));
         Ok(match sink {
             None => Box::new(Simulation::<Remote>::new(config, settings)?),
-            Some(sink) => Box::new(Simulation::<Remote, _>::recorded(config, settings, Tap(sink))?),
+            Some(sink) => Box::new(Simulation::<Remote, _>::recorded(config, settings, BoxedSink(sink))?),
         })
     }
 
@@ -150,7 +150,7 @@ impl Runnable for External {
         let settings = self.settings(parameters, settings);
         Ok(match sink {
             None => Box::new(Simulation::<Remote>::checked_only(config, settings, &checks)?),
-            Some(sink) => Box::new(Simulation::<Remote, _>::checked(config, settings, &checks, Tap(sink))?),
+            Some(sink) => Box::new(Simulation::<Remote, _>::checked(config, settings, &checks, BoxedSink(sink))?),
         })
     }
 

@@ -81,7 +81,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     }
 
     /// Replaces the function that converts a state to a tree.
-    pub(crate) fn showing(mut self, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
+    pub(crate) fn with_tree_converter(mut self, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
         self.cache.tree = tree;
         self
     }

@@ -50,7 +50,7 @@ fn recorded((parameters, settings): &(Parameters, Settings)) -> (rumormill_sim::
 }
 
 #[test]
-fn the_state_at_any_time_is_that_of_a_fresh_run_stopped_there() {
+fn a_rewound_state_matches_a_fresh_run_stopped_at_the_same_time() {
     for threads in [1, 2] {
         let mut run = flood(20, 5, 3);
         run.1.threads = threads;
@@ -179,7 +179,7 @@ fn everything() -> Everything {
 }
 
 #[test]
-fn any_state_becomes_a_tree() {
+fn every_serde_type_converts_to_a_tree() {
     let reported = serde_json::to_value(tree(&everything())).unwrap();
     let leaf = |text: &str| json!({ "type": "leaf", "text": text });
     assert_eq!((&reported["type"], &reported["name"]), (&json!("struct"), &json!("Everything")));
