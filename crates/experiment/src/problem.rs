@@ -107,14 +107,14 @@ impl std::error::Error for Problems {}
 pub fn did_you_mean<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     known
         .into_iter()
-        .map(|name| (edits(typed, name), name))
-        .filter(|&(edits, name)| edits <= 1 + name.len() / 3)
+        .map(|name| (edit_distance(typed, name), name))
+        .filter(|&(distance, name)| distance <= 1 + name.len() / 3)
         .min()
         .map(|(_, name)| name)
 }
 
 /// The Levenshtein distance, over the first 64 characters.
-fn edits(from: &str, to: &str) -> usize {
+fn edit_distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().take(64).collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (line, one) in from.chars().take(64).enumerate() {

@@ -130,7 +130,7 @@ fn a_written_experiment_round_trips() {
 }
 
 #[test]
-fn a_search_alternates_among_the_values_that_the_user_leaves_open() {
+fn explore_varies_only_parameters_that_the_user_did_not_set() {
     let experiment = read(&file("seed = 9, explore = {\"peers\": [3, 5]}")).unwrap();
     let peers = |count: u64| Values::from([("peers".to_string(), json!(count))]);
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);
@@ -144,7 +144,7 @@ fn a_search_alternates_among_the_values_that_the_user_leaves_open() {
 }
 
 #[test]
-fn regions_may_name_each_pair_once() {
+fn region_latencies_need_only_one_direction_per_pair() {
     let plan = setup(
         "network = latency(regions = {(\"eu\", \"eu\"): \"5ms\", (\"eu\", \"us\"): \"40ms\", (\"us\", \"us\"): \"8ms\"})",
     )
@@ -282,7 +282,7 @@ fn python_idioms_behave_as_in_python() {
 }
 
 #[test]
-fn durations_have_arithmetic_and_an_order() {
+fn durations_support_arithmetic_and_comparison() {
     assert_eq!(
         printed("print('1s' + '500ms', '1s' - '250ms', 1.5 * '2s', '1s' / 4, '1m' / '15s')"),
         "1s 500ms 750ms 3s 250ms 4.0"

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spans_and_rates_are_read_as_written() {
+    fn durations_and_rates_parse_with_their_units() {
         assert_eq!(span("250ms"), Ok(Duration::from_millis(250)));
         assert_eq!(span("0"), Ok(Duration::ZERO));
         assert!(span("ten seconds").unwrap_err().contains("ten seconds"));

@@ -202,8 +202,8 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node: Node::Unary(Unary::Not, Box::new(inner)), start })
     }
 
-    /// Parses binary operators with a precedence of at least `least`.
-    fn binary(&mut self, least: u8) -> Result<Spanned, ExpressionError> {
+    /// Parses binary operators with a precedence of at least `min_precedence`.
+    fn binary(&mut self, min_precedence: u8) -> Result<Spanned, ExpressionError> {
         let mut left = self.unary()?;
         let mut compared = false;
         loop {
@@ -214,14 +214,16 @@ impl<'a> Parser<'a, '_> {
                 _ => None,
             };
             let operator = BINARY.iter().find(|(text, ..)| *text == token.text);
-            let binds = if membership.is_some() { Some(COMPARISON) } else { operator.map(|operator| operator.2) };
-            let Some(binds) = binds.filter(|&binds| binds >= least) else { return Ok(left) };
-            if binds == COMPARISON && std::mem::replace(&mut compared, true) {
+            let precedence = if membership.is_some() { Some(COMPARISON) } else { operator.map(|operator| operator.2) };
+            let Some(precedence) = precedence.filter(|&precedence| precedence >= min_precedence) else {
+                return Ok(left);
+            };
+            if precedence == COMPARISON && std::mem::replace(&mut compared, true) {
                 let message = format!("comparisons cannot be chained with \"{}\"", token.text);
                 return Err(ExpressionError::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
             }
             self.position += 1 + usize::from(membership == Some(true));
-            let pair = Box::new([left, self.nested(|parser| parser.binary(binds + 1))?]);
+            let pair = Box::new([left, self.nested(|parser| parser.binary(precedence + 1))?]);
             let node = match (membership, operator) {
                 (Some(negated), _) => Node::In(pair, negated),
                 (None, Some((_, operator, _))) => Node::Binary(*operator, pair),

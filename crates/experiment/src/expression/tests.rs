@@ -95,7 +95,7 @@ fn expressions_with_unbounded_cost_are_rejected() {
 }
 
 #[test]
-fn a_million_peers_get_their_values() {
+fn an_expression_evaluates_for_a_million_peers() {
     let values = values("100 if peerid % 7 == 1 and peerid < peers // 2 else peerid % 10", 1_000_000).unwrap();
     assert_eq!(values.len(), 1_000_000);
     assert_eq!([values[0], values[1], values[999_998]], [100, 2, 9]);

@@ -112,7 +112,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         #[starlark(require = named, default = 1)] nth: u32,
     ) -> anyhow::Result<Data> {
         let Some(Data(Datum::Trigger(trigger))) = Data::from_value(trigger) else {
-            anyhow::bail!("when() begins with a moment such as after_write(), not {}", read::what(trigger));
+            anyhow::bail!("when() begins with a moment such as after_write(), not {}", read::describe(trigger));
         };
         anyhow::ensure!(!faults.items.is_empty(), "when() needs a fault, such as crash(that_peer())");
         let timed = |value| match Data::from_value(value) {
@@ -121,7 +121,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
             }
             Some(Data(Datum::Fault(fault))) => Ok(Timed { at: Duration::ZERO, fault }),
             Some(Data(Datum::Timed(timed))) => Ok(timed),
-            _ => anyhow::bail!("expected a fault in when(), not {}", read::what(value)),
+            _ => anyhow::bail!("expected a fault in when(), not {}", read::describe(value)),
         };
         let faults = faults.items.into_iter().map(timed).collect::<anyhow::Result<_>>()?;
         fault(Fault::When { trigger, peers: or_all(peers)?, nth, faults })
@@ -177,6 +177,8 @@ fn or_all(peers: Option<Value<'_>>) -> anyhow::Result<Peers> {
 fn intercept(messages: Value<'_>, action: Intercept) -> anyhow::Result<Data> {
     match Data::from_value(messages) {
         Some(Data(Datum::Messages(messages))) => fault(Fault::Intercept { messages, action }),
-        _ => anyhow::bail!("expected messages such as messages(1, 2, kind = \"vote\"), not {}", read::what(messages)),
+        _ => {
+            anyhow::bail!("expected messages such as messages(1, 2, kind = \"vote\"), not {}", read::describe(messages))
+        }
     }
 }

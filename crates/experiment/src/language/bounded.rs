@@ -59,7 +59,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         }
         let times = |value: Value<'v>| value.unpack_i32().map_or(1, |times| u64::from(times.unsigned_abs()));
         bound(length(left).saturating_mul(times(right)).max(length(right).saturating_mul(times(left))))?;
-        small(left.mul(right, heap)?)
+        check_int_range(left.mul(right, heap)?)
     }
 
     fn _remainder<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
@@ -75,7 +75,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         if !right.unpack_i32().is_some_and(|by| (0..=62).contains(&by)) {
             return Err(native("a shift count must be 0 to 62"));
         }
-        small(left.left_shift(right, heap)?)
+        check_int_range(left.left_shift(right, heap)?)
     }
 
     fn _union<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
@@ -110,7 +110,7 @@ fn plus<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Resu
         return network.map_err(starlark::Error::new_native);
     }
     bound(length(left).saturating_add(length(right)))?;
-    durations::apply(left, "+", right, heap).unwrap_or_else(|| small(left.add(right, heap)?))
+    durations::apply(left, "+", right, heap).unwrap_or_else(|| check_int_range(left.add(right, heap)?))
 }
 
 fn extend<'v>(list: Value<'v>, more: Value<'v>, eval: &mut Evaluator<'v, '_, '_>) -> starlark::Result<Value<'v>> {
@@ -131,7 +131,7 @@ fn bound(length: u64) -> starlark::Result<()> {
 }
 
 /// Rejects integers beyond 64 bits, which could otherwise grow without bound.
-fn small<'v>(value: Value<'v>) -> starlark::Result<Value<'v>> {
+fn check_int_range<'v>(value: Value<'v>) -> starlark::Result<Value<'v>> {
     match i64::unpack_value(value) {
         Ok(None) if value.get_type() == "int" => Err(native("the number is too large")),
         Err(_) if value.get_type() == "int" => Err(native("the number is too large")),

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_recent_small_results_are_kept() {
+    fn only_recent_small_results_are_cached() {
         let cache = Cache::new();
         let get = |key, value, bytes| cache.get(key, || Ok::<_, ()>((value, bytes))).unwrap();
         assert_eq!([get(0, "old", 0), get(0, "new", 0)], ["old", "old"]);

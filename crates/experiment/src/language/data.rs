@@ -96,7 +96,7 @@ impl Parts {
 
 impl Datum {
     /// Describes the datum's type for error messages.
-    pub(crate) const fn what(&self) -> &'static str {
+    pub(crate) const fn describe(&self) -> &'static str {
         match self {
             Self::Parameter(_) => "a parameter",
             Self::Network(_) => "a part of the network",

@@ -17,8 +17,9 @@ use crate::units::{SPAN_MAX, span};
 
 /// Converts a duration string to nanoseconds. The string must have a unit.
 fn nanos(value: Value<'_>) -> Option<f64> {
-    let is_like = |text: &&str| text.starts_with(|c: char| c.is_ascii_digit()) && text.ends_with(char::is_alphabetic);
-    span(value.unpack_str().filter(is_like)?).ok().map(|span| span.as_nanos() as f64)
+    let looks_like_duration =
+        |text: &&str| text.starts_with(|c: char| c.is_ascii_digit()) && text.ends_with(char::is_alphabetic);
+    span(value.unpack_str().filter(looks_like_duration)?).ok().map(|span| span.as_nanos() as f64)
 }
 
 /// Evaluates `left operator right` if the operands are two durations, or a duration and a number.

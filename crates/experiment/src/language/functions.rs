@@ -235,7 +235,7 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
     /// Schedules a fault at a time.
     fn at<'v>(time: &str, fault: Value<'v>) -> anyhow::Result<Data> {
         let Some(Data(Datum::Fault(fault))) = Data::from_value(fault) else {
-            anyhow::bail!("at() takes a fault such as crash(1) or heal(), not {}", read::what(fault));
+            anyhow::bail!("at() takes a fault such as crash(1) or heal(), not {}", read::describe(fault));
         };
         Ok(Data(Datum::Timed(Timed { at: self::time(time)?, fault })))
     }

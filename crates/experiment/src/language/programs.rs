@@ -57,7 +57,7 @@ pub(super) fn protocol(value: Value<'_>) -> anyhow::Result<(String, Option<Progr
         (_, Some(Data(Datum::Program(program)))) => Ok((program.name.clone(), Some(program))),
         _ => anyhow::bail!(
             "protocol must be a name, python(..), lock_step(..) or program(..), not {}",
-            read::what(value)
+            read::describe(value)
         ),
     }
 }

@@ -32,7 +32,9 @@ pub(super) fn peers(value: Value<'_>) -> anyhow::Result<Peers> {
         Some(number) => vec![i64::from(number)],
         None => match UnpackListOrTuple::<i64>::unpack_value(value) {
             Ok(Some(numbers)) => numbers.items,
-            _ => anyhow::bail!("expected peers, as in 3, [1, 2], all_peers() or share(0, 0.5), not {}", what(value)),
+            _ => {
+                anyhow::bail!("expected peers, as in 3, [1, 2], all_peers() or share(0, 0.5), not {}", describe(value))
+            }
         },
     };
     let number = |&number: &i64| {
@@ -58,7 +60,7 @@ pub(super) fn groups(values: &[Value<'_>]) -> anyhow::Result<Vec<Peers>> {
 /// Reads link conditions: network parts without a latency.
 pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     let Some(Data(Datum::Network(parts))) = Data::from_value(value) else {
-        anyhow::bail!("expected conditions such as loss(0.3) + delay(\"50ms\"), not {}", what(value));
+        anyhow::bail!("expected conditions such as loss(0.3) + delay(\"50ms\"), not {}", describe(value));
     };
     anyhow::ensure!(parts.latency.is_none(), "a latency applies to the whole run; on a link use delay(\"50ms\")");
     Ok(parts.conditions())
@@ -102,38 +104,44 @@ pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> 
 pub(super) fn network(value: Value<'_>) -> anyhow::Result<Parts> {
     match Data::from_value(value) {
         Some(Data(Datum::Network(parts))) => Ok(parts),
-        _ => anyhow::bail!("expected a network such as latency(constant = \"10ms\") + loss(0.01), not {}", what(value)),
+        _ => anyhow::bail!(
+            "expected a network such as latency(constant = \"10ms\") + loss(0.01), not {}",
+            describe(value)
+        ),
     }
 }
 
 pub(super) fn topology(value: Value<'_>) -> anyhow::Result<Topology> {
     match Data::from_value(value) {
         Some(Data(Datum::Topology(topology))) => Ok(topology),
-        _ => anyhow::bail!("expected full(), regular_graph(8), ring(2) or grid(), not {}", what(value)),
+        _ => anyhow::bail!("expected full(), regular_graph(8), ring(2) or grid(), not {}", describe(value)),
     }
 }
 
 pub(super) fn disk(value: Value<'_>) -> anyhow::Result<Disk> {
     match Data::from_value(value) {
         Some(Data(Datum::Disk(disk))) => Ok(disk),
-        _ => anyhow::bail!("expected a disk such as disk(\"1ms\"), not {}", what(value)),
+        _ => anyhow::bail!("expected a disk such as disk(\"1ms\"), not {}", describe(value)),
     }
 }
 
 pub(super) fn churn(value: Value<'_>) -> anyhow::Result<Churn> {
     match Data::from_value(value) {
         Some(Data(Datum::Churn(churn))) => Ok(churn),
-        _ => anyhow::bail!("expected churn(up = ..., down = ..., until = ...) or absences([...]), not {}", what(value)),
+        _ => anyhow::bail!(
+            "expected churn(up = ..., down = ..., until = ...) or absences([...]), not {}",
+            describe(value)
+        ),
     }
 }
 
 /// Reads a list of timed faults, omitting any nemesis of zero duration.
 pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
     let list = UnpackListOrTuple::<Value<'_>>::unpack_value(value).ok().flatten();
-    let list = list.ok_or_else(|| anyhow::anyhow!("expected a list of faults, not {}", what(value)))?;
+    let list = list.ok_or_else(|| anyhow::anyhow!("expected a list of faults, not {}", describe(value)))?;
     let timed = list.items.into_iter().map(|value| match Data::from_value(value) {
         Some(Data(Datum::Timed(timed))) => Ok(timed),
-        _ => anyhow::bail!("expected at(\"3s\", ...) in the list of faults, not {}", what(value)),
+        _ => anyhow::bail!("expected at(\"3s\", ...) in the list of faults, not {}", describe(value)),
     });
     let mut faults: Vec<Timed> = timed.collect::<anyhow::Result<_>>()?;
     faults.retain(|timed| !matches!(&timed.fault, Fault::Nemesis(nemesis) if nemesis.duration.is_zero()));
@@ -144,14 +152,14 @@ pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
 pub(super) fn seed(value: Option<Value<'_>>) -> anyhow::Result<Option<u64>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(None) };
     let seed = u64::unpack_value(value).ok().flatten();
-    seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed must be a non-negative integer, not {}", what(value)))
+    seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed must be a non-negative integer, not {}", describe(value)))
 }
 
 /// Reads `explore`: for each listed parameter, the values among which the seeds alternate.
 pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<Alternatives> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
     let serde_json::Value::Object(table) = value.to_json_value()? else {
-        anyhow::bail!("explore must be a dict such as {{\"peers\": [3, 5]}}, not {}", what(value));
+        anyhow::bail!("explore must be a dict such as {{\"peers\": [3, 5]}}, not {}", describe(value));
     };
     let (mut all, mut combinations) = (Vec::new(), 1_usize);
     for (name, values) in table {
@@ -187,18 +195,18 @@ pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
 pub(super) fn stop(value: Value<'_>) -> anyhow::Result<Stop> {
     match Data::from_value(value) {
         Some(Data(Datum::Stop(stop))) => Ok(stop),
-        _ => anyhow::bail!("expected targets_met(within = \"60s\") or time_limit(\"60s\"), not {}", what(value)),
+        _ => anyhow::bail!("expected targets_met(within = \"60s\") or time_limit(\"60s\"), not {}", describe(value)),
     }
 }
 
 /// Reads the parameter declarations, which must include `peers`.
 pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Parameter>> {
     let value = value.unwrap_or_else(Value::new_none);
-    let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", what(value)))?;
+    let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", describe(value)))?;
     let mut parameters: Vec<Parameter> = Vec::new();
     for value in list {
         let Some(Data(Datum::Parameter(parameter))) = Data::from_value(value) else {
-            anyhow::bail!("expected count(...), expression(...) or the like in parameters, not {}", what(value));
+            anyhow::bail!("expected count(...), expression(...) or the like in parameters, not {}", describe(value));
         };
         let twice = parameters.iter().any(|known| known.name == parameter.name);
         anyhow::ensure!(!twice, "the parameter {} is declared twice", parameter.name);
@@ -212,7 +220,8 @@ pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Paramet
 /// Reads a list of strings; a missing value is an empty list.
 pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Vec<String>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
-    let list = items(value).ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings, not {}", what(value)))?;
+    let list =
+        items(value).ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings, not {}", describe(value)))?;
     let text = |value: Value<'_>| value.unpack_str().map(String::from);
     list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings"))
 }
@@ -227,9 +236,9 @@ pub(super) fn is_function(value: Value<'_>) -> bool {
 }
 
 /// Describes a value for an error message.
-pub(super) fn what(value: Value<'_>) -> String {
+pub(super) fn describe(value: Value<'_>) -> String {
     match Data::from_value(value) {
-        Some(data) => data.0.what().into(),
+        Some(data) => data.0.describe().into(),
         None => {
             let shown: String = value.to_repr().chars().take(40).collect();
             format!("{} {shown}", value.get_type())
@@ -251,6 +260,6 @@ pub(super) fn parameter_value(value: Value<'_>) -> anyhow::Result<rumormill_core
             let counts: Option<Vec<u64>> = values.iter().map(serde_json::Value::as_u64).collect();
             Raw::PerPeer(counts.ok_or_else(|| anyhow::anyhow!("expected a whole number for each peer"))?.into())
         }
-        _ => anyhow::bail!("expected a number, a string, True or False, not {}", what(value)),
+        _ => anyhow::bail!("expected a number, a string, True or False, not {}", describe(value)),
     })
 }

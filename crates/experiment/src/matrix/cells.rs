@@ -5,7 +5,8 @@ use rumormill_table::{Notation, NumberError, Table};
 use super::SITES_MAX;
 
 /// Common markers for a pair that was not measured. A negative number means the same.
-const GAPS: [&str; 13] = ["", "-", "–", "—", "?", "na", "n/a", "#n/a", "nan", "null", "none", "inf", "infinity"];
+const MISSING_MARKERS: [&str; 13] =
+    ["", "-", "–", "—", "?", "na", "n/a", "#n/a", "nan", "null", "none", "inf", "infinity"];
 
 /// The unit of a file's numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,7 +112,7 @@ fn cell(text: &str, notation: Notation) -> Result<Cell, String> {
             "\"{text}\" may have a decimal mark or a thousands separator; write it with a decimal point only"
         )),
         Err(_) if text.is_empty() => Ok(Cell::Empty),
-        Err(_) if GAPS.iter().any(|gap| gap.eq_ignore_ascii_case(text)) => Ok(Cell::Gap),
+        Err(_) if MISSING_MARKERS.iter().any(|gap| gap.eq_ignore_ascii_case(text)) => Ok(Cell::Gap),
         Err(_) => Ok(Cell::Text(text.chars().take(100).collect::<String>().into())),
     }
 }

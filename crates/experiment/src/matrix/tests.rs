@@ -43,7 +43,7 @@ fn common_file_layouts_parse_to_the_same_matrix() {
 }
 
 #[test]
-fn names_are_kept() {
+fn site_names_are_preserved() {
     for text in [
         ",Paris,London,New York\nParis,0,12.5,80\nLondon,12.5,0,75.2\nNew York,80,75.2,0\n",
         "City;New York;Paris;London\nParis;80;0;12,5\nLondon;75,2;12,5;0\nNew York;0;80;75,2\n",
@@ -59,7 +59,7 @@ fn names_are_kept() {
 }
 
 #[test]
-fn sites_on_a_line_are_not_mistaken_for_labels() {
+fn consecutive_integer_latencies_are_not_mistaken_for_labels() {
     assert_eq!(parsed("0,1,2\n1,0,1\n2,1,0\n", None).0, [0, 1, 2, 1, 0, 1, 2, 1, 0].map(|ms| ms * 1_000));
 }
 
@@ -78,7 +78,7 @@ fn a_site_named_na_is_not_a_missing_value() {
 }
 
 #[test]
-fn suspicious_values_are_warned_about() {
+fn suspicious_values_produce_warnings() {
     assert!(parsed("0,210000\n210000,0\n", None).2[0].contains("unit = \"us\""));
     assert!(parsed("0,0.21\n0.21,0\n", None).2[0].contains("unit = \"s\""));
     assert!(parsed("0,0.21\n0.21,0\n", Unit::named("ms")).2.is_empty());
@@ -106,7 +106,7 @@ fn errors_name_their_cause() {
 
 proptest! {
     #[test]
-    fn a_written_matrix_is_read_exactly(times in prop::collection::vec(10_000_u32..4_000_000, 16), is_named: bool) {
+    fn a_written_matrix_round_trips(times in prop::collection::vec(10_000_u32..4_000_000, 16), is_named: bool) {
         let names: Vec<String> = ["a, \"b\"", "#c", "d;e", "f g"].map(String::from).into_iter().filter(|_| is_named).collect();
         let text = write(&Matrix { sites: 4, round_trip_us: times.clone() }, &names);
         prop_assert_eq!(parsed(&text, None), (times, names, vec![]));
