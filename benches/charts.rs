@@ -34,10 +34,10 @@ fn chart() -> Chart<u64> {
 
 /// Runs with and without instrumentation (spy and trace).
 #[divan::bench(args = [false, true])]
-fn rumormill(bencher: divan::Bencher<'_, '_>, spied_on: bool) {
+fn rumormill(bencher: divan::Bencher<'_, '_>, is_instrumented: bool) {
     let chart = chart();
     let mut machine = Machine::start(&chart, 0);
-    machine.instrument(spied_on);
+    machine.instrument(is_instrumented);
     bencher.counter(ItemsCount::new(2 * PAIRS)).bench_local(|| {
         for _ in 0..PAIRS {
             machine.handle(black_box("STEP"));

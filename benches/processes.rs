@@ -15,7 +15,7 @@ pub fn program() -> PathBuf {
 }
 
 /// Returns the total CPU time of these processes in nanoseconds, if the system reports it.
-pub fn busy(pids: &[u32]) -> Option<u64> {
+pub fn cpu_nanos(pids: &[u32]) -> Option<u64> {
     let of = |pid: &u32| -> Option<u64> {
         let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;
         let spans = threads.filter_map(|thread| {

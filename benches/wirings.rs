@@ -29,9 +29,9 @@ struct Overlay {
 
 /// Places nodes at random in a square, and returns the delay between two nodes in milliseconds.
 fn square(nodes: usize, rng: &mut Rng) -> impl Fn(usize, usize) -> f64 + use<> {
-    let places: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
+    let positions: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
     move |one, other| {
-        let [x, y] = [0, 1].map(|axis| places[one][axis] - places[other][axis]);
+        let [x, y] = [0, 1].map(|axis| positions[one][axis] - positions[other][axis]);
         5.0 + 100.0 * (x * x + y * y).sqrt()
     }
 }

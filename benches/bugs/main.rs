@@ -19,7 +19,7 @@ use rumormill_sim::search::{Finding, Progress};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The distance between the first seeds of two searches.
-const SEEDS: u64 = 1_000_000_000;
+const SEED_STRIDE: u64 = 1_000_000_000;
 
 fn option(name: &str) -> Option<f64> {
     let value = std::env::args().find_map(|word| Some(word.strip_prefix(&format!("--{name}="))?.to_string()))?;
@@ -37,7 +37,7 @@ struct Hit {
 /// Runs one search. On a miss, returns the number of events simulated. Only the first guided search for a bug shrinks
 /// its counterexample.
 fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f64) -> Result<Hit, u64> {
-    let search = system.search(bug, strategy, start * SEEDS + 1..=(start + 1) * SEEDS);
+    let search = system.search(bug, strategy, start * SEED_STRIDE + 1..=(start + 1) * SEED_STRIDE);
     let (began, found, cancel) = (Instant::now(), OnceLock::new(), AtomicBool::new(false));
     let progress = |progress: Progress<'_>| {
         if let Progress::Shrinking { .. } = progress {

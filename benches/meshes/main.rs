@@ -33,21 +33,21 @@ const PACED: usize = 1_000;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The publishing side of a system.
-trait Speak: Clone + Send + Sync + 'static {
-    fn say(&self, text: String) -> impl Future<Output = Result<()>> + Send;
+trait Publish: Clone + Send + Sync + 'static {
+    fn send_text(&self, text: String) -> impl Future<Output = Result<()>> + Send;
 }
 
 /// The subscribing side of a system, which returns the number in each message.
-trait Listen: Send {
-    fn hear(&mut self) -> impl Future<Output = Result<usize>> + Send;
+trait Receive: Send {
+    fn receive_number(&mut self) -> impl Future<Output = Result<usize>> + Send;
 }
 
 /// A connected publisher and subscriber.
 struct Pair<S, L> {
-    speaker: S,
+    publisher: S,
     listener: L,
     /// The number of messages in a throughput measurement.
-    many: usize,
+    burst_size: usize,
 }
 
 struct Row {
@@ -101,14 +101,14 @@ fn print(rows: &[Row]) {
 }
 
 /// The padding after a message's number.
-const REST: &str = match str::from_utf8(&[b'.'; 240]) {
+const PADDING: &str = match str::from_utf8(&[b'.'; 240]) {
     Ok(text) => text,
     Err(_) => panic!("points are text"),
 };
 
 /// Encodes a number as a 256-byte message.
 fn text(number: usize) -> String {
-    format!("{number:016}{REST}")
+    format!("{number:016}{PADDING}")
 }
 
 /// Decodes the number in a message.
@@ -116,66 +116,66 @@ fn number(text: &str) -> Result<usize> {
     Ok(text.get(..16).context("the message is too short to hold a number")?.parse()?)
 }
 
-impl<S: Speak, L: Listen> Pair<S, L> {
+impl<S: Publish, L: Receive> Pair<S, L> {
     /// Sends probes until one arrives, and returns the connected pair.
-    async fn meet(speaker: S, mut listener: L, many: usize) -> Result<Box<Self>> {
+    async fn establish(publisher: S, mut listener: L, burst_size: usize) -> Result<Box<Self>> {
         loop {
-            match timeout(Duration::from_millis(100), listener.hear()).await {
-                Err(_) => speaker.say(text(1)).await?,
-                Ok(heard) => {
-                    heard?;
+            match timeout(Duration::from_millis(100), listener.receive_number()).await {
+                Err(_) => publisher.send_text(text(1)).await?,
+                Ok(received) => {
+                    received?;
                     break;
                 }
             }
         }
         // Drain the probes that are still in flight.
-        while let Ok(heard) = timeout(Duration::from_millis(500), listener.hear()).await {
-            heard?;
+        while let Ok(received) = timeout(Duration::from_millis(500), listener.receive_number()).await {
+            received?;
         }
-        Ok(Box::new(Self { speaker, listener, many }))
+        Ok(Box::new(Self { publisher, listener, burst_size }))
     }
 
     /// Measures the throughput in messages per second.
     async fn burst(&mut self) -> Result<f64> {
-        let (begun, speaker, many) = (Instant::now(), self.speaker.clone(), self.many);
-        let speaking = tokio::spawn(async move {
-            for number in 1..=many {
-                speaker.say(text(number)).await?;
+        let (begun, publisher, burst_size) = (Instant::now(), self.publisher.clone(), self.burst_size);
+        let publishing = tokio::spawn(async move {
+            for number in 1..=burst_size {
+                publisher.send_text(text(number)).await?;
             }
             anyhow::Ok(())
         });
-        for number in 1..=many {
-            let heard = self.listener.hear().await?;
-            ensure!(heard == number, "received message {heard}, expected {number}");
+        for number in 1..=burst_size {
+            let received = self.listener.receive_number().await?;
+            ensure!(received == number, "received message {received}, expected {number}");
         }
         let took = begun.elapsed();
-        speaking.await??;
-        Ok(many as f64 / took.as_secs_f64())
+        publishing.await??;
+        Ok(burst_size as f64 / took.as_secs_f64())
     }
 
     /// Measures latencies at 1,000 messages per second. Returns them sorted, in microseconds.
     async fn pace(&mut self) -> Result<Vec<usize>> {
-        let (begun, speaker) = (Instant::now(), self.speaker.clone());
-        let speaking = tokio::spawn(async move {
+        let (begun, publisher) = (Instant::now(), self.publisher.clone());
+        let publishing = tokio::spawn(async move {
             let mut ticks = interval(Duration::from_millis(1));
             for _ in 0..PACED {
                 ticks.tick().await;
-                speaker.say(text(1 + begun.elapsed().as_micros() as usize)).await?;
+                publisher.send_text(text(1 + begun.elapsed().as_micros() as usize)).await?;
             }
             anyhow::Ok(())
         });
         let mut took = Vec::new();
         for _ in 0..PACED {
-            let said = self.listener.hear().await?;
-            took.push(begun.elapsed().as_micros() as usize + 1 - said);
+            let sent_at = self.listener.receive_number().await?;
+            took.push(begun.elapsed().as_micros() as usize + 1 - sent_at);
         }
-        speaking.await??;
+        publishing.await??;
         took.sort_unstable();
         Ok(took)
     }
 }
 
-impl<S: Speak, L: Listen> Measure for Pair<S, L> {
+impl<S: Publish, L: Receive> Measure for Pair<S, L> {
     fn measure(&mut self) -> BoxFuture<'_, Result<[f64; 3]>> {
         async {
             let each = self.burst().await?;

@@ -8,13 +8,13 @@ use anyhow::{Context as _, Result, ensure};
 use async_nats::{Client, ConnectOptions, Subscriber};
 use futures_util::StreamExt as _;
 
-use super::{Listen, Pair, Row, Speak, number};
+use super::{Pair, Publish, Receive, Row, number};
 
 /// Candidate paths of the server. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
 const PROGRAMS: [&str; 2] = ["nats-server", "/usr/sbin/nats-server"];
 
 /// The size of a burst. The server buffers 64 MiB per subscriber, and disconnects one that needs more.
-const MANY: usize = 200_000;
+const BURST_SIZE: usize = 200_000;
 
 /// A server on loopback, killed on drop.
 pub struct Server {
@@ -44,13 +44,14 @@ impl Server {
     }
 
     pub async fn plain(&self) -> Result<Row> {
-        let connect = || ConnectOptions::new().subscription_capacity(MANY).connect(format!("127.0.0.1:{}", self.port));
-        let (speaker, listener) = (connect().await?, connect().await?);
+        let connect =
+            || ConnectOptions::new().subscription_capacity(BURST_SIZE).connect(format!("127.0.0.1:{}", self.port));
+        let (publisher, listener) = (connect().await?, connect().await?);
         Ok(Row {
             name: "NATS, async-nats",
             encrypted: "no",
             acknowledged: "no",
-            pair: Pair::meet(speaker, listener.subscribe("clock").await?, MANY).await?,
+            pair: Pair::establish(publisher, listener.subscribe("clock").await?, BURST_SIZE).await?,
             figures: Vec::new(),
         })
     }
@@ -63,14 +64,14 @@ impl Drop for Server {
     }
 }
 
-impl Speak for Client {
-    async fn say(&self, text: String) -> Result<()> {
+impl Publish for Client {
+    async fn send_text(&self, text: String) -> Result<()> {
         Ok(self.publish("clock", text.into()).await?)
     }
 }
 
-impl Listen for Subscriber {
-    async fn hear(&mut self) -> Result<usize> {
+impl Receive for Subscriber {
+    async fn receive_number(&mut self) -> Result<usize> {
         number(std::str::from_utf8(&self.next().await.context("NATS has gone")?.payload)?)
     }
 }

@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 use rumormill_mesh::{Broker, Carrier, Heard, Keys, Links, Listener, Network, Publisher, Said};
 use serde_json::Value;
 
-use super::{Listen, Pair, Row, Speak, number};
+use super::{Pair, Publish, Receive, Row, number};
 
 /// Sets up two directly linked endpoints, whose keys are stored in `folder`.
 pub async fn links(folder: &Path) -> Result<Row> {
@@ -32,22 +32,22 @@ pub async fn broker(broker: Broker) -> Result<Row> {
     })
 }
 
-async fn pair(from: Carrier, to: Carrier, many: usize) -> Result<Box<Pair<Publisher, Listener>>> {
+async fn pair(from: Carrier, to: Carrier, burst_size: usize) -> Result<Box<Pair<Publisher, Listener>>> {
     let keys: Keys = Keys::generate().parse()?;
     let listener = Listener::start(to, Network::Mesh, "clock", keys.clone());
-    Pair::meet(Publisher::start(from, Network::Mesh, keys), listener, many).await
+    Pair::establish(Publisher::start(from, Network::Mesh, keys), listener, burst_size).await
 }
 
-impl Speak for Publisher {
-    async fn say(&self, text: String) -> Result<()> {
+impl Publish for Publisher {
+    async fn send_text(&self, text: String) -> Result<()> {
         let event = Said::Event { from: "127.0.0.1".into(), signal: "TICK".into(), payload: Value::String(text) };
         Self::publish(self, "clock", &event).await;
         Ok(())
     }
 }
 
-impl Listen for Listener {
-    async fn hear(&mut self) -> Result<usize> {
+impl Receive for Listener {
+    async fn receive_number(&mut self) -> Result<usize> {
         loop {
             match self.next().await.context("the listener has ended")? {
                 Heard::Said(Said::Event { payload, .. }, _) => return number(payload.as_str().unwrap_or_default()),

@@ -9,7 +9,7 @@ use amqprs::connection::{Connection, OpenConnectionArguments};
 use anyhow::{Context as _, Result};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::{Listen, Pair, Row, Speak, number};
+use super::{Pair, Publish, Receive, Row, number};
 
 const EXCHANGE: &str = "plain";
 const KEY: &str = "clock";
@@ -21,13 +21,13 @@ struct End {
     _connection: Connection,
 }
 
-struct Ear {
+struct Subscription {
     messages: UnboundedReceiver<ConsumerMessage>,
     _end: End,
 }
 
 pub async fn plain(port: u16) -> Result<Row> {
-    let (speaker, end) = (End::open(port).await?, End::open(port).await?);
+    let (publisher, end) = (End::open(port).await?, End::open(port).await?);
     let queue = end.channel.queue_declare(QueueDeclareArguments::exclusive_server_named()).await?;
     let (queue, ..) = queue.context("RabbitMQ names no queue")?;
     end.channel.queue_bind(QueueBindArguments::new(&queue, EXCHANGE, KEY)).await?;
@@ -37,7 +37,7 @@ pub async fn plain(port: u16) -> Result<Row> {
         name: "RabbitMQ, amqprs",
         encrypted: "no",
         acknowledged: "no",
-        pair: Pair::meet(speaker, Ear { messages, _end: end }, 30_000).await?,
+        pair: Pair::establish(publisher, Subscription { messages, _end: end }, 30_000).await?,
         figures: Vec::new(),
     })
 }
@@ -51,15 +51,15 @@ impl End {
     }
 }
 
-impl Speak for End {
-    async fn say(&self, text: String) -> Result<()> {
+impl Publish for End {
+    async fn send_text(&self, text: String) -> Result<()> {
         let arguments = BasicPublishArguments::new(EXCHANGE, KEY);
         Ok(self.channel.basic_publish(BasicProperties::default(), text.into_bytes(), arguments).await?)
     }
 }
 
-impl Listen for Ear {
-    async fn hear(&mut self) -> Result<usize> {
+impl Receive for Subscription {
+    async fn receive_number(&mut self) -> Result<usize> {
         let message = self.messages.recv().await.context("RabbitMQ has gone")?;
         number(std::str::from_utf8(&message.content.unwrap_or_default())?)
     }

@@ -14,9 +14,9 @@ const PYTHON: &str = "/usr/bin/python3";
 pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     let quiet =
         |command: &mut Command| command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    let is_there = quiet(Command::new("dhtnode").arg("--version")).is_ok()
+    let is_installed = quiet(Command::new("dhtnode").arg("--version")).is_ok()
         && quiet(Command::new(PYTHON).args(["-c", "import opendht"])).is_ok_and(|status| status.success());
-    if !is_there {
+    if !is_installed {
         println!("OpenDHT is left out: Debian's packages dhtnode and python3-opendht have it");
         return None;
     }
@@ -33,14 +33,14 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     }
     std::thread::sleep(Duration::from_secs(3));
     let pids: Vec<u32> = nodes.0.iter().map(Child::id).collect();
-    let before = processes::busy(&pids);
+    let before = processes::cpu_nanos(&pids);
     let (port, count) = (first?, values.len().to_string());
-    let said = Command::new(PYTHON).args(["-c", SCRIPT, &port, &count]).stdin(Stdio::null()).output().unwrap();
-    let busy = before.zip(processes::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
-    assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
-    let said: serde_json::Value = serde_json::from_slice(&said.stdout).unwrap();
+    let result = Command::new(PYTHON).args(["-c", SCRIPT, &port, &count]).stdin(Stdio::null()).output().unwrap();
+    let cpu_nanos = before.zip(processes::cpu_nanos(&pids)).map(|(before, after)| after.saturating_sub(before));
+    assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
+    let result: serde_json::Value = serde_json::from_slice(&result.stdout).unwrap();
     let times = |name: &str| {
-        let seconds = said[name].as_array().unwrap().iter().filter_map(serde_json::Value::as_f64);
+        let seconds = result[name].as_array().unwrap().iter().filter_map(serde_json::Value::as_f64);
         seconds.map(Duration::from_secs_f64).collect()
     };
     Some(Figures {
@@ -48,7 +48,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
         guarantee: "in the memory of up to 8 nodes",
         put: times("put"),
         get: times("get"),
-        hits: said["hits"].as_u64().unwrap() as usize,
-        cpu: busy.map(|busy| Duration::from_nanos(busy) / (2 * values.len() as u32)),
+        hits: result["hits"].as_u64().unwrap() as usize,
+        cpu: cpu_nanos.map(|cpu_nanos| Duration::from_nanos(cpu_nanos) / (2 * values.len() as u32)),
     })
 }

@@ -33,7 +33,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     // Wait until the neighbors know all virtual nodes.
     std::thread::sleep(Duration::from_secs(3));
     let pids: Vec<u32> = nodes.0.iter().map(Child::id).collect();
-    let before = processes::busy(&pids);
+    let before = processes::cpu_nanos(&pids);
     let put = |value: &[u8]| {
         let key = Id::of(value);
         runtime.block_on(node.put(key, Value::Bytes(value.into()))).unwrap();
@@ -47,7 +47,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
         _ => None,
     };
     let (put, get, hits) = super::measure(values, put, get);
-    let busy = before.zip(processes::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
-    let cpu = busy.map(|busy| Duration::from_nanos(busy) / (2 * values.len() as u32));
+    let cpu_nanos = before.zip(processes::cpu_nanos(&pids)).map(|(before, after)| after.saturating_sub(before));
+    let cpu = cpu_nanos.map(|cpu_nanos| Duration::from_nanos(cpu_nanos) / (2 * values.len() as u32));
     Some(Figures { name: "rumormill", guarantee: "on the disks of 3 nodes", put, get, hits, cpu })
 }

@@ -26,8 +26,8 @@ pub struct Figures {
 impl Load {
     /// All workloads, in table order.
     pub fn all() -> impl Iterator<Item = Self> {
-        let ways = [(1, 1), (50, 1), (50, 16)];
-        let of = move |call| ways.map(|(clients, pipeline)| Self { call, clients, pipeline });
+        let concurrency_levels = [(1, 1), (50, 1), (50, 16)];
+        let of = move |call| concurrency_levels.map(|(clients, pipeline)| Self { call, clients, pipeline });
         ["set", "get", "incr", "hset"].into_iter().flat_map(of)
     }
 

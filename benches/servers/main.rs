@@ -34,12 +34,12 @@ use servers::{Kind, Server};
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
     let (scale, repeats) = (number("RUMORMILL_BENCH_SCALE", 1), number("RUMORMILL_BENCH_REPEATS", 3));
-    let is_asked = |load: &Load| arguments.is_empty() || arguments.iter().any(|filter| load.is_named(filter));
-    let loads: Vec<Load> = Load::all().filter(is_asked).collect();
+    let is_selected = |load: &Load| arguments.is_empty() || arguments.iter().any(|filter| load.is_named(filter));
+    let loads: Vec<Load> = Load::all().filter(is_selected).collect();
     if loads.is_empty() {
         return println!("unknown workload; choose from {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
     }
-    let kinds: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| is_there(*kind)).collect();
+    let kinds: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| is_installed(*kind)).collect();
     let mut figures: BTreeMap<(Load, Kind), Vec<Figures>> = BTreeMap::new();
     for repeat in 1..=repeats {
         for &kind in &kinds {
@@ -65,7 +65,7 @@ fn number(name: &str, default: u64) -> u64 {
 }
 
 /// Whether the programs that this server needs are installed. Prints a note if not.
-fn is_there(kind: Kind) -> bool {
+fn is_installed(kind: Kind) -> bool {
     let missing: Vec<&str> = kind.programs().into_iter().filter(|program| !load::can_run(program)).collect();
     if !missing.is_empty() {
         println!("{kind} is left out: {} cannot be started; is it installed?", missing.join(" and "));

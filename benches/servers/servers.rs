@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use super::load::{Figures, Load};
-use super::processes::{busy, program};
+use super::processes::{cpu_nanos, program};
 use super::{etcd, redis};
 
 /// The timeout for a server to start or exit.
@@ -121,13 +121,13 @@ impl Server {
     pub fn measure(&self, load: Load, scale: u64) -> Option<Figures> {
         // With concurrent clients etcd is about ten times slower, so it gets a tenth of the calls.
         let calls = load.calls(scale) / if self.kind == Kind::Etcd && load.clients > 1 { 10 } else { 1 };
-        let before = busy(&self.workers);
+        let before = cpu_nanos(&self.workers);
         let figures = match self.kind {
             Kind::Etcd => etcd::measure(self.port, load, calls)?,
             _ => redis::measure(self.port, load, calls),
         };
-        let busy = before.zip(busy(&self.workers)).map(|(before, after)| after.saturating_sub(before));
-        let cpu = busy.map(|busy| busy as f64 / 1_000.0 / calls as f64);
+        let cpu_nanos = before.zip(cpu_nanos(&self.workers)).map(|(before, after)| after.saturating_sub(before));
+        let cpu = cpu_nanos.map(|cpu_nanos| cpu_nanos as f64 / 1_000.0 / calls as f64);
         Some(Figures { cpu, ..figures })
     }
 }
@@ -210,9 +210,9 @@ fn await_link(replica: u16) {
 fn info(port: u16) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
     stream.write_all(b"INFO replication\r\nQUIT\r\n")?;
-    let mut said = String::new();
-    stream.read_to_string(&mut said)?;
-    Ok(said)
+    let mut reply = String::new();
+    stream.read_to_string(&mut reply)?;
+    Ok(reply)
 }
 
 /// Starts a single-member etcd.

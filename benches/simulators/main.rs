@@ -63,10 +63,10 @@ const CASES: [Case; 19] = [
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
-    if let [flag, who, load, peers, threads] = arguments.as_slice()
+    if let [flag, simulator, load, peers, threads] = arguments.as_slice()
         && flag == "--case"
     {
-        return measure(who, load, peers.parse().unwrap(), threads.parse().unwrap()).print();
+        return measure(simulator, load, peers.parse().unwrap(), threads.parse().unwrap()).print();
     }
     println!(
         "{:<10} {:<6} {:>9} {:>7} {:>12} {:>14} {:>12}",
@@ -74,53 +74,53 @@ fn main() {
     );
     let mut ours = None;
     for case in CASES {
-        let (who, load, peers, threads) = case;
-        let name = format!("{who} {load} {peers}");
+        let (simulator, load, peers, threads) = case;
+        let name = format!("{simulator} {load} {peers}");
         if !arguments.iter().all(|filter| name.contains(filter.as_str())) {
             continue;
         }
         let Some(figures) = in_own_process(case) else {
-            println!("{who:<10} {load:<6} {peers:>9} {threads:>7}   could not be measured, see above");
+            println!("{simulator:<10} {load:<6} {peers:>9} {threads:>7}   could not be measured, see above");
             continue;
         };
         let speed = figures.events as f64 / figures.seconds;
         let ratio = match ours {
             Some((same_load, same_peers, our_speed))
-                if who != "rumormill" && (same_load, same_peers) == (load, peers) =>
+                if simulator != "rumormill" && (same_load, same_peers) == (load, peers) =>
             {
                 format!("   rumormill is {:.0} times as fast", our_speed / speed)
             }
             _ => String::new(),
         };
-        if who == "rumormill" {
+        if simulator == "rumormill" {
             ours = Some((load, peers, speed));
         }
         let Figures { events, bytes_per_peer, .. } = figures;
         println!(
-            "{who:<10} {load:<6} {peers:>9} {threads:>7} {events:>12} {speed:>14.0} {bytes_per_peer:>12.0}{ratio}"
+            "{simulator:<10} {load:<6} {peers:>9} {threads:>7} {events:>12} {speed:>14.0} {bytes_per_peer:>12.0}{ratio}"
         );
     }
 }
 
-fn in_own_process((who, load, peers, threads): Case) -> Option<Figures> {
-    let output = if who == "madsim" {
+fn in_own_process((simulator, load, peers, threads): Case) -> Option<Figures> {
+    let output = if simulator == "madsim" {
         other_madsim::run(load, peers)
     } else {
         let numbers = [peers.to_string(), threads.to_string()];
-        Command::new(std::env::current_exe().unwrap()).args(["--case", who, load]).args(numbers).output()
+        Command::new(std::env::current_exe().unwrap()).args(["--case", simulator, load]).args(numbers).output()
     };
     let output = output.unwrap();
     eprint!("{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).lines().find_map(Figures::parse)
 }
 
-fn measure(who: &str, load: &str, peers: u32, threads: u32) -> Figures {
-    match (who, load) {
+fn measure(simulator: &str, load: &str, peers: u32, threads: u32) -> Figures {
+    match (simulator, load) {
         ("rumormill", "flood") => repeat(peers, |seed| ours::flood(seed, peers, threads)),
         ("rumormill", "ping") => repeat(peers, |seed| ours::ping(seed, peers, threads)),
         ("turmoil", "flood") => repeat(peers, |seed| other_turmoil::flood(seed, peers)),
         ("turmoil", "ping") => repeat(peers, |seed| other_turmoil::ping(seed, peers)),
-        _ => panic!("no case {who} {load}"),
+        _ => panic!("no case {simulator} {load}"),
     }
 }
 
