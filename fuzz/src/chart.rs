@@ -17,9 +17,9 @@ pub fn chart(bytes: &[u8]) {
 /// Returns the seed corpus: valid and malformed charts.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
-    let whole = crate::snapshot::chart().drawing();
-    let odd = Chart::new("odd", "a").state_in("b", "a").state_in("a", "b").state("a").transition("a", "c", "GO");
-    [whole, odd, Chart::new("empty", "nowhere")].iter().map(encode).collect()
+    let valid = crate::snapshot::chart().drawing();
+    let malformed = Chart::new("odd", "a").state_in("b", "a").state_in("a", "b").state("a").transition("a", "c", "GO");
+    [valid, malformed, Chart::new("empty", "nowhere")].iter().map(encode).collect()
 }
 
 fn encode(chart: &Chart) -> Vec<u8> {

@@ -32,7 +32,7 @@ pub fn front(bytes: &[u8]) {
     }
     if let (Ok(message), Some(mut front)) = (Message::<KeyValue>::decode(bytes), front_end()) {
         let mut effects = front.start();
-        effects.extend(ask(&mut front));
+        effects.extend(submit_requests(&mut front));
         for from in 1..=3 {
             effects.extend(front.message(PeerId(from), message.clone()));
         }
@@ -58,7 +58,7 @@ fn front_end() -> Option<Front> {
 }
 
 /// Submits one request of each kind.
-fn ask(front: &mut Front) -> Effects {
+fn submit_requests(front: &mut Front) -> Effects {
     let texts = ["set x 5", "get x", "forced incr n", "immediate get n"];
     texts.into_iter().filter_map(Store::<KeyValue>::request).flat_map(|request| front.request(request)).collect()
 }
@@ -83,7 +83,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples.push(token.to_string().into_bytes());
     let Some(mut front) = front_end() else { return samples };
     let mut effects = front.start();
-    effects.extend(ask(&mut front));
+    effects.extend(submit_requests(&mut front));
     let calls = effects.into_iter().filter_map(|effect| match effect {
         Effect::Send { message: Message::Calls(calls), .. } => Some(calls.calls),
         _ => None,

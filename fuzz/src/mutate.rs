@@ -41,8 +41,8 @@ pub fn mutate(bytes: &[u8], other: &[u8], rng: &mut Rng) -> Vec<u8> {
 }
 
 fn edit(bytes: &mut Vec<u8>, other: &[u8], rng: &mut Rng) {
-    let at = place(bytes.len() + 1, rng);
-    let end = at + place(bytes.len() - at + 1, rng);
+    let at = random_index(bytes.len() + 1, rng);
+    let end = at + random_index(bytes.len() - at + 1, rng);
     match rng.below(7) {
         0 => {
             if let Some(byte) = bytes.get_mut(at) {
@@ -54,7 +54,7 @@ fn edit(bytes: &mut Vec<u8>, other: &[u8], rng: &mut Rng) {
                 *byte = rng.below(256) as u8;
             }
         }
-        2 => drop(bytes.splice(at..at, INTERESTING[place(INTERESTING.len(), rng)].iter().copied())),
+        2 => drop(bytes.splice(at..at, INTERESTING[random_index(INTERESTING.len(), rng)].iter().copied())),
         3 => drop(bytes.drain(at..end)),
         4 => bytes.truncate(at),
         5 => {
@@ -62,14 +62,14 @@ fn edit(bytes: &mut Vec<u8>, other: &[u8], rng: &mut Rng) {
             bytes.splice(at..at, piece);
         }
         _ => {
-            let from = place(other.len() + 1, rng);
-            let to = from + place(other.len() - from + 1, rng);
+            let from = random_index(other.len() + 1, rng);
+            let to = from + random_index(other.len() - from + 1, rng);
             bytes.splice(at..end, other[from..to].iter().copied());
         }
     }
 }
 
 /// Returns a random index below `len`, which must not be 0.
-fn place(len: usize, rng: &mut Rng) -> usize {
+fn random_index(len: usize, rng: &mut Rng) -> usize {
     rng.below(len as u64) as usize
 }

@@ -18,7 +18,7 @@ pub fn parts(bytes: &[u8]) {
         // Invalid parts are rejected, and valid ones are restored.
         let _ = state.restore(key, value);
     }
-    assert_eq!(again(&state).digest(), state.digest());
+    assert_eq!(rebuilt(&state).digest(), state.digest());
     let mut rng = Rng::new(bytes.len() as u64);
     for nth in 1..20 {
         let stamp = HlcTimestamp { time: nth << 24, call: CallId { session: SESSION, number: nth } };
@@ -31,21 +31,21 @@ pub fn parts(bytes: &[u8]) {
     for watermark in [1 << 20, 1 << 27, u64::MAX] {
         state.settle(watermark, &mut changed);
         assert_eq!(state.digest(), seen, "compaction must not change the visible state");
-        assert_eq!(again(&state).digest(), seen);
+        assert_eq!(rebuilt(&state).digest(), seen);
     }
 }
 
 /// Rebuilds a state from its parts.
-fn again(state: &Bundle) -> Bundle {
-    let (mut again, mut after) = (Bundle::default(), None);
+fn rebuilt(state: &Bundle) -> Bundle {
+    let (mut rebuilt, mut after) = (Bundle::default(), None);
     while let Some(key) = state.next_part(after.as_deref()) {
         let value = state.part(&key).unwrap_or_default();
-        if let Err(error) = again.restore(&key, &value) {
+        if let Err(error) = rebuilt.restore(&key, &value) {
             panic!("the part {key:02x?} of a state is refused: {error}");
         }
         after = Some(key);
     }
-    again
+    rebuilt
 }
 
 /// Takes a field with a one-byte length prefix.

@@ -7,8 +7,8 @@ use rumormill_fuzz::{TARGETS, Target};
 /// A failing input is printed and saved, so that it can be added to the corpus.
 #[test]
 fn no_target_panics() {
-    let usual = rumormill_test_kit::scaled(200, 20_000);
-    let mutations = std::env::var("RUMORMILL_FUZZ_MUTATIONS").map_or(usual, |count| count.parse().unwrap());
+    let default_mutations = rumormill_test_kit::scaled(200, 20_000);
+    let mutations = std::env::var("RUMORMILL_FUZZ_MUTATIONS").map_or(default_mutations, |count| count.parse().unwrap());
     for target in TARGETS {
         let (name, inputs) = (target.name, corpus(target).unwrap());
         assert!(!inputs.is_empty(), "corpus/{name} is empty");
@@ -37,8 +37,8 @@ fn the_corpus_matches_the_current_encodings() {
     for (name, samples) in samples {
         let target = *TARGETS.iter().find(|target| target.name == name).unwrap();
         let known = corpus(target).unwrap();
-        let lacking = samples.iter().filter(|sample| !known.contains(sample)).count();
-        assert_eq!(lacking, 0, "corpus/{name} is old: cargo run --release -p rumormill-fuzz --example corpus");
+        let missing = samples.iter().filter(|sample| !known.contains(sample)).count();
+        assert_eq!(missing, 0, "corpus/{name} is old: cargo run --release -p rumormill-fuzz --example corpus");
     }
 }
 
