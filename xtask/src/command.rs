@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn both_streams_the_environment_and_the_status_pass_through() {
+    fn the_runner_forwards_output_environment_and_exit_status() {
         let mut runner = Runner { buffer: Some(String::new()), ..Runner::default() };
         let mut command = Command::new("sh");
         command.args(["-c", "echo \"$WORDS\"; echo error >&2; exit 3"]).env("WORDS", "two  words");

@@ -84,7 +84,7 @@ mod tests {
     use super::{Files, differences};
 
     #[test]
-    fn every_kind_of_difference_is_named() {
+    fn added_removed_and_changed_files_are_reported() {
         let tree = |files: &[(&str, &str)]| -> Files {
             files.iter().map(|(name, text)| ((*name).to_string(), text.as_bytes().to_vec())).collect()
         };

@@ -227,7 +227,7 @@ mod tests {
     use super::{Duration, Failure, Outcome, Plan, Runner, Step, Tally, summary};
 
     #[test]
-    fn a_failed_run_ends_with_the_failures_of_its_failed_steps() {
+    fn the_summary_lists_failures_only_for_failed_steps() {
         let outcome = |step, failed, text| Outcome {
             step,
             tally: Tally { passed: 2, failed, ..Tally::default() },
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chosen_step_brings_its_prerequisites() {
+    fn selecting_a_step_includes_its_prerequisites() {
         assert_eq!(Plan::new(&[Step::Browser], false).steps, [Step::Build, Step::Install, Step::Browser]);
         assert_eq!(Plan::new(&[Step::Digests, Step::Page], false).steps, [Step::Install, Step::Page, Step::Digests]);
     }

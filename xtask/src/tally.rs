@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn closing_lines_of_test_runners_are_counted() {
+    fn test_runner_summaries_are_counted() {
         assert_eq!(
             count("test result: FAILED. 12 passed; 2 failed; 1 ignored; 0 measured; 7 filtered out"),
             (12, 2, 1)
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn other_lines_are_not_counted() {
+    fn non_summary_lines_are_not_counted() {
         let echoed = "    test result: FAILED. 0 passed; 1 failed";
         for line in [echoed, "test a ... ok", " Test Files  5 passed (5)", "", "4 passed", "Tests", "\x1b["] {
             assert_eq!(read(line), Tally::default(), "{line:?}");
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_returned_early_is_skipped_once_and_not_passed() {
+    fn a_test_that_returns_early_counts_as_one_skip() {
         let mut tally = read("5 passed, 0 failed, 1 skipped");
         tally.reclassify("b\tno broker\na\tno Python\nb\tno broker\n");
         assert_eq!((tally.passed, tally.skipped), (3, 3));

@@ -128,7 +128,7 @@ FAILED step: error: could not compile `demo` (lib) due to 1 previous error";
 }
 
 #[test]
-fn other_output_is_the_message_of_its_command() {
+fn unrecognized_output_is_reported_under_its_command() {
     check("a.py:1: error: Missing return\n", "FAILED step: tool --flag\n  a.py:1: error: Missing return");
     check("", "FAILED step: tool --flag");
 }
