@@ -7,16 +7,16 @@
 
 mod charts;
 mod check;
-mod core_1;
-mod core_2;
+mod core_root;
+mod core_support;
 mod facade;
-mod lab_1;
-mod lab_2;
+mod lab;
+mod lab_view;
 mod mesh;
 mod net;
-mod protocols_1;
-mod protocols_2;
-mod protocols_3;
+mod protocols_root;
+mod protocols_routing_raft;
+mod protocols_store_tracker;
 mod registry;
 mod serve;
 mod sim;
