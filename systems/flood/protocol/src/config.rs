@@ -32,8 +32,8 @@ pub struct Config {
 }
 
 impl Config {
-    /// The configuration from `peers`, `messages`, and where declared `fanout`, `signed`, `durable` (yes,
-    /// no or auto), `anti_entropy`, `sync_every` and `create_every`.
+    /// Builds the configuration from `peers`, `messages` and these optional parameters: `fanout`, `signed`, `durable`
+    /// (yes, no or auto), `anti_entropy`, `sync_every` and `create_every`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let peers = parameters.peers()?;
         let shares = parameters.per_peer("messages")?;

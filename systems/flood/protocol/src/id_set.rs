@@ -26,7 +26,7 @@ struct Many {
     len: u64,
 }
 
-/// The sequence numbers held of one author.
+/// The sequence numbers that a peer has from one author.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Author {
     pub(super) author: PeerId,

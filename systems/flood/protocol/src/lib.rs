@@ -182,7 +182,7 @@ impl Flood {
         }
     }
 
-    /// Receives messages without content, as large simulations use them.
+    /// Receives messages without content, which large simulations use.
     fn receive_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
         if cx.config.signed {
             cx.indicate(Indication::Misbehaved {
