@@ -21,7 +21,7 @@ const BRANCH_HEADER_LEN: usize = 9;
 /// Maximum size of an encoded block in bytes.
 pub const BLOCK_MAX: usize = BRANCH_HEADER_LEN + 32 * CHILDREN_MAX;
 
-/// The type of a content.
+/// Whether content is a file or a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Kind {
     /// Arbitrary bytes.
@@ -209,7 +209,7 @@ pub(super) const fn is_full(children: usize) -> bool {
     children == CHILDREN_MAX
 }
 
-/// Returns an empty data block: its tag, with capacity for the data.
+/// Returns a buffer that holds only a data block's tag, with capacity for the data.
 pub(super) fn empty_data(kind: Kind) -> Vec<u8> {
     let mut block = Vec::with_capacity(1 + DATA_MAX);
     block.push(kind.data_tag());

@@ -68,7 +68,7 @@ impl Builder {
         let mut length = data.len() as u64 - 1;
         let mut top = emit(data, &mut done);
         for Level { mut children, length: before } in self.levels {
-            // A branch never has a single child: the child takes its place.
+            // A branch never has a single child: an only child replaces its parent.
             if !children.is_empty() {
                 children.push(top);
                 length += before;

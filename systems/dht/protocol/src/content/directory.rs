@@ -63,7 +63,7 @@ impl Entry {
     }
 }
 
-/// Expects the root block of the entry's content.
+/// Derives the expected root block of the entry's content.
 impl From<&Entry> for Expected {
     fn from(entry: &Entry) -> Self {
         let kind = if entry.kind == EntryKind::Directory { Kind::Directory } else { Kind::File };

@@ -48,7 +48,6 @@ struct Session {
     news: bool,
 }
 
-/// The reason for a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Purpose {
     /// This node owns the range and the peer replicates it.

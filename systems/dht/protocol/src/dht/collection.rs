@@ -4,9 +4,10 @@
 //!
 //! 1. [`Dht::begin_collection`]. From now on the node records the blocks that are written to it, and hands off no keys,
 //!    so that a new block stays on a node that knows it to be new.
-//! 2. [`Dht::roots`], once all uploads that began earlier have ended. If the nodes' ranges make up the circle, these are
-//!    all roots, and everything that is reachable from them is marked.
-//! 3. [`Dht::sweep_blocks`] of the unmarked blocks. It keeps the new ones, and anti-entropy does not restore the others.
+//! 2. [`Dht::roots`], once all uploads that began earlier have ended. If the nodes' ranges make up the circle, these
+//!    are all roots, and everything that is reachable from them is marked.
+//! 3. [`Dht::sweep_blocks`] of the unmarked blocks. It keeps the new ones, and anti-entropy does not restore the
+//!    others.
 //! 4. [`Dht::end_collection`].
 
 use std::collections::BTreeSet;
@@ -18,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::{Dht, PreferenceList, Range, Versions};
 use crate::ring::Id;
 
-/// A collection that has not ended by then is abandoned.
+/// A collection that runs for longer than this is abandoned.
 const TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// A collection in progress. A restart abandons it.
@@ -34,7 +35,7 @@ pub(super) struct Collection {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Roots {
-    /// The ranges that the node owns and has all keys of.
+    /// The owned ranges for which the node has every key.
     pub ranges: Vec<Range>,
     /// Each key with the root of its content, from all ranges.
     pub keys: Vec<(Id, Id)>,
@@ -47,7 +48,7 @@ impl Roots {
         self.keys.extend(other.keys);
     }
 
-    /// Whether the ranges make up the whole circle, so that no root is missing.
+    /// Whether the ranges cover the whole circle, so that no root is missing.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         let ends: BTreeSet<Id> = self.ranges.iter().map(|range| range.upto).collect();
@@ -63,7 +64,7 @@ impl Dht {
         }
     }
 
-    /// This node's roots, unless it is not in this collection.
+    /// Returns this node's roots, or `None` if it is not taking part in collection `id`.
     #[must_use]
     pub fn roots(&self, cx: &Context<'_, Self>, id: u64) -> Option<Roots> {
         let is_complete =
@@ -73,8 +74,8 @@ impl Dht {
         self.is_collecting(id).then(|| Roots { ranges, keys: self.key_store.roots().collect() })
     }
 
-    /// Removes those of the blocks that were not written during this collection. Returns their number and bytes, unless
-    /// the node is not in this collection.
+    /// Removes `blocks`, except those written during this collection. Returns the number and total size of the removed
+    /// blocks, or `None` if the node is not taking part in collection `id`.
     pub fn sweep_blocks(&mut self, cx: &mut Context<'_, Self>, id: u64, blocks: &[Id]) -> Option<(u64, u64)> {
         let collection = self.collection.as_mut().filter(|collection| collection.id == id)?;
         let (mut count, before) = (0, self.key_store.bytes());
@@ -92,7 +93,7 @@ impl Dht {
         self.collection.take_if(|collection| collection.id == id);
     }
 
-    /// Whether this node is in any collection.
+    /// Whether this node is taking part in a collection.
     #[must_use]
     pub const fn is_in_collection(&self) -> bool {
         self.collection.is_some()
@@ -113,7 +114,7 @@ impl Dht {
         }
     }
 
-    /// Merges versions from anti-entropy, without a block that was just swept. Returns whether they had anything new.
+    /// Merges versions from anti-entropy, ignoring a block that was just swept. Returns whether anything was new.
     pub(super) fn repair(&mut self, cx: &mut Context<'_, Self>, key: Id, mut versions: Versions) -> bool {
         if self.collection.as_ref().is_some_and(|collection| collection.swept.contains(&key)) {
             versions.remove_block();

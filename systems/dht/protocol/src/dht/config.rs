@@ -47,15 +47,15 @@ pub struct Config {
     /// `None` is unlimited.
     #[doc(alias = "rate_limit")]
     pub intake: Option<u64>,
-    /// The bytes of records that a node keeps in memory; it reads the others from its disk. `None` keeps all, which the
-    /// properties need.
+    /// The size of the record cache in bytes; other records are read from disk. `None` keeps all records in memory, as
+    /// the property checks require.
     pub cache_bytes: Option<usize>,
-    /// The bytes of values beyond which a node refuses writes. It still accepts repairs and handoffs, which protect
-    /// acknowledged data.
+    /// Storage quota: the total size of values, in bytes, above which a node refuses writes. It still accepts repairs
+    /// and handoffs, which protect acknowledged data.
     pub quota: Option<u64>,
     /// The attack that the attackers perform, if any.
     pub attack: Option<Attack>,
-    /// The first seat of an attacker. All later seats are attackers too.
+    /// The peers from this number on are attackers.
     pub(super) attackers: u32,
     /// Injected bug, to show that the checks find it.
     #[doc(hidden)]
@@ -79,9 +79,9 @@ pub enum InjectedBug {
 }
 
 impl Config {
-    /// The configuration from the ring's parameters, and where declared `replication_factor`, `read_quorum`,
-    /// `write_quorum`, `response_timeout`, `request_timeout`, `sync_every`, `tombstone_ttl`, `leave_within`,
-    /// `rate_limit` (0: no limit), `attack`, `attackers` (their share), `bug`, and the load's.
+    /// Builds the configuration from the parameters of the ring and of the load, and these optional ones:
+    /// `replication_factor`, `read_quorum`, `write_quorum`, `response_timeout`, `request_timeout`, `sync_every`,
+    /// `tombstone_ttl`, `leave_within`, `rate_limit` (0: no limit), `attack`, `attackers` (a fraction) and `bug`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let copies = count(parameters, "replication_factor", 3, 1, REPLICATION_FACTOR_MAX)?;
         let mut ring = Ring::config(parameters)?;
@@ -115,7 +115,6 @@ impl Config {
     }
 }
 
-/// Parses the parameter `bug`.
 fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let bugs = [
         ("answers-alone", InjectedBug::AnswersAlone),
@@ -126,7 +125,6 @@ fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, Paramete
     one_of(parameters, "bug", &bugs)
 }
 
-/// Parses the parameter `attack`.
 fn attack(parameters: &Parameters) -> Result<Option<Attack>, ParameterError> {
     one_of(parameters, "attack", &[("drop", Attack::Drop), ("forge", Attack::Forge), ("flood", Attack::Flood)])
 }

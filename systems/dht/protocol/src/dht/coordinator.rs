@@ -39,7 +39,7 @@ struct Call {
     stage: Stage,
     /// Incremented for each attempt, so that stale timers are ignored.
     round: u32,
-    /// The preference list, one node for each peer: the key's replicas, then their stand-ins.
+    /// The preference list, one node for each peer: the key's replicas, then the fallback nodes.
     nodes: Nodes,
     /// Whether `nodes` is current, as opposed to cached and possibly stale.
     is_fresh: bool,
@@ -52,9 +52,9 @@ struct Call {
     prints: SmallVec<[u128; 2]>,
     /// The merged versions of all responses.
     found: Versions,
-    /// Whether a read has found nothing, at nodes that may lack the key.
+    /// Whether a read found nothing, but reached only nodes whose data may be incomplete.
     is_unsure: bool,
-    /// Whether a node that has just joined has answered.
+    /// Whether a newly joined node has responded.
     has_new_replica: bool,
     /// Whether the write has been sent to a replica.
     is_written: bool,
@@ -71,7 +71,6 @@ pub(super) enum Caller {
     Load(u64),
 }
 
-/// The operation that a call performs.
 #[derive(Clone, Debug, Serialize)]
 pub(super) enum Operation {
     Locate,
@@ -90,7 +89,6 @@ pub(super) enum Operation {
     Write(Option<(Value, Option<Duration>)>, Option<VersionVector>),
 }
 
-/// The phase of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 enum Stage {
     Locating,
@@ -98,7 +96,6 @@ enum Stage {
     Writing,
 }
 
-/// The result of a call.
 #[derive(Clone, Debug)]
 pub(super) enum Outcome {
     Got(Result<Content, Failure>),
@@ -119,7 +116,6 @@ impl Calls {
 }
 
 impl Dht {
-    /// Starts a call.
     pub(super) fn call(
         &mut self,
         cx: &mut Context<'_, Self>,

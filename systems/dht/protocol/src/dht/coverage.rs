@@ -1,9 +1,9 @@
 //! Coverage: the arc of the circle for which a node can say that a key does not exist.
 //!
-//! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys. So
-//! each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's founder and
-//! spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a leaving node to its
-//! successor. A read that finds nothing succeeds only if a node that covers the key has answered.
+//! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys.
+//! So each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's
+//! founder and spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a
+//! leaving node to its successor. A read that finds nothing succeeds only if a node that covers the key has answered.
 //!
 //! With one copy of each key, or with virtual nodes, every node counts as covering everything.
 
@@ -14,7 +14,7 @@ use super::owned_ranges::LEASE_ROUNDS;
 use super::{Dht, InjectedBug, Range};
 use crate::ring::Id;
 
-/// The key of the [`Record`].
+/// The disk key of the [`Record`].
 const KEY: &[u8] = b"coverage";
 
 /// A node's record of the key ranges for which its data is complete.
@@ -31,10 +31,10 @@ pub(super) struct Coverage {
     is_new: bool,
 }
 
-/// The durable part.
+/// The durable part of [`Coverage`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
-    /// The node that wrote it.
+    /// The node that wrote the record.
     me: Id,
     /// The arc's exclusive start, if there is an arc. The node's own id stands for the whole circle.
     after: Option<Id>,
@@ -61,7 +61,7 @@ impl Record {
 }
 
 impl Dht {
-    /// Reads the record, after the ring has started. A node that has founded a ring covers everything.
+    /// Loads the record; call it after the ring has started. A node that bootstrapped a ring covers the whole circle.
     pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
         let me = self.ring.node().id();
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Record>(&bytes).ok());
@@ -88,20 +88,19 @@ impl Dht {
         cx.config.copies > 1 && self.ring.virtual_nodes().nth(1).is_none() && !is_injected
     }
 
-    /// The covered arc.
     pub(super) fn covered(&self, cx: &Context<'_, Self>) -> Option<Range> {
         let me = self.ring.node().id();
         if self.tracks_coverage(cx) { self.coverage.record.arc() } else { Some(Range { after: me, upto: me }) }
     }
 
-    /// The covered end of a range.
+    /// Returns the longest suffix of `range` that this node covers.
     pub(super) fn covered_part(&self, cx: &Context<'_, Self>, range: Range) -> Option<Range> {
         let arc = self.covered(cx).filter(|arc| arc.has(range.upto))?;
         Some(if arc.contains(range) { range } else { Range { after: arc.after, ..range } })
     }
 
-    /// Whether this node has received a key's range since its start. That still holds while the range changes owners, which
-    /// can take as long as copying it.
+    /// Whether this node has synchronized the key's range since it started. This stays true during a change of the
+    /// range's owner, which can last as long as the data transfer.
     pub(super) fn was_synchronized(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         self.tracks_coverage(cx) && self.coverage.synchronized.arc().is_some_and(|arc| arc.has(key))
     }
@@ -160,8 +159,9 @@ impl Dht {
         }
     }
 
-    /// Whether to stop waiting for the keys of an owned range. Replicas that are away for longer than tombstones last cannot
-    /// return with their data. A new node waits only for handoffs: if several joined side by side, no replica covers its range.
+    /// Whether to stop waiting for the keys of an owned range. Replicas that are down for longer than the tombstone
+    /// retention cannot return with their data. A new node waits only for handoffs, because no replica covers its range
+    /// if several nodes joined at adjacent positions.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
         if self.covered_part(cx, own) == Some(own) {
             (self.coverage.gap_since, self.coverage.is_new) = (None, false);

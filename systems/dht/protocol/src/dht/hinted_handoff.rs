@@ -27,7 +27,7 @@ pub(super) struct HintedHandoff {
     next: Id,
     job: Option<Job>,
     leaving: Option<Leaving>,
-    /// While it leaves: the nodes that took nothing, because they are down or leave too.
+    /// During a leave: the nodes that accepted no keys, because they are down or are leaving too.
     skipped: Vec<PeerId>,
 }
 

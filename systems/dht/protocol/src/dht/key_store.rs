@@ -19,14 +19,14 @@ const HIDDEN: u128 = 0;
 /// The prefix of each record's name on disk.
 const KEY: &[u8] = b"key/";
 
-/// The key of [`KeyStore::epoch`].
+/// The disk key of [`KeyStore::epoch`].
 const EPOCH: &[u8] = b"epoch";
 
 /// The keys that a node stores, with their versions.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct KeyStore {
     index: BTreeMap<Id, Summary>,
-    /// The records in memory: all of them, unless the cache is limited. One that is not yet durable is always here.
+    /// The cached records: all records, unless the cache is limited. A record is never evicted before it is durable.
     held: BTreeMap<Id, Record>,
     /// With a limited cache: the cached keys, oldest first, and the size of their records.
     eviction_order: VecDeque<Id>,
@@ -35,7 +35,7 @@ pub struct KeyStore {
     roots: BTreeMap<Id, Vec<Id>>,
     /// The total size of all values.
     bytes: u64,
-    /// Mixed into every actor, and redrawn after a rollback: the lost writes have used the old actors' next dots.
+    /// Mixed into every actor. It is regenerated after a rollback, so that the dots of lost writes are not reused.
     epoch: u64,
 }
 
@@ -43,7 +43,7 @@ pub struct KeyStore {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Record {
     versions: Versions,
-    /// The actor of this node's writes of the key.
+    /// The actor under which this node writes the key.
     actor: Actor,
     /// The fingerprint of the versions.
     print: u128,
@@ -53,16 +53,16 @@ struct Record {
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Summary {
     print: u128,
-    /// When its first value expires, or [`Instant::MAX`].
+    /// The earliest expiry time of the key's values, or [`Instant::MAX`].
     expires: Instant,
-    /// Since when it has been only a tombstone, or [`Instant::MAX`].
+    /// When the key became a tombstone, or [`Instant::MAX`].
     deleted: Instant,
     bytes: u32,
     has_block: bool,
 }
 
 impl KeyStore {
-    /// Reads the disk. Records that cannot be decoded are set aside, or halt the node if they may be the only copy.
+    /// Loads the store from disk. An undecodable record is quarantined, or halts the node if it may be the only copy.
     pub(super) fn load(cx: &mut Context<'_, Dht>) -> Self {
         let (mut store, mut unreadable) = (Self::default(), Vec::new());
         cx.scan(KEY, |name, value| {
@@ -133,7 +133,7 @@ impl KeyStore {
         self.index.keys().copied()
     }
 
-    /// Whether it has the block with this hash.
+    /// Whether the store has the block with this hash.
     #[must_use]
     pub fn has_block(&self, hash: Id) -> bool {
         self.index.get(&hash).is_some_and(|summary| summary.has_block)
@@ -155,8 +155,8 @@ impl KeyStore {
         keys.filter(|(_, summary)| summary.print != HIDDEN).map(|(key, summary)| (*key, summary.print))
     }
 
-    /// Whether `bytes` in place of the key's values stay within the quota. What needs no more room always does, and so
-    /// does a value that becomes a block, which adds a byte.
+    /// Whether the quota allows replacing the key's values with `bytes` bytes. A write that needs no extra space is
+    /// always allowed, as is turning a value into a block, which adds one byte.
     pub(super) fn has_room(&self, quota: Option<u64>, key: Id, bytes: u64) -> bool {
         quota.is_none_or(|quota| {
             let before = self.index.get(&key).map_or(0, |summary| summary.bytes.into());
@@ -182,7 +182,6 @@ impl KeyStore {
         record
     }
 
-    /// Removes a key.
     pub(super) fn drop(&mut self, cx: &mut Context<'_, Dht>, key: Id) {
         if let Some(summary) = self.index.remove(&key) {
             self.bytes -= u64::from(summary.bytes);
@@ -300,7 +299,7 @@ impl KeyStore {
                 return;
             }
             if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_stdvec(record).ok()) {
-                // A key that is written all the time must not hold up the others.
+                // A frequently written key must not block the eviction of others.
                 return self.eviction_order.rotate_left(1);
             }
             self.eviction_order.pop_front();
@@ -310,7 +309,7 @@ impl KeyStore {
 }
 
 impl Record {
-    /// Its approximate size in memory.
+    /// The record's approximate size in memory.
     fn size(&self) -> usize {
         size_of::<Self>() + self.versions.size()
     }

@@ -34,7 +34,7 @@ pub struct Config {
     peers: u32,
     /// Only the nodes up to this number make calls.
     writers: usize,
-    /// Whether an old value may remain beside one whose writer did not see it, as sloppy quorums allow after a
+    /// Whether an old value may remain as a sibling of a later write that missed it. Sloppy quorums allow this after a
     /// partition.
     pub(super) stale_siblings: bool,
 }
@@ -48,7 +48,7 @@ pub struct Load {
     #[serde(skip)]
     false_misses: usize,
     mine: BTreeMap<Id, Mine>,
-    /// For each key, the writes that the last acknowledged one has seen.
+    /// For each key, the causal context of the last acknowledged write.
     #[serde(skip)]
     pub(super) seen: BTreeMap<Id, super::VersionVector>,
 }
@@ -65,7 +65,7 @@ pub struct Mine {
 }
 
 impl Config {
-    /// From `operations`, `keys`, `pause`, `own`, `signed`, `writers` and `stale_siblings`.
+    /// Reads the parameters `operations`, `keys`, `pause`, `own`, `signed`, `writers` and `stale_siblings`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let signed = flag(parameters, "signed")?;
         Ok(Self {

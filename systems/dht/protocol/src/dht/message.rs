@@ -11,11 +11,11 @@ use super::range_digest::{Compared, RangeDigest};
 use super::{VersionVector, Versions, Write};
 use crate::ring::{self, Id};
 
-/// Marks the ticket of a [`Message::Crowded`] that is about the quota. A new variant would break exhaustive matches.
+/// The ticket bit that marks a [`Message::Crowded`] as a quota refusal. A new variant would break exhaustive matches.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
-/// Marks the ticket of a [`Message::Have`] from a node that lacks keys because it is new, and not because others are
-/// down.
+/// The ticket bit that marks a [`Message::Have`] from a node whose data is incomplete because it has just joined,
+/// rather than because other nodes are down.
 pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and
@@ -41,7 +41,7 @@ pub enum Message {
         ticket: u64,
         /// The sender's versions.
         copy: ReplicaState,
-        /// Whether the sender's data is complete. It is not after a join or an absence.
+        /// Whether the sender's data is complete. False right after a join or an outage.
         whole: bool,
         /// A correction of the coordinator's view of the replicas.
         route: Route,
@@ -88,7 +88,7 @@ pub enum Message {
     /// Write refusal: the key has too many values that the writer has not seen, or the sender has reached its quota.
     #[doc(alias = "too_many_siblings")]
     Crowded {
-        /// The call's ticket. The highest bit, which no ticket uses, is set for the quota.
+        /// The call's ticket. Its otherwise unused highest bit is set if the quota caused the refusal.
         ticket: u64,
     },
     /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. Sent back to the

@@ -96,7 +96,7 @@ pub enum Timer {
     },
     /// The timeout of the anti-entropy request with this ticket.
     Session(u64),
-    /// Starts a round of anti-entropy and handoff, if the node's membership still dates from this time.
+    /// Starts a round of anti-entropy and handoff. It carries the node's join time, which identifies stale timers.
     Sync(Instant),
     /// Issues the next call of the synthetic load.
     Load,

@@ -164,19 +164,18 @@ impl Dht {
         }
     }
 
-    /// This node has all that its replicas have of these ranges.
+    /// Completes a round, after which this node has every version that its replicas store in `ranges`.
     fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, mut vouched: Vec<Range>) {
         vouched.extend(ranges.iter().copied().filter(|&own| self.gives_up_on(cx, own)));
         self.charges.whole = ranges;
         self.update_coverage(cx, vouched);
     }
 
-    /// Extends the coverage by these ranges and the complete replicated ones, and cuts off what is no longer
-    /// replicated.
+    /// Extends the coverage by `ranges` and the fully replicated ranges, and trims it to the arc still replicated.
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
         let owners = &self.charges.owners;
         ranges.extend(owners.values().filter_map(|replicated| replicated.whole));
-        // The reach is known once each of the preceding owners has named its range.
+        // The replicated arc is known once each preceding owner has announced its range.
         let own = PreferenceList::all(&self.ring).next().map(|own| own.range);
         let further = |arc: Range, _| {
             let longer = Range { after: owners.get(&arc.after)?.range.after, ..arc };
@@ -186,7 +185,7 @@ impl Dht {
         self.extend_coverage(cx, &ranges, reach);
     }
 
-    /// Handles an owner's message that this node is a replica of its range, or a replica's that it covers this node's.
+    /// Handles a range announcement: an owner makes this node a replica, or a replica reports the range that it covers.
     pub(super) fn handle_replica_assignment(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -215,7 +214,7 @@ impl Dht {
             return self.update_coverage(cx, Vec::new());
         }
         replicated.range = range;
-        // Until the owner has called its whole range complete, it may need this node's word for it.
+        // Until the owner declares its whole range complete, it may depend on this replica's coverage report.
         if replicated.whole != Some(range)
             && let Some(range) = self.covered_part(cx, range)
         {

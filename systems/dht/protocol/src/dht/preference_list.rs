@@ -17,7 +17,7 @@ use crate::ring::{Id, Node, Ring, chord};
 /// Maximum number of cached routes. At the limit, a new route evicts the next one on the circle.
 const ROUTES_MAX: usize = 4096;
 
-/// The nodes to contact for a key: its replicas, then their stand-ins.
+/// The nodes to contact for a key: its replicas, then the fallback nodes.
 pub(super) type Nodes = SmallVec<[Node; 4]>;
 
 /// A range and the nodes that replicate its keys.
@@ -83,7 +83,7 @@ impl PreferenceList {
         })
     }
 
-    /// Returns whether a correct peer could have sent it.
+    /// Returns whether a correct peer could have sent this list.
     pub(super) fn is_sound(&self) -> bool {
         let is_owner = self.nodes.first().is_some_and(|owner| owner.id() == self.range.upto);
         is_owner && self.nodes.len() <= chord::SUCCESSORS_MAX + 1

@@ -26,7 +26,6 @@ pub struct RangeDigest {
     /// The sum of all fingerprints, modulo 2^128. An attacker can construct collisions, but gains nothing, because any
     /// writer can also delete.
     total: u128,
-    /// The number of keys.
     keys: u32,
 }
 

@@ -13,7 +13,6 @@ impl Dht {
         if to == cx.me { self.dispatch(cx, to, message) } else { cx.send(to, message) }
     }
 
-    /// Handles a read request.
     pub(super) fn read(
         &mut self,
         cx: &mut Context<'_, Self>,

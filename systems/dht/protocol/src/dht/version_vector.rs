@@ -129,7 +129,7 @@ impl VersionVector {
         }
     }
 
-    /// Returns whether a correct peer could have sent it.
+    /// Returns whether a correct peer could have sent this vector.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let counts = |dot: &Dot| (1..u64::MAX).contains(&dot.count);
@@ -141,7 +141,7 @@ impl VersionVector {
 /// Maximum number of retried calls remembered for a key.
 const RETRIED_CALLS_MAX: usize = 8;
 
-/// The reserved actor of a block. A key has at most one, since it is the block's hash, and no write replaces it.
+/// The reserved actor of a block. A key has at most one block, whose hash is the key, and no write replaces it.
 const BLOCKS: Actor = Actor(0);
 
 /// The reserved actor of a signed value, whose count is the author's sequence number. Only a higher one replaces it.
@@ -396,7 +396,7 @@ impl Versions {
         self.siblings.iter().any(|sibling| sibling.until.is_some_and(|until| until <= now))
     }
 
-    /// When the first value expires.
+    /// The earliest expiry time of any value.
     pub(super) fn expires(&self) -> Option<Instant> {
         self.siblings.iter().filter_map(|sibling| sibling.until).min()
     }
@@ -450,7 +450,7 @@ impl Versions {
         self
     }
 
-    /// Returns whether a correct peer could have sent it. A block's hash is not verified.
+    /// Returns whether a correct peer could have sent these versions. A block's hash is not verified.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         let may_be = |sibling: &Sibling| match sibling.dot {

@@ -24,7 +24,7 @@ pub(super) const REQUESTS: [(&str, &str); 8] = [
 fn operation_id(caller: Caller, key: Id) -> u64 {
     match caller {
         Caller::Load(number) => number,
-        // Typed requests all have the number 0.
+        // Requests parsed from text all have call number 0, so mix in the key to tell them apart.
         Caller::Above(number) => number ^ key.digest(),
     }
 }
@@ -72,7 +72,7 @@ pub(super) fn show_outcome(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, o
 }
 
 impl Dht {
-    /// Records the replicas of this node's ranges, where they have changed.
+    /// Records the replicas of this node's ranges in the trace, if they have changed.
     pub(super) fn show_replicas(&mut self, cx: &mut Context<'_, Self>) {
         let owned = PreferenceList::all(&self.ring).filter(|_| self.is_member());
         let replica_nodes = distinct(owned.flat_map(|own| own.nodes.into_iter().skip(1).take(cx.config.copies - 1)));

@@ -24,8 +24,8 @@ pub struct Config {
     pub overlay: Overlay,
     /// The lookup style. Kademlia's lookups are always iterative.
     pub routing: Routing,
-    /// The length of a successor list, 1 to [`SUCCESSORS_MAX`]. One fewer consecutive nodes may fail at once, and a
-    /// ring with more permanent members than this stays connected. A peer's virtual nodes all fail together.
+    /// The length r of a successor list, 1 to [`SUCCESSORS_MAX`]. Up to r − 1 consecutive nodes may fail at once, and a
+    /// ring with more than r permanent members stays connected. A peer's virtual nodes all fail together.
     pub successors: usize,
     /// Proximity neighbor selection: the candidates measured in each refresh of a finger. With 0, a finger is the first
     /// node in its interval.
@@ -54,8 +54,8 @@ pub struct Config {
     /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
     #[doc(alias = "eclipse")]
     pub doubt: bool,
-    /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring founds one, and
-    /// such rings merge.
+    /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring bootstraps a new
+    /// one, and these rings later merge.
     pub reforms: bool,
     /// The delay between a node's join and its synthetic lookups.
     pub load_after: Duration,
@@ -67,9 +67,9 @@ pub struct Config {
     lookups: Arc<[u64]>,
     /// The bootstrap nodes in ring order, with the peer ids of a simulation.
     table: Arc<[Node]>,
-    /// The first seat of the peers that misroute lookups.
+    /// The peers from this number on misroute lookups.
     liars: u32,
-    /// The first seat of the peers that mount an eclipse attack.
+    /// The peers from this number on mount an eclipse attack.
     eclipsers: u32,
     /// The colluding malicious nodes, in ring order.
     accomplices: Arc<[Node]>,
@@ -94,11 +94,10 @@ pub enum Routing {
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared from the parameters that are named after the fields, and
-    /// `overlay` ("chord" or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`,
-    /// `bootstrap_peers`, `bootstrap_window`, `verify_successors`, `virtual_nodes` (a count, or an expression for each
-    /// peer), `liars` (the share of peers that misroute lookups) and `eclipsers` (the share of peers that mount an
-    /// eclipse attack).
+    /// Builds the configuration from `peers` and optional parameters: those named after the fields, `overlay` ("chord"
+    /// or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`, `bootstrap_peers`,
+    /// `bootstrap_window`, `verify_successors`, `virtual_nodes` (a count, or an expression for each peer), `liars` (the
+    /// fraction of peers that misroute lookups) and `eclipsers` (the fraction that mount an eclipse attack).
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let peers = parameters.peers()?;
         let founders = match count(parameters, "bootstrap_peers", 0, 0..=u64::from(peers))? as u32 {
@@ -156,7 +155,7 @@ impl Config {
         if self.overlay == Overlay::Kademlia { 1 } else { for_seat(&self.places, peerid) as usize }
     }
 
-    /// Returns the number of random keys that the peer in this seat looks up.
+    /// Returns the number of random keys that peer `peerid` looks up.
     #[must_use]
     pub fn lookups(&self, peerid: u32) -> u32 {
         for_seat(&self.lookups, peerid) as u32
@@ -175,12 +174,12 @@ impl Config {
         table.into()
     }
 
-    /// Returns whether the peer in this seat misroutes lookups.
+    /// Returns whether peer `peerid` misroutes lookups.
     pub(super) const fn lies(&self, peerid: u32) -> bool {
         peerid >= self.liars
     }
 
-    /// Returns whether the peer in this seat mounts an eclipse attack, by listing only accomplices as its successors.
+    /// Returns whether peer `peerid` mounts an eclipse attack, by listing only colluders as its successors.
     pub(super) const fn eclipses(&self, peerid: u32) -> bool {
         peerid >= self.eclipsers
     }
@@ -197,7 +196,7 @@ fn for_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
     (0..places).map(move |place| Node::new(peer, place as u16))
 }
 
-/// Returns the value for the peer in this seat. A single value applies to all peers.
+/// Returns the value for peer `peerid`. A single value applies to all peers.
 fn for_seat(numbers: &[u64], peerid: u32) -> u64 {
     numbers.get(peerid as usize - 1).or(numbers.first()).copied().unwrap_or_default()
 }
@@ -224,7 +223,7 @@ fn per_peer_counts(
     }
 }
 
-/// Parses a choice of two words. The first is the default.
+/// Parses a parameter with two possible values. The first is the default.
 fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2]) -> Result<T, ParameterError> {
     let word = if parameters.0.contains_key(name) { parameters.text(name)? } else { choices[0].0 };
     choices.iter().find(|(known, _)| *known == word).map(|(_, meant)| *meant).ok_or_else(|| {
@@ -233,8 +232,8 @@ fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2])
     })
 }
 
-/// Parses a share of the peers (0 to 0.9), which take the last seats. Returns their first seat, or one past the last
-/// seat if there are none.
+/// Parses a fraction (0 to 0.9) that selects the highest-numbered peers. Returns the first selected peer's number, or
+/// one past the last peer if none is selected.
 pub(crate) fn share_from(parameters: &Parameters, name: &str) -> Result<u32, ParameterError> {
     let peers = parameters.peers()?;
     Ok(peers - (f64::from(peers) * share(parameters, name)?) as u32 + 1)

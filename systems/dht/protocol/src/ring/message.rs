@@ -116,7 +116,7 @@ pub enum Step {
 }
 
 impl Step {
-    /// Returns the nodes that it names.
+    /// Returns the nodes in the response.
     #[must_use]
     pub fn nodes(&self) -> &[Node] {
         match self {
@@ -124,7 +124,7 @@ impl Step {
         }
     }
 
-    /// Converts it into the nodes that it names.
+    /// Consumes the response and returns its nodes.
     #[must_use]
     pub fn into_nodes(self) -> Vec<Node> {
         match self {

@@ -67,9 +67,9 @@ pub struct Ring {
     buckets: Buckets,
     /// The index of the finger or k-bucket that was refreshed last.
     refreshed: u16,
-    /// When a former member restarted, in a ring that re-forms.
+    /// When this former member restarted, if [`Config::reforms`] is set.
     restarted: Option<rumormill_core::Instant>,
-    /// Whether it is a founder that had to join, because it was down.
+    /// Whether this is a bootstrap node that had to join the ring because it had been down.
     has_rejoined: bool,
     questions: rpc::PendingRpcs,
     seeking: pending_lookups::PendingLookups,

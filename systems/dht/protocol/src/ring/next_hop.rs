@@ -6,8 +6,8 @@ use super::chord::SUCCESSORS_MAX;
 use super::config::Overlay;
 use super::{Config, Id, Message, Node, Phase, Ring, Step};
 
-/// A response names up to this many nearer nodes, as fallbacks for each other. With a longer successor list, which
-/// tolerates more failures, it names up to the list's length.
+/// Maximum number of closer nodes in a response; the extra ones are fallbacks. A longer successor list, which tolerates
+/// more failures, raises the limit to its length.
 const NEARER_NODES: usize = 4;
 
 impl Ring {
@@ -79,7 +79,7 @@ impl Ring {
         })
     }
 
-    /// Returns a liar's response, which names only its accomplices.
+    /// Returns a malicious node's response, which lists only colluders.
     fn lie(&self, config: &Config, key: Id) -> (Node, Step) {
         let accomplices = config.colluders(key, 2 * config.kademlia.bucket);
         let step = match config.overlay {

@@ -32,7 +32,6 @@ struct Open {
     since: Instant,
 }
 
-/// The reason for a lookup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Purpose {
     /// A request from the layer above.
@@ -190,7 +189,6 @@ impl Ring {
         }
     }
 
-    /// Handles a failed lookup.
     pub(super) fn lookup_failed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         self.show_owner(cx, key, purpose, None);
         match purpose {

@@ -33,7 +33,6 @@ pub(super) struct PendingRecursive {
 }
 
 impl Ring {
-    /// Starts a recursive lookup.
     pub(super) fn start_recursive(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
         if self.errands.len() >= LOOKUPS_MAX {
             return self.lookup_failed(cx, key, purpose);

@@ -20,7 +20,6 @@ pub(super) struct PendingRpcs {
     next: u64,
 }
 
-/// One pending RPC.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Rpc {
     /// The node that is called.
@@ -31,7 +30,6 @@ struct Rpc {
     at: Instant,
 }
 
-/// The reason for an RPC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum RpcPurpose {
     /// Stabilize: fetches the neighbors of this virtual node's first successor.
@@ -52,7 +50,6 @@ pub(super) enum RpcPurpose {
     Relay(RecursiveLookup),
 }
 
-/// The response to an RPC.
 #[derive(Clone, Debug)]
 pub(super) enum Response {
     /// A node's predecessor and successor list.

@@ -12,11 +12,11 @@ use super::{Indication, Message, Node, Phase, Ring, Timer};
 /// The disk key that marks a former member, which must not bootstrap again.
 const MEMBER: &[u8] = b"member";
 
-/// For how many RPC timeouts a restarted member looks for its ring before it founds one.
+/// The number of RPC timeouts that a restarted member spends looking for its ring before it bootstraps a new one.
 const REJOIN_TIMEOUTS: u32 = 4;
 
 impl Ring {
-    /// Whether the disk is that of a member.
+    /// Whether the disk records that this node was a member.
     pub(crate) fn was_member(cx: &Context<'_, Self>) -> bool {
         cx.stored(MEMBER).is_some()
     }
@@ -124,7 +124,6 @@ impl Ring {
         self.join(cx);
     }
 
-    /// Schedules a retry of the join.
     pub(super) fn retry_join_later(&self, cx: &mut Context<'_, Self>) {
         let pause = cx.rng.between(cx.config.timeout / 2, cx.config.timeout * 2);
         cx.set_timer(pause, Timer::Join);
@@ -216,7 +215,7 @@ impl Ring {
         self.report(cx);
     }
 
-    /// Responds to a stabilize request. An eclipse attacker lists only its accomplices.
+    /// Responds to a stabilize request. An eclipse attacker lists only colluders.
     pub(super) fn handle_stabilize(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
         if let Some(place) = self.places.get(place) {
             let predecessor = place.predecessor();

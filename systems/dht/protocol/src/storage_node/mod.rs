@@ -27,7 +27,7 @@ pub const SHARED_MAX: usize = 10_000;
 /// The mean interval between announcements of a content, well below the time after which they expire.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The first intervals. A node that has just started, or a ring that is repairing itself, may name the wrong owners.
+/// Shorter intervals for the first announcements, as lookups may find the wrong owners during startup or ring repair.
 const FIRST_ANNOUNCE_INTERVALS: [Duration; 3] =
     [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
@@ -57,7 +57,7 @@ pub struct StorageNode {
     /// Each shared content with its generation, which invalidates the timers of an earlier share of the same content.
     shared: BTreeMap<Id, u64>,
     shares: u64,
-    /// How often it has announced each content.
+    /// The number of announcements made for each content.
     greetings: BTreeMap<Id, usize>,
     /// The content and generation of each pending tracker lookup, by call number.
     looking: BTreeMap<u64, (Id, u64)>,

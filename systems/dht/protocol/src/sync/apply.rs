@@ -1,4 +1,4 @@
-//! The last step of a round: changes the folder.
+//! The last step of a round: applies the merged changes to the folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,8 @@ impl Round<'_> {
             }
             self.commit()?;
         }
-        // Deletions come last, so that a file that has moved can be copied from its old path. Those that make room come first.
+        // Deletions come last, so that a moved file can be copied from its old path. Deletions that make room for
+        // another change come first.
         let mut order: Vec<_> = changes.iter().collect();
         order.sort_by_cached_key(|(path, change)| {
             let depth = ancestors(path).count() as i64;
@@ -71,8 +72,8 @@ impl Round<'_> {
         if self.is_dirty || !changes.is_empty() { self.commit() } else { Ok(()) }
     }
 
-    /// Tells the folder which of its files each new file comes from: by a conflict, or by a copy or a move, which keeps
-    /// the content or the name.
+    /// Tells the folder which existing files each new file derives from: the original of a conflict copy, or the source
+    /// of a copy or move, recognized by equal content or name.
     fn announce_origins(&mut self, changes: &Changes) {
         let new_files = || self.state.pending.iter().filter_map(|(path, entry)| Some((path, entry.content()?)));
         if new_files().next().is_none() {
@@ -103,7 +104,7 @@ impl Round<'_> {
         self.folder.save(self.state)
     }
 
-    /// Fills the slots of a batch durably, and returns why some could not be filled.
+    /// Durably downloads a batch of files into their slots, and returns the errors of the failed downloads.
     fn download<'a>(
         &mut self,
         batch: &[(&'a Path, &Change)],
@@ -151,7 +152,7 @@ impl Round<'_> {
         Ok(true)
     }
 
-    /// Returns false if a deleted directory stays, because it holds something that is new or ignored.
+    /// Replaces the item at a path. Returns false if a deleted directory must stay because it has new or ignored files.
     fn replace(&mut self, path: &[u8], old: Item, new: Item) -> Result<bool, String> {
         match (old, new) {
             (Item::File { .. }, Item::File { .. }) => return self.folder.exchange(path).map(|()| true),
@@ -170,7 +171,8 @@ impl Round<'_> {
         Ok(true)
     }
 
-    /// Empties a slot. A file that is neither the scanned one nor the download was edited meanwhile, and returns to the folder.
+    /// Empties a slot. If its file is neither the scanned one nor the download, the user edited it concurrently, so it
+    /// is moved back into the folder.
     pub(super) fn clear_slot(&mut self, path: &[u8], download: Item) -> Result<(), String> {
         let content = match self.folder.read(Place::Slot(path)) {
             Ok(Item::Deleted) => return Ok(()),

@@ -17,7 +17,7 @@ pub type Path = Vec<u8>;
 /// Every path that a device knows, including deleted ones.
 pub type Index = BTreeMap<Path, Entry>;
 
-/// A file's bytes on the ring.
+/// A reference to a file's content on the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Content {
     /// The hash of its root block.
@@ -53,7 +53,7 @@ impl Item {
         if let Self::File { content, .. } = self { Some(content) } else { None }
     }
 
-    /// Whether they differ at most in their modification times.
+    /// Whether the two items differ at most in their modification times.
     pub(super) fn is_like(self, other: Self) -> bool {
         let timeless = |item| match item {
             Self::File { content, is_executable, .. } => Self::File { modified: 0, content, is_executable },

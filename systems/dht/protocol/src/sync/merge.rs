@@ -8,9 +8,9 @@ use super::{Entry, Index, Item, MassDeletion, Path, Round, Version, is_valid};
 /// The new entry of a path.
 pub(super) struct Change {
     pub entry: Entry,
-    /// Whether it is a conflict copy.
+    /// Whether the entry is a conflict copy.
     pub is_copy: bool,
-    /// The conflict copies that must exist before it is applied.
+    /// The conflict copies that must exist before this change is applied.
     pub copies: Vec<Path>,
 }
 
@@ -71,7 +71,7 @@ impl Round<'_> {
         changes.get(path).map(|change| &change.entry).or_else(|| self.state.index.get(path))
     }
 
-    /// Chooses among the entries of a path that no other supersedes. Returns the files that lose.
+    /// Picks the winner among a path's concurrent entries. Returns the losing files.
     fn resolve(&mut self, path: &Path, indexes: &[&Index], changes: &mut Changes) -> Vec<Item> {
         let own = self.state.index.get(path).cloned();
         let all: Vec<&Entry> = indexes.iter().filter_map(|index| index.get(path)).chain(&own).collect();

@@ -2,14 +2,16 @@
 //!
 //! Each device publishes an [`Index`]: for every path, an item and its version vector (Parker et al., TSE 1983). A
 //! [round](State::round) scans the folder, merges the indexes of the other devices, and applies the result through the
-//! [`Folder`] trait. Clocks only decide which of two concurrent edits keeps the name; the other becomes a conflict copy.
+//! [`Folder`] trait. Clocks only decide which of two concurrent edits keeps the name; the other becomes a conflict
+//! copy.
 //!
 //! No edit is lost if the process or the machine stops at any point, or a user writes at any point:
 //!
 //! - The changes are saved before they are applied, so the next scan can tell them from edits.
 //! - A file is never overwritten. It is exchanged with the new one, and deleted only if it is what the scan saw.
 //! - A missing file counts as deleted only if the previous scan could have seen it. Otherwise it is downloaded again.
-//! - A conflict copy is durable before its original is replaced, and all files are before the state that describes them.
+//! - A conflict copy is durable before its original is replaced, and all files are before the state that describes
+//!   them.
 //!
 //! [`simulation`] checks this with a model of a folder.
 
@@ -43,7 +45,8 @@ pub enum Found {
     File(Stamp),
     /// A directory.
     Directory,
-    /// Something that is not synchronized, such as a symbolic link. Nothing at or below it is written or counts as deleted.
+    /// Something that is not synchronized, such as a symbolic link. Nothing at or below it is written or counts as
+    /// deleted.
     Skipped,
 }
 
@@ -52,7 +55,7 @@ pub enum Found {
 pub enum Place<'a> {
     /// In the folder.
     Folder(&'a [u8]),
-    /// In the hidden slot of this path, where a file waits before it enters the folder and after it has left.
+    /// In the path's slot: a hidden staging location for a file that is entering or has just left the folder.
     Slot(&'a [u8]),
 }
 
@@ -84,7 +87,7 @@ pub trait Folder {
     fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
     /// Deletes the file in a slot.
     fn discard(&mut self, path: &[u8]) -> Result<(), String>;
-    /// Disposes of the file in a slot that a change has deleted or replaced, if possible so that the user can get it back.
+    /// Removes a deleted or replaced file from its slot, keeping it recoverable if possible.
     fn trash(&mut self, path: &[u8]) -> Result<(), String> {
         self.discard(path)
     }
@@ -121,15 +124,15 @@ pub enum MassDeletion {
 /// The result of a round.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    /// The number of paths that had changed in the folder.
+    /// The number of paths with local changes.
     pub local: usize,
-    /// The number of paths that it changed.
+    /// The number of paths that the round changed.
     pub applied: usize,
-    /// The conflict copies that it made.
+    /// The conflict copies that the round created.
     pub conflicts: Vec<Path>,
-    /// The number of missing files whose deletion is held.
+    /// The number of missing files whose deletion awaits confirmation.
     pub held: usize,
-    /// The paths that it could not synchronize, and why. The next round tries again.
+    /// The paths that could not be synchronized, and why. The next round retries them.
     pub problems: Vec<(Path, String)>,
 }
 
@@ -139,13 +142,13 @@ pub struct State {
     device: u64,
     /// The number of versions that this device has created.
     counter: u64,
-    /// The folder's contents, apart from the held paths.
+    /// The folder's contents. The paths in `held` are still listed, although their files are missing.
     index: Index,
     /// The stamps of the files that need not be read again.
     stamps: BTreeMap<Path, Stamp>,
     /// The changes that were being applied.
     pending: Index,
-    /// The paths of a mass deletion.
+    /// The paths of a mass deletion that awaits confirmation.
     held: BTreeSet<Path>,
     /// The paths of the index that no scan has seen since they were ignored or skipped, or since the folder was copied.
     /// A different file there is an edit of the indexed one only if it was modified after this time.
@@ -160,15 +163,15 @@ impl State {
         self.device
     }
 
-    /// Continues under a new random id. A state needs one when it is new, was copied, or [was rolled back](Self::is_rolled_back):
-    /// two different edits must never get the same version.
+    /// Continues under a new random id. A state needs one when it is new, was copied, or [was rolled
+    /// back](Self::is_rolled_back): two different edits must never get the same version.
     pub const fn set_device(&mut self, device: u64) {
         self.device = device;
     }
 
-    /// Continues under a new random id in a folder that was copied or restored from a backup, whose files need not match
-    /// the index. Those that are missing are downloaded, and those that differ are conflicts unless they were modified
-    /// after `arrived`.
+    /// Continues under a new random id in a folder that was copied or restored from a backup, whose files need not
+    /// match the index. Those that are missing are downloaded, and those that differ are conflicts unless they were
+    /// modified after `arrived`.
     pub fn continue_in_copy(&mut self, device: u64, arrived: i64) {
         self.device = device;
         self.stamps.clear();
@@ -189,7 +192,7 @@ impl State {
         })
     }
 
-    /// Returns the index to publish in place of `published`. A path keeps its earlier entry unless `is_ready`.
+    /// Returns the index to publish in place of `published`. A path for which `is_ready` is false keeps its old entry.
     #[must_use]
     pub fn publication(&self, published: Option<&Index>, mut is_ready: impl FnMut(&Path, &Entry) -> bool) -> Index {
         let mut index = published.cloned().unwrap_or_default();
@@ -201,7 +204,7 @@ impl State {
         index
     }
 
-    /// Returns whether another index has a version of this device that the device has not yet created.
+    /// Returns whether an index has a higher counter for this device than this state, which indicates a rollback.
     #[must_use]
     pub fn is_rolled_back(&self, indexes: &[&Index]) -> bool {
         indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)
@@ -239,7 +242,6 @@ impl State {
     }
 }
 
-/// A round in progress.
 struct Round<'a> {
     state: &'a mut State,
     folder: &'a mut dyn Folder,

@@ -149,8 +149,8 @@ impl Round<'_> {
         stays
     }
 
-    /// Treats an item at an unwatched path as concurrent with the indexed one, which its writer may never have seen. One
-    /// of the two becomes a conflict copy. Returns whether the found item keeps the path.
+    /// Treats an item at an unwatched path as concurrent with the indexed one, which its writer may never have seen.
+    /// One of the two becomes a conflict copy. Returns whether the found item keeps the path.
     fn keep_unwatched(&mut self, path: &Path, found: Item, known: &Known<'_>) -> bool {
         let Some(indexed) = self.state.index.get(path).cloned() else { return true };
         let mut others = known.published.iter().filter_map(|index| index.get(path));

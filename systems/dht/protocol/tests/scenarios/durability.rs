@@ -1,4 +1,4 @@
-//! Simulations of stops and disk faults. An injected bug is the behavior without a fix.
+//! Simulations of node shutdowns and disk faults. Each injected bug disables one safeguard.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use rumormill_sim::StopRule;
 use rumormill_test_kit::scaled;
 use rumormill_test_kit::world::{World, one};
 
-/// Checks that no seed shows a problem, and that one does with the bug.
+/// Checks that every seed passes without the bug, and that at least one fails with it.
 fn holds_unless_injected(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
     let found: Vec<String> = (1..=scaled(12, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
     assert_eq!(found, Vec::<String>::new());
@@ -44,7 +44,7 @@ fn nodes_that_leave_together_delete_only_what_others_keep() {
     });
 }
 
-/// Nodes stop together and restart at different times, while the first one reads, and for odd seeds still writes.
+/// Nodes stop together and restart at different times. Meanwhile the first node reads and, for odd seeds, also writes.
 #[test]
 fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
     holds_unless_injected("no-coverage", |seed, bug| {
@@ -85,7 +85,7 @@ fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
     });
 }
 
-/// Replacing a crashed node's copies takes much longer than a call may.
+/// Re-replicating a crashed node's keys takes much longer than the request timeout.
 #[test]
 fn new_keys_are_available_during_a_long_repair() {
     let mut world = World::new(1, 4).with("writers", 1).with("operations", 100).with("keys", 100_000);
@@ -101,7 +101,7 @@ fn new_keys_are_available_during_a_long_repair() {
     assert_eq!(simulation.state(1).unwrap().load().failed(), 0);
 }
 
-/// When more nodes than there are copies join side by side, none of them meets the node that covered their ranges.
+/// If more adjacent nodes join than the replication factor, none synchronizes with the node that covered their ranges.
 #[test]
 fn missing_keys_become_available_after_many_nodes_join_at_once() {
     for seed in 1..=scaled(2, 20) {
@@ -145,7 +145,7 @@ fn disk_faults_of_one_node_at_a_time_lose_nothing() {
     }
 }
 
-/// The properties read only memory, so they hold for evicted values if the runs are the same.
+/// The properties see only cached values, so check instead that eviction leaves the run's digest unchanged.
 #[test]
 fn a_run_that_evicts_every_value_is_the_same() {
     for seed in 1..=scaled(3, 200) {

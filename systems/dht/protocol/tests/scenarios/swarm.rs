@@ -35,7 +35,7 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 
 #[test]
 fn eight_peers_download_a_file_near_the_bandwidth_bound() {
-    // With a slow source, it should send each block once and leave the rest to the other peers.
+    // A slow seed should send each block only once, and leave the rest to the other peers.
     let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
     for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
         let mib = 64;

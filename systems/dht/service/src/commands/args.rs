@@ -409,7 +409,7 @@ pub(crate) struct KeyArgs {
     pub(crate) ask: AskArgs,
 }
 
-/// A node at a host name.
+/// Parses a join target whose address has a host name.
 fn named(key: &str, place: &str) -> Option<JoinTarget> {
     let (host, port) = place.rsplit_once(':')?;
     let key = key.parse().ok().filter(|_| !host.is_empty() && port.parse::<u16>().is_ok())?;

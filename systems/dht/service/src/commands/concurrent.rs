@@ -12,7 +12,7 @@ use super::local;
 /// The number of concurrent uploads, each on its own connection.
 const CONNECTIONS: usize = 48;
 
-/// The size up to which a file is small. The node already writes the blocks of a larger one concurrently.
+/// Maximum size of a small file. The node already writes the blocks of a larger one concurrently.
 const SMALL_BYTES: u64 = 256 << 10;
 
 fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {

@@ -48,7 +48,7 @@ pub(super) struct Moved {
     pub(super) seconds: f64,
 }
 
-/// Parses a key as a content hash. A signed key is none: the node verifies its value's signature instead.
+/// Parses a key as a content hash. Returns `None` for a signed key, whose value the node verifies by its signature.
 pub(super) fn hash_in(key: &str) -> Option<Id> {
     key.parse().ok().filter(|id: &Id| !id.is_an_authors())
 }
@@ -375,7 +375,7 @@ fn upload(
     let (hash, last) = builder.finish();
     blocks.extend(last.iter().map(|block| block.hash));
     compare("the stored content", written.hash, hash)?;
-    // The node writes the key only after the blocks, so a single one cannot have been collected before.
+    // The node writes the key after the blocks, so a single-block value cannot have been collected in between.
     if under.is_key() && blocks.len() > 1 {
         client.verify(&blocks)?;
     }

@@ -20,7 +20,7 @@ const LINKS_MAX: usize = 40;
 pub(super) struct Unchanged {
     file: File,
     opened: Metadata,
-    /// The error of a read, which the HTTP client reports only as its own.
+    /// The read error, kept here because the HTTP client reports it as a transport error.
     pub(super) failure: Option<io::Error>,
 }
 

@@ -28,13 +28,13 @@ struct Ready {
     http: String,
 }
 
-/// The file of [`LastStart`] in a node's folder.
+/// The file in a node's folder that stores [`LastStart`].
 const LAST_START: &str = "node.json";
 
 /// The pause between two attempts to reach a seed.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// The time for the response to a request to leave, after the node has stopped.
+/// The time allowed for sending the response to a leave request after the node has stopped.
 const RESPONSE_GRACE: Duration = Duration::from_millis(300);
 
 /// The settings that a node reuses at its next start, so that its peers find it at the address that they know.
@@ -68,9 +68,9 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     runtime()?.block_on(run(args, Seeds::of(targets), settings))
 }
 
-/// Sets the token of the node's HTTP API. A ring that restricts its nodes gets one before it serves other machines.
+/// Sets the HTTP API's token. On a restricted ring, generates one if none is set and the API is not on loopback.
 fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
-    // An invitation is a client's token. As the node's own it would grant everything.
+    // Invitations are client credentials. Used as the node's own token, an invitation would grant full access.
     if token::current().is_some_and(Invitation::is_meant) {
         return Err(Failure::Input(anyhow!("the token is an invitation; pass it with --join, and unset the token")));
     }

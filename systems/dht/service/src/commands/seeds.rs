@@ -41,7 +41,7 @@ impl Seeds {
         Self(targets.into_iter().filter(|target| !matches!(target, JoinTarget::Invited(_))).map(Arc::new).collect())
     }
 
-    /// For each seed, its contact or why it has none at present.
+    /// Returns each seed's contact, or the reason why it cannot be resolved now.
     pub(super) async fn resolve(&self) -> Vec<Result<Contact, String>> {
         let resolve = async |target: &Arc<JoinTarget>| {
             // A detached thread, so that a slow resolver never delays the exit.
@@ -56,7 +56,7 @@ impl Seeds {
         join_all(self.0.iter().map(resolve)).await
     }
 
-    /// Tells a node of each seed that appears or moves. It never returns.
+    /// Adds a seed to the node's contacts whenever it first resolves or changes its address. Never returns.
     pub(super) async fn follow(&self, node: &Node) {
         let mut told = vec![None; self.0.len()];
         loop {

@@ -18,7 +18,7 @@ impl Peer {
         found.into_iter().flatten().filter(|node| *node != me).collect()
     }
 
-    /// Returns the contact under which the node at this address names itself.
+    /// Returns the contact that the node at this address advertises.
     pub async fn find_at(&self, address: &Contact) -> Option<Contact> {
         let answer = self.ask(address, &Message::FindPeer).await.ok()?;
         let (host, port) = answer.rsplit_once(':')?;

@@ -30,13 +30,13 @@ pub(super) const DELETED: &str = "0";
 /// The result of parsing the bytes received so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Parsed<T> {
-    /// A complete message, whatever follows.
+    /// A complete message, regardless of further input.
     Whole(T),
     /// A complete message, unless more bytes follow.
     Perhaps(T),
     /// An incomplete message.
     Part,
-    /// Invalid, whatever follows.
+    /// Invalid, regardless of further input.
     Wrong,
 }
 

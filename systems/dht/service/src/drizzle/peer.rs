@@ -22,7 +22,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of an insertion, which includes a transfer of keys.
 const INSERT_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// The timeout of a whole client operation, whichever nodes are down.
+/// The timeout of a whole client operation, including retries.
 pub(super) const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The delay before a retry.

@@ -18,7 +18,7 @@ use super::ring::{MEMBERS_MAX, Phase, Ring};
 /// The pause between rounds. It grows with the ring, so that each node's request rate stays constant.
 const ROUND_PAUSE: Duration = Duration::from_secs(1);
 
-/// The number of members that add one [`ROUND_PAUSE`] to the pause.
+/// The pause grows by one [`ROUND_PAUSE`] per this many members.
 const NODES_PER_PAUSE: usize = 8;
 
 /// The time limit for replication after a round, which a hanging node could otherwise hold up.

@@ -86,7 +86,6 @@ impl State {
         self.values.iter().map(|(key, value)| (key, &**value))
     }
 
-    /// Marks a key for replication.
     pub fn mark_for_replication(&mut self, key: &Key) {
         if !self.ring.is_alone() && self.values.contains_key(key) {
             self.unreplicated.insert(key.clone());

@@ -41,7 +41,7 @@ pub struct Writing {
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,
-    /// Keeps garbage collection waiting.
+    /// Blocks garbage collection while the content is written.
     _upload: Upload,
 }
 

@@ -28,7 +28,7 @@ use rumormill_service::{known, node};
 /// The protocol name by which nodes recognize each other. The number is the wire version.
 const PROTOCOL: &str = "ring 2";
 
-/// The version of the messages. Version 1 did not pass on which ranges a node has completely.
+/// The message version. Version 1 did not propagate coverage: the ranges for which a node has every key.
 const VERSION: u8 = 2;
 
 /// The version of a node's folder.
@@ -46,10 +46,9 @@ pub const PEERS_MAX: usize = 10_000;
 /// Maximum number of contacts in an invitation, besides its issuer.
 const CONTACTS_MAX: usize = 3;
 
-/// The timeout for joining the ring.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The protocol's own timeout is shorter, so that the ring can say why it failed.
+/// The timeout of a call. The protocol's own timeout is shorter, so that its more specific error arrives first.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The timeout for listing the ring.
@@ -58,7 +57,7 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a leave, slightly longer than the protocol's own handoff deadline.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(35);
 
-/// Live successors are rediscovered within a few stabilization rounds, even on a busy machine.
+/// How long a leaving node waits for a successor. Rediscovery takes a few stabilization rounds, even on a busy machine.
 const SUCCESSORS_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time for the leave notifications to reach the neighbors.
@@ -111,9 +110,9 @@ impl Node {
             contacts.extend(&invitation.contacts);
         }
         let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
-        // A former member goes on without its contacts, which may have been replaced.
+        // A former member starts even without its contacts, which may have been replaced.
         let required = if known.is_empty() { contacts.clone() } else { Vec::new() };
-        // A contact that was given may have a newer address.
+        // A configured contact takes precedence, because its address may be newer.
         let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
         contacts.extend(remembered.copied().collect::<Vec<_>>());
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
@@ -208,7 +207,7 @@ impl Node {
         &self.0.net
     }
 
-    /// The nodes that have been its neighbors.
+    /// This node's current and former neighbors.
     pub(super) fn known(&self) -> Vec<Contact> {
         self.0.known.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -220,7 +219,6 @@ impl Node {
         known::save(&self.0.folder, KNOWN, &known)
     }
 
-    /// A reader of its disk.
     pub(super) async fn disk(&self) -> Result<DiskReader, RingError> {
         Ok(self.0.net.disk().await?)
     }
@@ -254,7 +252,6 @@ impl Node {
         Ok(self.0.net.request(request).await?)
     }
 
-    /// Sends a request to the hash table.
     async fn send_table_request(&self, request: Request) -> Result<(), RingError> {
         self.send_request(storage_node::Request::Table(request)).await
     }
@@ -315,7 +312,7 @@ impl Node {
         self.put_after(key, value, None).await
     }
 
-    /// Like [`Node::put`], but with `seen` it replaces only the values of that read.
+    /// Like [`Node::put`], but replaces only the values in the causal context `seen`, if given.
     pub(super) async fn put_after(&self, key: Id, value: Value, seen: Option<VersionVector>) -> Result<(), RingError> {
         self.ask(|call| Request::Put { call, key, value, options: Options { seen, ..Options::default() } }, done).await
     }
@@ -412,7 +409,7 @@ impl Node {
     }
 
     /// Hands off all keys, leaves the ring permanently and stops. It deletes only keys that a remaining node has on
-    /// disk, and returns the number of the others.
+    /// disk, and returns the number of keys that it kept.
     ///
     /// # Errors
     /// If the node has already stopped, or the handoff times out.

@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Node, RingError, rpc};
 
-/// The call that asks a node for its free bytes. The response is empty without a quota, and from an earlier release.
+/// The request for a node's free bytes. The response is empty if the node has no quota or runs an earlier release.
 pub(super) const REQUEST: &[u8] = b"room";
 
 /// A node that does not answer within this time is left out of the estimate.
@@ -16,8 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
 impl Node {
-    /// The bytes of content after which the fullest node would reach its quota, if blocks spread evenly. `None` if no node
-    /// has a quota.
+    /// Estimates how many more bytes of content fit before the fullest node reaches its quota, assuming that blocks
+    /// spread evenly. Returns `None` if no node has a quota.
     pub(super) async fn room(&self) -> Result<Option<u64>, RingError> {
         let peers = self.peers().await?;
         let least = join_all(peers.iter().map(|place| free_bytes(self, place.peer))).await.into_iter().flatten().min();

@@ -11,13 +11,12 @@ use rumormill_service::node::check_count;
 
 use super::{Access, Contact};
 
-/// The default replication factor.
 const REPLICATION_FACTOR: usize = 3;
 
 /// The write rate limit per peer in bytes per second, which exceeds a disk's sustained throughput.
 const RATE_LIMIT: usize = 64 << 20;
 
-/// The bytes of the hash table's cache, of the database's cache, and of its write buffer.
+/// The size in bytes of each of the hash table's cache, the database's cache and the database's write buffer.
 pub(super) const CACHE_BYTES: usize = 8 << 20;
 
 /// A node's settings.
@@ -44,7 +43,7 @@ pub struct Settings {
     pub copies: usize,
     /// The upload limit for shared content in bytes per second. `None` is unlimited.
     pub upload_limit: Option<NonZeroU64>,
-    /// The bytes of values beyond which the node refuses writes. Shared content does not count.
+    /// The total size of values, in bytes, above which the node refuses writes. Shared content does not count.
     pub quota: Option<NonZeroU64>,
     /// Whether the node runs the WebAssembly jobs of its peers. It needs the feature `jobs`.
     pub allows_jobs: bool,

@@ -1,4 +1,5 @@
-//! The uploads in progress through a node. Garbage collection waits for them, because no key refers to their blocks yet.
+//! The uploads in progress through a node. Garbage collection waits for them, because no key refers to their blocks
+//! yet.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -13,7 +13,7 @@ use crate::ring::Id;
 pub(super) struct Record {
     /// The content's kind and length, once it is complete.
     pub(super) complete: Option<(Kind, u64)>,
-    /// The holders named by the layer above, while it waits for the download.
+    /// For a pending download, the source peers that the layer above named.
     pub(super) wanted: Option<Vec<PeerId>>,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn mark_complete(cx: &mut Context<'_, Swarm>, root: Id, kind: Kind, l
     cx.write(key(b'c', root), postcard::to_stdvec(&(kind, length)).ok());
 }
 
-/// Records a pending download with its holders; `None` removes the record.
+/// Records a pending download with its source peers; `None` removes the record.
 pub(super) fn set_wanted(cx: &mut Context<'_, Swarm>, root: Id, holders: Option<&[PeerId]>) {
     cx.write(key(b'w', root), holders.and_then(|holders| postcard::to_stdvec(holders).ok()));
 }

@@ -65,8 +65,8 @@ impl Exchange {
         if self.conduct == Behavior::Selfish { 0 } else { cx.config.slots as usize }
     }
 
-    /// Ranks the interested neighbors by their recent upload to this peer, with random ties. A seed ranks them by their
-    /// recent download instead, because those spread the content fastest.
+    /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A seed
+    /// ranks them by how much they downloaded instead, because fast downloaders spread the content fastest.
     fn best(&self, cx: &mut Context<'_, Swarm>) -> Vec<PeerId> {
         let is_complete = self.is_complete();
         let wanting = self.neighbors.iter().filter(|(_, neighbor)| neighbor.wants);

@@ -58,8 +58,8 @@ pub(super) enum Behavior {
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared `kib`, `seeders`, `free_riders`, `liars`, `slots`,
-    /// `rechoke_every`, `optimistic_unchoke_every`, `upload_limit` (0: none) and `bug`.
+    /// Builds the configuration from `peers` and these optional parameters: `kib`, `seeders`, `free_riders`, `liars`,
+    /// `slots`, `rechoke_every`, `optimistic_unchoke_every`, `upload_limit` (0: none) and `bug`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let (peers, usual) = (u64::from(parameters.peers()?), Self::default());
         let holders = count(parameters, "seeders", 1, 1..=peers)?;
@@ -76,7 +76,7 @@ impl Config {
         })
     }
 
-    /// Returns the behavior of the peer in this seat: the last seats are liars, and those before them free riders.
+    /// Returns a peer's behavior. The highest-numbered peers are liars, and the peers before them are free riders.
     pub(super) fn behavior(&self, seat: Option<Seat>) -> Behavior {
         match (&self.example, seat) {
             (Some(example), Some(seat)) => example.behavior(seat),
@@ -85,7 +85,6 @@ impl Config {
     }
 }
 
-/// Parses the parameter `bug`.
 fn injected_bug(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     let name = declared_name(parameters, "bug");
     match if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" } {

@@ -24,7 +24,7 @@ struct Contact {
 }
 
 impl Contacts {
-    /// Adds a possible holder. A known contact keeps its backoff.
+    /// Adds a peer that may have the content. A known contact keeps its backoff.
     pub(super) fn add(&mut self, peer: PeerId, now: Instant) {
         if self.0.len() < CONTACTS_MAX {
             self.0.entry(peer).or_insert(Contact { next: now, pause: RETRY_MIN });

@@ -40,13 +40,13 @@ struct Bundle {
     now: BTreeSet<Id>,
     #[serde(skip)]
     ahead: Vec<Id>,
-    /// Bytes in the completed contents; `length` counts all known ones.
+    /// The total size of the completed files and directories; `length` is the total of all known ones.
     here: u64,
     length: u64,
 }
 
 impl Downloads {
-    /// Adds a peer that has part of `content` to the holders of the enclosing downloads, as it may have the rest too.
+    /// Adds a peer that has part of `content` as a source of the enclosing downloads, as it may have the rest too.
     pub(super) fn add_holder_of(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
             if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {
@@ -57,7 +57,7 @@ impl Downloads {
 }
 
 impl Swarm {
-    /// Starts a recursive download, or adds holders to one in progress.
+    /// Starts a recursive download, or adds source peers to a download in progress.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, root: Id, mut holders: Vec<PeerId>) {
         holders.truncate(super::HOLDERS_MAX);
         let bundle = self.wanted.roots.entry(root).or_default();
@@ -210,7 +210,7 @@ impl Swarm {
         block_store::forget(cx, &gone, self.exchanges.keys().copied());
     }
 
-    /// Returns `roots` and everything below them, as far as their directories are complete.
+    /// Returns `roots` and their descendants. Only completely downloaded directories are expanded.
     fn within(&self, cx: &Context<'_, Self>, roots: &[Id]) -> BTreeSet<Id> {
         let mut all = Bundle { known: roots.iter().copied().collect(), ahead: roots.to_vec(), ..Bundle::default() };
         while let Some(content) = all.ahead.pop() {

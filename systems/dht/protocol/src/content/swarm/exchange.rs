@@ -38,7 +38,7 @@ pub(super) struct Exchange {
     pub(super) root: Id,
     pub(super) stage: Stage,
     pub(super) neighbors: BTreeMap<PeerId, Neighbor>,
-    /// Possible holders that have not responded yet.
+    /// Peers that may have the content and have not responded yet.
     contacts: Contacts,
     /// Blocks received since the last announcement; `announced` counts the earlier ones.
     #[serde(skip)]
@@ -199,7 +199,7 @@ impl Exchange {
         }
     }
 
-    /// Adds possible holders as contacts, and sends the handshakes that are due.
+    /// Adds peers that may have the content as contacts, and sends the handshakes that are due.
     pub(super) fn add_contacts(&mut self, cx: &mut Context<'_, Swarm>, holders: impl IntoIterator<Item = PeerId>) {
         for peer in holders {
             if peer != cx.me && !self.neighbors.contains_key(&peer) && !self.is_complete() {
@@ -331,7 +331,7 @@ impl Exchange {
         }
     }
 
-    /// Sends a neighbor the choke and interest flags, and announces the blocks `news`.
+    /// Sends a neighbor the choke and interest flags, and announces newly received blocks.
     pub(super) fn send_status(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
         let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };

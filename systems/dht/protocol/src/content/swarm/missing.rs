@@ -81,7 +81,7 @@ impl Missing {
         }
     }
 
-    /// Counts one more holder of a block. Returns whether this peer lacks it.
+    /// Increments a block's availability. Returns whether this peer lacks the block.
     pub(super) fn add_held(&mut self, number: u32, rng: &mut Rng) -> bool {
         self.picker.add_holder(number, rng);
         !self.here.has(number)

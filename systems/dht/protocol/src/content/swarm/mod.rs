@@ -61,7 +61,7 @@ pub const BLOCKS_MAX: usize = 1 << 21;
 /// Maximum number of other peers named in a handshake.
 const OTHERS_MAX: usize = 16;
 
-/// Maximum number of holders remembered for a content.
+/// Maximum number of source peers remembered per content.
 const HOLDERS_MAX: usize = 64;
 
 /// Maximum number of banned peers.

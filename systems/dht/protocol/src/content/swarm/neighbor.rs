@@ -12,24 +12,24 @@ use crate::ring::Id;
 pub(super) struct Neighbor {
     #[serde(skip)]
     pub(super) held: Held,
-    /// The number of its blocks that this peer lacks.
+    /// The number of the neighbor's blocks that this peer lacks.
     pub(super) useful: usize,
-    /// Whether it has unchoked this peer.
+    /// Whether the neighbor has unchoked this peer.
     pub(super) serves: bool,
-    /// The outstanding requests to it.
+    /// The outstanding requests to the neighbor.
     #[serde(skip)]
     pub(super) asked: Vec<Asked>,
     pub(super) window: Window,
     pub(super) received: Flow,
-    /// Whether it is interested in this peer.
+    /// Whether the neighbor is interested in this peer.
     pub(super) wants: bool,
-    /// Whether this peer has unchoked it.
+    /// Whether this peer has unchoked the neighbor.
     pub(super) served: bool,
     pub(super) sent: Flow,
-    /// The time of its last message; `told` is that of the last status sent to it.
+    /// When the neighbor's last message arrived; `told` is when this peer last sent it a status.
     pub(super) heard: Instant,
     pub(super) told: Instant,
-    /// The interest flag in the last status sent to it.
+    /// The interest flag in the last status sent to the neighbor.
     pub(super) told_wants: bool,
 }
 

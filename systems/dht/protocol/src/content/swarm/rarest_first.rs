@@ -6,7 +6,7 @@
 use rumormill_core::Rng;
 use serde::Serialize;
 
-/// Blocks with at least this many holders count as equally common.
+/// Blocks that at least this many neighbors have count as equally common.
 const COMMON: usize = 30;
 
 /// The blocks of a content, sorted into classes by rarity: the rarest first, and those that need no request last.
@@ -16,7 +16,7 @@ pub(super) struct Picker {
     order: Vec<u32>,
     /// Each block's index in `order`.
     place: Vec<u32>,
-    /// Each block's number of holders, excluding seeds.
+    /// Each block's availability: the number of neighbors that have it, excluding seeds.
     holders: Vec<u16>,
     /// The end of each class in `order`.
     ends: [u32; COMMON + 2],
@@ -26,7 +26,7 @@ pub(super) struct Picker {
 const TAKEN: usize = COMMON + 1;
 
 impl Picker {
-    /// Creates a picker for `count` blocks without holders, in random order.
+    /// Creates a picker for `count` blocks with zero availability, in random order.
     pub(super) fn new(count: usize, rng: &mut Rng) -> Self {
         let mut order: Vec<u32> = (0..count as u32).collect();
         rng.shuffle(&mut order);

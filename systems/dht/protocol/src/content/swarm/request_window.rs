@@ -12,7 +12,6 @@ use serde::Serialize;
 /// Maximum number of outstanding block requests to one peer.
 pub(super) const WINDOW_MAX: usize = 64;
 
-/// The bounds of the window.
 const LOWER_BOUND: f64 = 2.0;
 const UPPER_BOUND: f64 = WINDOW_MAX as f64;
 
@@ -84,7 +83,8 @@ impl Window {
 mod tests {
     use super::*;
 
-    /// Returns the steady-state window on a link with the round-trip time `round_trip` and the transmission time `each`.
+    /// Returns the steady-state window on a link with the round-trip time `round_trip` and the transmission time
+    /// `each`.
     fn steady_window(round_trip: Duration, each: Duration) -> usize {
         let mut window = Window::default();
         for arrived in 1..2_000 {

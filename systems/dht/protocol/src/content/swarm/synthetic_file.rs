@@ -19,9 +19,9 @@ pub(super) struct Example {
     root: Id,
     /// The flat BLAKE3 hash of the file, which is independent of the Merkle tree.
     digest: [u8; 32],
-    /// Number of seeds, which take the first seats.
+    /// Number of seeds, which are the lowest-numbered peers.
     holders: u32,
-    /// Number of free riders. They take the seats before the liars, which take the last ones.
+    /// Number of free riders. They are numbered just below the liars, which are the highest-numbered peers.
     selfish: u32,
     liars: u32,
 }

@@ -21,7 +21,8 @@ impl Dht {
         (call.stage, call.asked, call.whole) = (stage, 0, 0);
         call.answered.clear();
         call.prints.clear();
-        // A replica that may be full writes first: what the others had stored, anti-entropy would copy to it.
+        // Write first to a replica that may be over quota, so that it can refuse before the others store the value.
+        // Otherwise anti-entropy would copy the value to it anyway.
         let is_full = |node: &Node| self.calls.full.contains(&node.peer());
         if let (Stage::Writing, Some(full)) = (stage, call.nodes.iter().take(cx.config.copies).position(is_full)) {
             call.nodes.swap(0, full);
@@ -69,8 +70,8 @@ impl Dht {
         }
     }
 
-    /// Sends the write to one replica, which assigns its dot and replicates it. If too few acknowledge, that replica
-    /// replicates it to stand-ins.
+    /// Sends the write to one replica, which assigns its dot and replicates it. If too few nodes acknowledge, that
+    /// replica also sends it to fallback nodes.
     fn write_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
@@ -78,7 +79,7 @@ impl Dht {
             Operation::Write(value, seen) => (value, seen),
             Operation::Keep(versions) => {
                 let copy = ReplicaState { versions: versions.clone(), now: cx.now };
-                // Send to all replicas at first, and later to as many stand-ins as are missing.
+                // Send to all replicas at first, and later to one fallback node per missing acknowledgement.
                 let count = if call.asked == 0 { cx.config.copies } else { missing };
                 let to: SmallVec<[PeerId; 4]> = call.next().take(count).collect();
                 call.asked += to.len();
@@ -237,7 +238,6 @@ impl Dht {
         self.finish(cx, ticket, |call| Ok(Outcome::Got(Ok(content(&call.found, now)))));
     }
 
-    /// Handles a write acknowledgement.
     pub(in crate::dht) fn handle_write_ack(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -252,7 +252,6 @@ impl Dht {
         }
     }
 
-    /// Handles a write refusal.
     pub(in crate::dht) fn handle_write_refusal(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let failure = if ticket & OVER_QUOTA == 0 { Failure::Crowded } else { Failure::Quota };
         let ticket = ticket & !OVER_QUOTA;
@@ -297,7 +296,7 @@ impl Call {
         self.asked >= self.nodes.len() && !matches!(self.deed, Operation::GetBlock)
     }
 
-    /// The number of nodes that were asked and have not answered. Others may have answered an earlier attempt.
+    /// The number of contacted nodes that have not responded. `answered` may include nodes from an earlier attempt.
     fn pending(&self) -> usize {
         self.nodes.iter().take(self.asked).filter(|node| !self.answered.contains(&node.peer())).count()
     }

@@ -130,7 +130,7 @@ mod tests {
         let mut lookup = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
         let Next::Ask(first) = lookup.begin() else { panic!() };
         assert_eq!(first[..], [nodes[20], nodes[21]]);
-        // A liar names an accomplice as the owner.
+        // A malicious node names a colluder as the owner.
         assert_eq!(lookup.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
         assert_eq!(lookup.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
         assert_eq!(

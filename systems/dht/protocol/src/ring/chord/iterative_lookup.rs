@@ -24,8 +24,8 @@ pub struct IterativeLookup {
     /// The nodes not yet queried, by their distance to the key.
     candidates: BTreeMap<Id, Node>,
     asked: BTreeSet<Node>,
-    /// The nearest responder that named nodes after the key, with those nodes. They are the result if no nearer node
-    /// responds, and the first live one is then the owner.
+    /// The closest responder that listed nodes beyond the key, and those nodes. They become the result if no closer
+    /// node responds; the first live one is then the owner.
     heirs: Option<(Node, Vec<Node>)>,
     hops: u32,
     timeouts: u32,

@@ -33,7 +33,7 @@ pub struct Neighbors {
 pub enum Rectified {
     /// The notifier is the predecessor.
     Accepted,
-    /// The notifier becomes the predecessor only if this current one does not respond.
+    /// The notifier becomes the predecessor only if the current predecessor, given here, does not respond.
     Ask(Node),
 }
 
@@ -105,7 +105,7 @@ impl Neighbors {
     }
 
     /// Like `hear`, but keeps the successors that `list` omits, since an eclipse attacker may be hiding them. Returns
-    /// those; the caller must [forget](Self::forget) each one that does not respond.
+    /// the omitted nodes; the caller must [forget](Self::forget) each one that does not respond.
     pub fn hear_and_doubt(&mut self, successor: Node, list: &[Node]) -> SmallVec<[Node; 8]> {
         let known = self.successors.clone();
         self.hear(successor, list);

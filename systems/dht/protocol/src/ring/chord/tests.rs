@@ -8,7 +8,6 @@ use rumormill_core::{PeerId, Rng};
 use super::{Neighbors, Rectified};
 use crate::ring::Node;
 
-/// The length of a successor list.
 const WANTED: usize = 3;
 
 /// The number of operations in a schedule.
@@ -289,7 +288,7 @@ fn an_omitted_successor_is_kept_until_it_fails_to_respond() {
     let [me, first, second, third, friend, last] = nodes[..] else { unreachable!() };
     let mut one = Neighbors::alone(me, WANTED);
     one.hear(first, &[second, third]);
-    // The first successor lists only its accomplices.
+    // The first successor lists only colluding nodes.
     assert_eq!(one.hear_and_doubt(first, &[friend, last])[..], [second, third]);
     assert_eq!(one.successors(), [first, second, third]);
     one.forget(second);

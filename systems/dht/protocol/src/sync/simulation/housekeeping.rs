@@ -64,7 +64,7 @@ impl Model<'_> {
         has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max
     }
 
-    /// Advances the event, between two rounds. Returns whether it has begun now.
+    /// Advances the event between two rounds. Returns whether this call started it.
     pub fn keep_house(&mut self, is_published: bool) -> bool {
         let begins = self.is_waiting() && is_published;
         match &mut self.disk.stage {

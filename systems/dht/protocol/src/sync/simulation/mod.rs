@@ -24,7 +24,7 @@ use ring::{Publication, Ring};
 const ROUND_EVERY: Duration = Duration::from_millis(100);
 /// The resolution of a file's timestamps, in nanoseconds.
 const TIMESTAMP_NANOS: u64 = 250_000_000;
-/// The rounds in which a device can stop, after its user's last edit.
+/// The number of rounds after the user's last edit in which a device can still crash.
 const ROUNDS_WITH_STOPS: u64 = 10;
 const RING_HOST: u32 = 1;
 /// The time on the ring host's clock after which the ring loses no content, so that the folders can converge.
@@ -36,7 +36,7 @@ const HOUSEKEEPING: &str = "a user hides or restores files";
 /// An injected bug. It is implemented in the model, so the algorithm stays unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
-    /// A replaced file is deleted without another look at it.
+    /// A replaced file is deleted without checking it for concurrent edits.
     Overwrites,
     /// The state is saved before the files are durable.
     SkipsFlush,
@@ -81,7 +81,7 @@ pub struct Published(Step);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Step {
-    /// Asks for the ring if it is newer than this version.
+    /// Requests the ring's state if it is newer than this version.
     Read(Option<u64>),
     Snapshot(Box<Ring>),
     Upload(Box<Publication>),
@@ -109,7 +109,7 @@ pub struct FolderSync {
     number: u32,
     #[serde(skip)]
     disk: Disk,
-    /// The ring itself, on its host.
+    /// The ring's authoritative state, used only on the peer that hosts it.
     #[serde(skip)]
     ring: Ring,
     /// The ring as this device has last read it.
@@ -241,7 +241,7 @@ impl FolderSync {
         cx.show_cell("Folders", "edits", self.disk.edits);
     }
 
-    /// Begins to upload what no index refers to and what a device misses, unless nothing has changed.
+    /// Starts a publication if anything changed. It uploads new content, and content that a device reported as missing.
     fn publish(&self, cx: &mut Context<'_, Self>, ring: &Ring, state: &State, missing: BTreeSet<Id>) {
         let (device, local) = (state.device(), self.contents());
         let (own, stored) = (ring.published.get(&device), ring::contents(ring.visible(device).map(|it| &it.index)));
@@ -298,7 +298,7 @@ fn folders_converge(world: &World<'_, FolderSync>) -> Result<(), String> {
 }
 
 fn one_writer_has_no_conflict(world: &World<'_, FolderSync>) -> Result<(), String> {
-    // After the other events, old files return by design.
+    // The other events restore old files by design, so the property does not apply to them.
     let applies = world.config.writers == 1 && world.config.event.is_none_or(|event| event == Event::LostContent);
     let Some(writer) = world.peer(1).filter(|_| applies) else { return Ok(()) };
     let is_old = |content: &Option<Id>| content.is_some_and(|content| writer.state.disk.superseded.contains(&content));

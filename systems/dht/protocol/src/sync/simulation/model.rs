@@ -1,4 +1,4 @@
-//! A folder in memory. Between any two of its operations a user can edit it, and the process or the machine can stop.
+//! An in-memory folder. Between any two operations, a user can edit it and the process or machine can crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,7 @@ pub(super) struct Files {
     slots: BTreeMap<Path, Node>,
 }
 
-/// All that a device stores, and a record of what its user has done.
+/// A device's stored state, and a record of its user's edits.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Disk {
     pub files: Files,
@@ -50,10 +50,10 @@ pub(super) struct Model<'a> {
     pub rng: &'a mut Rng,
     /// The device's clock, which is coarse.
     pub now: i64,
-    /// The contents on the ring, and those that a download has missed there.
+    /// The content stored on the ring; `missing` collects the hashes that downloads did not find there.
     pub ring: &'a BTreeSet<Id>,
     pub missing: BTreeSet<Id>,
-    /// The edits after which the user stops.
+    /// The total number of edits that the user makes.
     pub edits_max: u64,
     /// The number of operations until the process stops. All later ones fail.
     pub operations_left: u64,
@@ -98,8 +98,8 @@ impl Model<'_> {
                 self.disk.files.folder.entry(parent.into()).or_insert(directory);
             }
             let mut node = self.node(item);
-            // An edit in place within one tick of the clock leaves the stamp as it is. No scan could notice one for which the
-            // clock was set back to that tick, so that is left out.
+            // An in-place edit within one clock tick leaves the stamp unchanged. The model excludes edits made after
+            // the clock was set back to that tick, because no scan could detect them.
             let is_same_tick = |stamp: &Stamp| stamp.changed == self.now && self.now == self.disk.latest;
             node.stamp = old.map(|old| old.stamp).filter(is_same_tick).unwrap_or(node.stamp);
             self.disk.files.folder.insert(path.into(), node);

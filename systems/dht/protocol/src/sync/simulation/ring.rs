@@ -14,14 +14,14 @@ use crate::sync::{Entry, Index};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Publication {
     pub device: u64,
-    /// The number of its round. The ring ignores an older publication.
+    /// The device's round number. The ring ignores an older publication.
     pub round: u64,
-    /// The devices that it has seen in the list, and itself.
+    /// The device list as the publisher last read it, plus the publisher itself.
     pub devices: BTreeSet<u64>,
     pub index: Index,
-    /// The contents that it uploads first.
+    /// The content to upload before the index is published.
     pub uploads: BTreeSet<Id>,
-    /// The contents that it could not download, and asks the others to upload again.
+    /// The content that the device could not download, and asks the others to upload again.
     pub missing: BTreeSet<Id>,
 }
 
@@ -58,13 +58,13 @@ impl Ring {
         self.published.insert(publication.device, publication);
     }
 
-    /// Removes the contents that no index refers to, also those of an uploader that has lost its connection.
+    /// Removes the content that no index refers to, including the uploads of a disconnected device.
     pub fn collect_garbage(&mut self) {
         let referenced = contents(self.published.values().map(|it| &it.index));
         self.contents.retain(|content| referenced.contains(content));
     }
 
-    /// Loses half of the contents, once, as after uploads that were not verified.
+    /// Drops half of the content, once, to model unverified uploads.
     pub fn lose_contents(&mut self, rng: &mut Rng) {
         if self.contents.len() >= 2 && !std::mem::replace(&mut self.has_lost_contents, true) {
             self.contents.retain(|_| rng.chance(0.5));
@@ -72,7 +72,7 @@ impl Ring {
     }
 }
 
-/// The contents that some indexes refer to.
+/// The content hashes that any of `indexes` refers to.
 pub(super) fn contents<'a>(indexes: impl IntoIterator<Item = &'a Index>) -> BTreeSet<Id> {
     indexes.into_iter().flat_map(Index::values).filter_map(Entry::content).map(|content| content.hash).collect()
 }

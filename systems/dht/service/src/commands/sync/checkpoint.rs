@@ -1,4 +1,4 @@
-//! The progress of an upload, on the ring.
+//! Upload checkpoints, stored on the ring so that an interrupted upload can resume.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::tree::{self, Node, Tree};
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// An upload records its progress after this many bytes, or after more when there is much to record.
+/// The minimum number of bytes uploaded between checkpoints. Large checkpoints are written less often.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
 /// The files and listings that an upload has completed. A key refers to them, so the next attempt can skip them.
@@ -23,7 +23,8 @@ pub(super) struct Checkpoint {
 }
 
 impl Checkpoint {
-    /// The saved nodes are the data of a tree, beside a second tree that refers to them.
+    /// Loads the checkpoint under `key`. It lists two trees: the serialized list of completed nodes, and a tree that
+    /// refers to those nodes.
     pub fn load(blocks: &mut Blocks, key: String) -> Result<Self, ClientError> {
         let value = values(blocks, &key)?.pop();
         let (mut done, is_on_ring) = (Vec::new(), value.is_some());

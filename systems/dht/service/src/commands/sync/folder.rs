@@ -1,4 +1,4 @@
-//! A real folder, as the algorithm sees it.
+//! The sync algorithm's `Folder` trait, implemented on the file system.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -61,7 +61,7 @@ pub(super) fn open(path: &std::path::Path) -> io::Result<File> {
 /// Renames a file, unless something is at the destination.
 pub(super) fn rename_new(from: &std::path::Path, to: &std::path::Path) -> io::Result<()> {
     match renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE) {
-        // The file system lacks the flag.
+        // The file system does not support `RENAME_NOREPLACE`.
         Err(Errno::INVAL | Errno::NOTSUP) if fs::symlink_metadata(to).is_ok() => Err(ErrorKind::AlreadyExists.into()),
         Err(Errno::INVAL | Errno::NOTSUP) => fs::rename(from, to),
         renamed => Ok(renamed?),
@@ -124,7 +124,7 @@ impl RealFolder {
         Ok(source)
     }
 
-    /// Frees what was kept for paths that failed, after a round without any.
+    /// Discards the partial downloads and inherited permissions kept for retries. Called after a round without errors.
     pub fn clean_up(&mut self) -> io::Result<()> {
         self.allowed_modes.clear();
         self.metadata.remove_parts()
@@ -228,7 +228,7 @@ impl Folder for RealFolder {
     fn exchange(&mut self, path: &[u8]) -> Result<(), String> {
         let (file, slot) = (self.at(Place::Folder(path)), self.at(Place::Slot(path)));
         let exchanged = match renameat_with(CWD, &file, CWD, &slot, RenameFlags::EXCHANGE) {
-            // The file system lacks the flag, so the path is empty for a moment.
+            // The file system does not support `RENAME_EXCHANGE`, so the path is briefly absent.
             Err(Errno::INVAL | Errno::NOTSUP) => {
                 let new = self.metadata.part(Id::default());
                 fs::rename(&slot, &new).and_then(|()| fs::rename(&file, &slot)).and_then(|()| rename_new(&new, &file))

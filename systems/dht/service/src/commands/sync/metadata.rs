@@ -1,4 +1,5 @@
-//! The hidden directory of a synchronized folder: its lock, its state file, its slots, its partial downloads and its trash.
+//! The hidden directory of a synchronized folder: its lock, its state file, its slots, its partial downloads and its
+//! trash.
 
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
@@ -17,7 +18,7 @@ use crate::ring::Id;
 const HEADER: &[u8] = b"rumormill-sync state 2\n";
 /// Version 1 lacks the last field, a map.
 const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
-/// The file that exists unless the ring may lack content that this device has published.
+/// A marker file, which is absent while the ring may lack content that this device has published.
 const VERIFIED: &str = "verified";
 
 /// The lock file's inode and time of creation, which a copy of the folder does not share.
@@ -42,7 +43,7 @@ pub(super) struct Metadata {
     pub has_permissions: bool,
 }
 
-/// The nanoseconds since 1970.
+/// Converts a timestamp to nanoseconds since the Unix epoch.
 pub(super) fn nanos(seconds: i64, nanos: i64) -> i64 {
     seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
 }
@@ -51,7 +52,7 @@ pub(super) fn new_device() -> anyhow::Result<u64> {
     getrandom::u64().map_err(|error| anyhow!("cannot draw an id for this device: {error}"))
 }
 
-/// The time at which a file was copied here. It is unknown unless the copy has kept modification times.
+/// Returns when a file was copied here, or `None` if the copy did not preserve modification times.
 fn arrival(about: &fs::Metadata) -> Option<i64> {
     let is_kept = match about.created() {
         Ok(created) => about.modified().ok()? < created,
@@ -61,7 +62,7 @@ fn arrival(about: &fs::Metadata) -> Option<i64> {
 }
 
 impl Metadata {
-    /// Locks a folder, and creates its state if it has none. Returns whether it had none.
+    /// Locks a folder, and creates its state if it has none. Also returns whether the state was created.
     pub fn open(folder: &Path, name: Option<&str>) -> anyhow::Result<(Self, bool)> {
         let directory = folder.join(METADATA);
         let failed = || format!("cannot write in {}", directory.display());
@@ -140,7 +141,7 @@ impl Metadata {
         self.directory.join(VERIFIED).exists()
     }
 
-    /// If it cannot be set, as on a full disk, the next round only verifies again.
+    /// Sets or clears the marker. A failure to set it, as on a full disk, only makes the next round verify again.
     pub fn set_verified(&self, is_verified: bool) {
         let path = self.directory.join(VERIFIED);
         _ = if is_verified { File::create(path).map(drop) } else { fs::remove_file(path) };

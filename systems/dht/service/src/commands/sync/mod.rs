@@ -41,7 +41,7 @@ const POLL_EVERY: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// How often the trash is pruned while nothing is added to it.
 const PRUNE_EVERY: Duration = Duration::from_secs(3600);
-/// The trash does not shrink while the disk has this many free bytes.
+/// The trash is not pruned to free disk space while at least this many bytes are free.
 const FREE_BYTES: u64 = 1 << 30;
 
 /// `rumormill ring sync`.
@@ -149,7 +149,7 @@ fn shown(path: &Path) -> String {
 }
 
 impl Device {
-    /// Whether another device has published something. A failure counts, so that the round reports it.
+    /// Whether another device has published changes. Also true after an error, so that the next round reports it.
     fn has_news(&mut self) -> bool {
         self.state
             .as_ref()
@@ -203,7 +203,7 @@ impl Device {
         Ok(report)
     }
 
-    /// Keeps the trash within its limits, and a hundredth of the disk free.
+    /// Prunes the trash to its age and size limits, and to keep 1 % of the disk free, up to [`FREE_BYTES`].
     fn prune_trash(&mut self) -> std::io::Result<()> {
         let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
         let (free, disk) = trash.space()?;

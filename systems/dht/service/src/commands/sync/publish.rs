@@ -23,7 +23,6 @@ const UNCHECKED_BYTES: u64 = 16 << 10;
 /// The paths that could not be published, and why.
 pub(super) type Problems = Vec<(Path, String)>;
 
-/// A publication in progress.
 struct Publisher<'a> {
     remote: &'a mut Remote,
     folder: &'a mut RealFolder,
@@ -36,8 +35,8 @@ struct Publisher<'a> {
     problems: Problems,
 }
 
-/// Uploads what the ring lacks of the state's index, and publishes that. A file that cannot be uploaded, or that the
-/// newest rules ignore, keeps its earlier entry.
+/// Uploads the indexed content that the ring lacks, then publishes the index. A file that cannot be uploaded, or that
+/// the latest rules ignore, keeps its earlier entry.
 pub(super) fn publish(remote: &mut Remote, folder: &mut RealFolder, state: &State) -> Result<Problems, ClientError> {
     let device = state.device();
     remote.register(&folder.blocks, device)?;

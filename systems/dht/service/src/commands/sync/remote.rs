@@ -1,8 +1,8 @@
 //! A synchronized folder's keys on the ring.
 //!
-//! `sync/NAME` lists the devices, one id on each line. `sync/NAME/DEVICE` is a listing of two trees: the device's index, and
-//! all content in that index, which keeps it from garbage collection. `sync/NAME/DEVICE/upload` keeps an unfinished upload,
-//! and `sync/NAME/DEVICE/missing` has the hashes of the contents that the device could not download.
+//! `sync/NAME` lists the devices, one id on each line. `sync/NAME/DEVICE` is a listing of two trees: the device's
+//! index, and all content in that index, which keeps it from garbage collection. `sync/NAME/DEVICE/upload` keeps an
+//! unfinished upload, and `sync/NAME/DEVICE/missing` has the hashes of the contents that the device could not download.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -36,7 +36,7 @@ struct Published {
 pub(super) struct Remote {
     name: String,
     published: Vec<Published>,
-    /// The devices that the list on the ring names.
+    /// The devices in the ring's device list.
     listed: BTreeSet<u64>,
     /// The other devices whose indexes cannot be read, each with a message.
     pub unreadable: Vec<(u64, String)>,
@@ -80,7 +80,7 @@ impl Remote {
         self.published.iter().find(|published| published.device == device).map(|published| &published.index)
     }
 
-    /// Reads the indexes that have changed. Returns whether any has, or the ring no longer lists `own`.
+    /// Reads the changed indexes. Returns true if there were any, or if the device list no longer includes `own`.
     pub fn refresh(&mut self, blocks: &mut Blocks, own: u64) -> Result<bool, ClientError> {
         let text = String::from_utf8_lossy(&values(blocks, &self.name)?.join(&b'\n')).into_owned();
         let id = |line: &str| u64::from_str_radix(line, 16).ok().filter(|_| line.len() == 16);
@@ -136,7 +136,7 @@ impl Remote {
         Ok(Published { device, roots, index, encoded: Source::of_bytes(bytes).map_err(anyhow::Error::from)? })
     }
 
-    /// Adds this device to the list, and the devices that an earlier release has dropped from it.
+    /// Adds this device to the device list, along with any devices that an earlier release dropped from it.
     pub fn register(&mut self, blocks: &Blocks, own: u64) -> Result<(), ClientError> {
         let devices = self.devices(own);
         if devices != self.listed {

@@ -1,4 +1,4 @@
-//! Uploads content again that an index refers to, but the ring lacks.
+//! Re-uploads content that an index refers to but the ring lacks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +10,8 @@ use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
 
-/// Repairs the contents of the folder that a device has asked for. With `is_audit`, it repairs all that this device has
-/// published, and its index.
+/// Re-uploads the content that devices have reported as missing. With `is_audit`, repairs all content that this device
+/// has published, and its index.
 pub(super) fn repair(
     remote: &mut Remote,
     folder: &mut RealFolder,

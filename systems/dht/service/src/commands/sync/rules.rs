@@ -13,7 +13,7 @@ use rumormill_dht_protocol::sync::conflict_original;
 /// The patterns of the paths that are not synchronized, in the syntax of `.gitignore`.
 const IGNORE_FILE: &[u8] = b".ringignore";
 
-/// The rules of the ignore file and of its conflict copies. A path is ignored if any of them says so.
+/// The rules of the ignore file and of its conflict copies. A path is ignored if any of these files excludes it.
 #[derive(Default)]
 pub(super) struct Rules(Vec<Gitignore>);
 

@@ -1,4 +1,4 @@
-//! Moves trees to and from the ring, without the blocks that the other side has.
+//! Transfers trees to and from the ring, skipping the blocks that the receiver already has.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
@@ -68,7 +68,7 @@ pub(super) struct Traffic {
     pub received: u64,
 }
 
-/// The blocks of a ring. An error of the type [`ClientError::Here`] concerns one content, and any other the whole ring.
+/// A client for the ring's blocks. [`ClientError::Here`] affects only one content; other errors affect the whole ring.
 pub(super) struct Blocks {
     pub client: Client,
     pub traffic: Traffic,
@@ -91,12 +91,12 @@ impl Blocks {
         }
     }
 
-    /// Returns the data of those of these blocks that the ring has.
+    /// Fetches the data of these blocks, omitting any that the ring lacks.
     pub fn get(&mut self, nodes: impl IntoIterator<Item = Node>) -> Result<Fetched, ClientError> {
         fetch(&self.client, nodes).inspect(|found| self.traffic.count(found))
     }
 
-    /// Replaces each listing by its children, which `known` has or else the ring.
+    /// Replaces each listing with its children, taken from `known` if possible and otherwise from the ring.
     fn descend(&mut self, level: &[Node], known: Option<&Tree>, max: usize) -> Result<Vec<Node>, ClientError> {
         let known = |node: &Node| known?.listings.get(&node.hash);
         let mut below = Vec::new();
@@ -117,7 +117,7 @@ impl Blocks {
         Ok(below)
     }
 
-    /// Returns the chunks of content of at most this size, in order.
+    /// Returns the chunks below `root` in order. `size_max` bounds the content's size.
     pub fn chunks(&mut self, root: Node, size_max: u64, known: Option<&Tree>) -> Result<Vec<Node>, ClientError> {
         let mut level = vec![root];
         for _ in 0..LEVELS_MAX {
@@ -228,7 +228,7 @@ impl Blocks {
         self.client.refer_to(&std::mem::take(&mut self.unverified), write).map(drop)
     }
 
-    /// Whether the ring has all blocks of content of this size.
+    /// Whether the ring has every block of the content with this root and size.
     pub fn has_all(&mut self, root: Node, size: u64) -> Result<bool, ClientError> {
         match self.chunks(root, size, None) {
             Err(ClientError::Here(_)) => Ok(false),
@@ -236,7 +236,7 @@ impl Blocks {
         }
     }
 
-    /// Sends those blocks of a source that the ring lacks. A key must refer to it already.
+    /// Sends the source's blocks that the ring lacks. A key must already refer to the source.
     pub fn put_missing(&mut self, source: &Source) -> Result<(), ClientError> {
         let own: BTreeMap<Id, Node> = source.tree.nodes().map(|node| (node.hash, node)).collect();
         for hash in self.client.missing(&own.keys().copied().collect::<Vec<_>>())? {
@@ -246,7 +246,7 @@ impl Blocks {
         self.send(0)
     }
 
-    /// Sends the queued blocks, and waits until at most `in_flight` requests remain. After an error none does.
+    /// Sends the queued blocks, and waits until at most `in_flight` requests are pending. An error leaves none pending.
     fn send(&mut self, in_flight: usize) -> Result<(), ClientError> {
         let (client, batch) = (self.client.clone(), std::mem::take(&mut self.batch));
         self.traffic.sent += std::mem::take(&mut self.batch_bytes) as u64;
@@ -288,7 +288,7 @@ pub(super) fn write_chunk(chunk: Node, data: &[u8], output: &mut dyn Write) -> a
     Ok(output.write_all(data)?)
 }
 
-/// The error of a block that no node has.
+/// The error for a block that no node has.
 #[derive(Debug, thiserror::Error)]
 #[error("the ring lacks the block {0}; a device that has the file uploads it again in its next round")]
 pub(super) struct Unavailable(Id);

@@ -44,7 +44,7 @@ fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// Creates the directories above `path` in `to`, as private as they are in `from`. It follows no symbolic link.
+/// Creates the parents of `path` under `to`, with permissions as restrictive as under `from`. Follows no symbolic link.
 fn create_parents(from: &Path, to: &Path, path: &Path) -> io::Result<()> {
     let parents: Vec<&Path> = path.ancestors().skip(1).collect();
     parents.into_iter().rev().try_for_each(|parent| {
@@ -104,7 +104,7 @@ impl Trash {
         Ok(files)
     }
 
-    /// Moves a file back into the folder, beside its path if that is taken. Returns where it is.
+    /// Moves a file back into the folder, under another name if its path is taken. Returns the restored path.
     pub fn restore(&self, file: &Trashed) -> io::Result<PathBuf> {
         let batch = self.directory.join(&file.batch);
         create_parents(&batch, &self.root, &file.path)?;
@@ -123,8 +123,8 @@ impl Trash {
         Err(ErrorKind::AlreadyExists.into())
     }
 
-    /// Deletes the files that are older than `age`, and the oldest ones beyond `size` bytes. Returns the number of the
-    /// latter that were trashed since `since`.
+    /// Deletes the files older than `age`, then the oldest files until at most `size` bytes remain. Returns how many of
+    /// the files deleted for size were trashed since `since`.
     pub fn prune(&self, age: Duration, size: u64, since: SystemTime) -> io::Result<usize> {
         let (mut kept, mut recent) = (0_u64, 0);
         for file in self.list()?.iter().rev() {

@@ -1,7 +1,7 @@
 //! Content-defined trees: a file as chunks, and listings of chunks, whose boundaries depend only on nearby bytes.
 //!
-//! An insertion therefore changes a few chunks and one listing on each level. The chunks are FastCDC's (Xia et al., 2020).
-//! A listing is a directory on the ring, so garbage collection follows it.
+//! An insertion therefore changes a few chunks and one listing on each level. The chunks are FastCDC's (Xia et al.,
+//! 2020). A listing is a directory on the ring, so garbage collection follows it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::Id;
 
-/// The least and the mean length of a chunk. The greatest is that of a block, and a file that fits into one is not split.
+/// The minimum and mean chunk length. The maximum is one block, and a file that fits in one block is not split.
 pub(super) const CHUNK_MIN: usize = 8 << 10;
 pub(super) const CHUNK_MEAN: usize = 16 << 10;
-/// The mean and the greatest number of entries of a listing, which fits into a block.
+/// The mean and maximum number of entries in a listing, which must fit in one block.
 const FANOUT_MEAN: u8 = 64;
 const FANOUT_MAX: usize = 512;
 
@@ -36,7 +36,7 @@ impl From<Content> for Node {
 }
 
 impl Node {
-    /// Builds the block of data that fits into one.
+    /// Builds a single block from `data`, which must fit in it.
     pub fn block(is_listing: bool, data: &[u8]) -> (Self, Built) {
         let mut builder = Builder::new(if is_listing { Kind::Directory } else { Kind::File });
         let full = builder.push(data);
@@ -57,7 +57,6 @@ pub(super) fn encode(children: &[Node]) -> Vec<u8> {
     content::list(children.iter().enumerate().map(entry).collect()).unwrap_or_default()
 }
 
-/// Decodes a listing.
 pub(super) fn decode(bytes: &[u8]) -> Option<Vec<Node>> {
     let node = |entry: Entry| {
         let length = u32::try_from(entry.length).ok().filter(|length| *length as usize <= DATA_MAX)?;
@@ -66,7 +65,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Vec<Node>> {
     Listing::default().push(bytes).ok()?.into_iter().map(node).collect()
 }
 
-/// The shape of some content, without its bytes.
+/// The tree of a content's chunks and listings, without the data.
 pub(super) struct Tree {
     pub root: Node,
     pub size: u64,
@@ -118,13 +117,13 @@ impl Tree {
         Self { root: level[0], size: 0, listings, offsets: BTreeMap::new() }
     }
 
-    /// Its own listings and chunks, without the trees that it only refers to.
+    /// The tree's own listings and chunks, excluding other trees that it refers to.
     pub fn nodes(&self) -> impl Iterator<Item = Node> {
         let all = self.listings.values().flatten().copied().chain([self.root]);
         all.filter(|node| self.listings.contains_key(&node.hash) || self.offsets.contains_key(&node.hash))
     }
 
-    /// The bytes of its distinct blocks that are not at or below those that are `stored`.
+    /// The total size of the tree's distinct blocks, skipping the subtrees whose roots are in `stored`.
     pub fn bytes_without(&self, stored: &BTreeSet<Id>) -> u64 {
         let (mut pending, mut seen, mut bytes) = (vec![self.root], BTreeSet::new(), 0);
         while let Some(node) = pending.pop() {

@@ -53,7 +53,7 @@ impl Watcher {
         Self { events, _open: (sender, watcher.ok()) }
     }
 
-    /// Waits this long for a change, and then until the changes pause. Returns whether there was one.
+    /// Waits up to `timeout` for a change, and then until the folder is quiet. Returns whether anything changed.
     pub fn wait(&self, timeout: Duration) -> bool {
         let Ok(mut is_deleting) = self.events.recv_timeout(timeout) else { return false };
         let (first, mut checked) = (Instant::now(), Instant::now());

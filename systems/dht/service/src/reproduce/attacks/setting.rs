@@ -16,7 +16,6 @@ pub(super) struct Setting {
     pub(super) eclipse: bool,
     /// Whether nodes verify the successors that a neighbor's list omits.
     pub(super) verifies_successors: bool,
-    /// Whether values are signed.
     pub(super) signed: bool,
     /// The replication factor. Quorums are majorities.
     pub(super) copies: u64,

@@ -3,7 +3,8 @@
 use super::{Run, Setting, percentile};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Virtual nodes, the 99th percentile of a node's keys over the mean in SIGCOMM 2001, and the source of that value.
+/// Each entry has the virtual nodes per peer, the paper's ratio of the 99th percentile to the mean of keys per peer
+/// (Stoica et al., SIGCOMM 2001), and the source of that value.
 const PAPER: [(u64, Option<(f64, &str)>); 5] =
     [(1, Some((4.6, "Figure 8"))), (2, None), (5, None), (10, None), (20, Some((1.6, "remembered")))];
 

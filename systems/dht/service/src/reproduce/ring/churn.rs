@@ -3,7 +3,7 @@
 use super::{Lookup, Run, Setting, failure_rate, lookups, mean};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
 
-/// Failures per second, and as many joins: a sample of the range of figure 12 of SIGCOMM 2001, including its ends.
+/// Failures, and joins, per second. They span the range of figure 12 of Stoica et al., SIGCOMM 2001.
 const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
 
 /// The paper's percentage of failed lookups at the highest rate, from memory.

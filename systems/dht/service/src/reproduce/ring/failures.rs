@@ -3,8 +3,8 @@
 use super::{Run, Setting, failure_rate, lookups, mean, percentile, standard_error};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 
-/// Table II of ToN 2003, from memory: the fraction of failed nodes, the mean path length and the mean number of
-/// timeouts. No lookup failed there.
+/// Table II of Stoica et al., ToN 2003, from memory: the fraction of failed nodes, the mean path length and the mean
+/// number of timeouts. No lookup failed in the paper.
 const PAPER: [(f64, f64, f64); 6] =
     [(0.0, 3.84, 0.0), (0.1, 4.03, 0.60), (0.2, 4.22, 1.17), (0.3, 4.44, 2.02), (0.4, 4.69, 3.23), (0.5, 5.09, 5.10)];
 

@@ -39,10 +39,10 @@ fn measure<const TABLES: usize>(
     Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
 }
 
-/// A part of a reproduction: its runs, quick or not, and the table of their results.
+/// A part of a reproduction: a function that lists its runs, given `quick`, and one that tabulates their results.
 type Part = (fn(bool) -> Vec<Setting>, fn(&[Run]) -> Table);
 
-/// The tables of the parts that the user wants.
+/// Runs the parts that the user selected, and returns their tables.
 fn tables(session: &Session<'_>, names: &[&str], parts: &[Part]) -> Result<Vec<Table>, Halt> {
     let wanted = names.iter().zip(parts).filter(|(name, _)| session.wants(name));
     wanted.map(|(_, (runs, table))| measure(session, [runs(session.quick)]).map(|[runs]| table(&runs))).collect()

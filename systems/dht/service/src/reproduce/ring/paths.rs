@@ -7,7 +7,7 @@ use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
 const TOLERANCE: f64 = 5.0;
 const SMALL: u32 = 256;
 
-/// The runs for each ring size, and their total number of lookups.
+/// The number of runs for each ring size, and their total number of lookups.
 const RUNS: u64 = 4;
 const LOOKUPS: u32 = 16_384;
 

@@ -16,7 +16,7 @@ use crate::ring::Id;
 
 /// Maximum number of blocks in one request.
 pub(crate) const BATCH_BLOCKS: usize = 1024;
-/// The blocks of a request that are in flight at once.
+/// The maximum number of a request's blocks in flight.
 const CONCURRENCY: usize = 64;
 
 /// Appends a frame.

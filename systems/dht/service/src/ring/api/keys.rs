@@ -170,7 +170,7 @@ pub(super) async fn content(
 ) -> Result<Response, Problem> {
     let Address(Part { from, .. }) = part.map_err(|error| Problem::address(&error))?;
     let root: Id = hash.parse().map_err(|_| Problem::bad("hash", "a hash is 64 hexadecimal digits"))?;
-    // A short file is a value under its hash until that is deleted, and a block from then on.
+    // A short file is stored inline under its hash, and becomes a block when that key is deleted.
     let value = node.get(root).await.map(|content| addressed_by(root, content));
     let blocks = Value::Content { root, length: 0 };
     let found = respond(&node, value.as_ref().ok().and_then(Option::as_ref).unwrap_or(&blocks), from).await?;
@@ -179,7 +179,7 @@ pub(super) async fn content(
     })
 }
 
-/// The value of a key whose hash is that key, if there is one.
+/// Returns the value in `content` that hashes to `key`, if any.
 fn addressed_by(key: Id, content: Content) -> Option<Value> {
     let Content::Values { values, .. } = content else { return None };
     values.into_iter().find(|value| match value {
@@ -188,7 +188,7 @@ fn addressed_by(key: Id, content: Content) -> Option<Value> {
     })
 }
 
-/// The response with a value's bytes from an offset on; `None` if no node has its first block.
+/// Builds a response with a value's bytes from offset `from`. Returns `None` if no node has its root block.
 async fn respond(node: &Node, value: &Value, from: u64) -> Result<Option<Response>, RingError> {
     Ok(match value {
         Value::Bytes(bytes) => {

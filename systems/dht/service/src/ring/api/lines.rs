@@ -46,7 +46,7 @@ pub(super) async fn add(
     Err(RingError::Failed(Failure::Crowded).into())
 }
 
-/// Replaces the values that it has read by their union with `lines`. Returns false if too many were written meanwhile.
+/// Reads the key's values and replaces them with their union with `lines`. Returns false at the sibling limit.
 async fn merge(node: &Node, key: Id, lines: &[u8]) -> Result<bool, Problem> {
     let too_long =
         || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the value may have at most {BYTES_MAX} bytes"));

@@ -37,7 +37,6 @@ pub use status::{About, Held, HeldKey, Member, Owners, Peers};
 /// A node's HTTP server, which runs until it is dropped.
 pub struct Api(http::Server);
 
-/// The state of the handlers.
 #[derive(Clone)]
 struct ApiState {
     node: Node,
@@ -46,8 +45,8 @@ struct ApiState {
 
 impl Api {
     /// Serves the clients of this listener. If the node's folder has a file `token`, they must send its contents. On a
-    /// closed ring an invitation is accepted too. A ring that is closed or has an allow list always requires one of them
-    /// beyond loopback.
+    /// closed ring an invitation is accepted too. A ring that is closed or has an allow list always requires one of
+    /// them beyond loopback.
     ///
     /// # Errors
     /// If the listener has no address, or the token cannot be read.

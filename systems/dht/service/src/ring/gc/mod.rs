@@ -1,6 +1,7 @@
 //! Garbage collection: one node leads all nodes through the steps of a mark and sweep (see [`Dht::begin_collection`]).
 //!
-//! Each node fetches the roots and marks for itself, and sweeps only its own disk. So no peer can name blocks to delete.
+//! Each node fetches the roots and marks for itself, and sweeps only its own disk. So no peer can name blocks to
+//! delete.
 
 mod mark;
 
@@ -87,8 +88,8 @@ impl Node {
         Ok(swept?.collected)
     }
 
-    /// Returns those of these blocks that the ring lacks. During a collection it writes the others again, which exempts
-    /// them from its sweep. A later collection waits for the caller's upload.
+    /// Returns the blocks among `hashes` that the ring lacks. During a collection, rewrites the other blocks to exempt
+    /// them from the sweep. A later collection waits for the caller's upload.
     pub(super) async fn missing_blocks(&self, mut hashes: Vec<Id>) -> Result<Vec<Id>, RingError> {
         let select = move |table: &mut Dht, _: &mut Context<'_, Dht>| {
             hashes.retain(|hash| table.is_in_collection() || !table.key_store().has_block(*hash));

@@ -1,7 +1,7 @@
 //! MapReduce on a stored file (Dean, Ghemawat, OSDI 2004): each piece is mapped at a node that holds it.
 //!
-//! Pieces end in the middle of records. A task maps the whole records of its piece and returns the two ends, which the client
-//! joins with those of the neighboring pieces and maps itself.
+//! Pieces end in the middle of records. A task maps the whole records of its piece and returns the two ends, which the
+//! client joins with those of the neighboring pieces and maps itself.
 
 mod sandbox;
 mod scheduler;

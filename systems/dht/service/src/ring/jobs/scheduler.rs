@@ -1,4 +1,4 @@
-//! Sends each piece's task to a node that holds the piece, with retries and backup tasks.
+//! Sends each piece's task to a replica of the piece, with retries and backup tasks.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -16,10 +16,10 @@ use crate::ring::{Id, Node, Place, RingError, rpc};
 
 /// The maximum number of a job's tasks in flight.
 const WINDOW: usize = 12;
-/// The time without a result after which a task also starts at another holder.
+/// The time without a result after which a backup task starts on another replica.
 const BACKUP_AFTER: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// The attempts of a call while the link is being opened.
+/// The maximum number of attempts at a call while the link is being opened.
 const CONNECT_ATTEMPTS: usize = 10;
 const TASK_TIMEOUT: Duration = Duration::from_secs(25);
 const RESPONSE_BYTES_MAX: u64 = 32 << 20;
@@ -33,7 +33,7 @@ pub(in crate::ring) enum Input {
 
 struct Scheduler {
     node: Node,
-    /// How many tasks in a row each peer has failed or been too slow for. The others are preferred.
+    /// Each peer's number of consecutive failed or slow tasks. Peers with fewer are preferred.
     misses: Mutex<BTreeMap<PeerId, u32>>,
 }
 
@@ -91,7 +91,7 @@ impl Scheduler {
         })
     }
 
-    /// Starts the task at one more holder whenever an attempt fails or takes long, until one succeeds.
+    /// Starts the task on one more replica whenever an attempt fails or is slow, until one succeeds.
     async fn race(&self, key: Id, request: &[u8], why: &mut String) -> Result<Progress, String> {
         let (mut running, mut busy, mut refused, mut attempts) = (FuturesUnordered::new(), Vec::new(), Vec::new(), 0);
         loop {
@@ -135,7 +135,7 @@ impl Scheduler {
         }
     }
 
-    /// The holder with the fewest misses, among those that neither run the task nor have refused it.
+    /// Picks the replica with the fewest misses that is not running the task and has not refused it.
     fn choose(&self, places: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
         let willing = places.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
         if !places.is_empty() && willing.clone().next().is_none() {

@@ -11,9 +11,9 @@ use tokio::task::spawn_blocking;
 use super::{Job, MODULE_BYTES_MAX, PREFIX, Piece, Response, Task};
 use crate::ring::{Id, Node, RingError};
 
-/// The compiled modules that are kept.
+/// The maximum number of compiled modules in the cache.
 const CACHED_JOBS: usize = 4;
-/// The tasks that run or wait, beyond which further ones are refused.
+/// The maximum number of running and queued tasks. Further ones are refused.
 const TASKS_MAX: usize = 64;
 
 pub(in crate::ring) struct Worker {
