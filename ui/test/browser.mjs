@@ -38,7 +38,7 @@ export async function openPage(browser, errors, { tour = false, ...options } = {
   });
   context.setDefaultTimeout(WAIT_MS);
   await context.addInitScript((tour) => {
-    // This exposes the graph's stage as `rumormillGraph`.
+    // Exposes the graph's viewport as `rumormillGraph`.
     localStorage.setItem("rumormill-debug", "1");
     if (!tour) localStorage.setItem("rumormill-tour", "seen");
   }, tour);

@@ -144,7 +144,7 @@ async function stoppedCharts(lab, house) {
   });
 }
 
-/** A wrong key and an unreachable broker are each reported, the latter with a link to its page. */
+/** A wrong key and an unreachable broker are both reported, the latter with a link to the broker's management page. */
 async function connectionErrors(lab, house) {
   const other = house.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
   await joinNetwork(lab, { place: house.place, key: other });

@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url";
 
 const HERE = fileURLToPath(new URL("./", import.meta.url));
 const SUFFIX = ".e2e.mjs";
-/** These take longest, so they start first. */
+/** The slowest test files, which start first. */
 const SLOW = [
   "programs",
   "charts",
@@ -33,7 +33,7 @@ const TIMEOUT_MS = 15 * 60_000;
 const jobs = Number(process.env.E2E_JOBS ?? availableParallelism() + 1);
 if (!Number.isInteger(jobs) || jobs < 1) throw new Error("E2E_JOBS must be a positive integer");
 
-/** The files that are running. Each leads a process group with its lab and servers. */
+/** The running test processes. Each leads a process group that contains its lab and servers. */
 const running = new Set();
 function killGroup(child) {
   try {

@@ -50,7 +50,7 @@ async function shrunk(lab) {
   await lab.picture("explore-found");
 }
 
-/** One click leads from a search to the cause of its shrunk failure. */
+/** One click leads from an exploration to the explanation of its shrunk failure. */
 async function explained(lab) {
   const { page } = lab;
   await lab.load("#/experiment/raft");

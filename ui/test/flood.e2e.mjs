@@ -129,7 +129,7 @@ async function stopAndReturn(lab) {
   await holds("help closes", async () => !(await lab.seen("help")));
 }
 
-/** Two hundred peers: the picture keeps updating while they run. */
+/** The graph keeps updating during a run of 200 peers. */
 async function many(lab) {
   await lab.click("tab-experiments");
   await lab.fill("param-peers", "200");

@@ -93,7 +93,7 @@ async function ring(graph, run, events) {
   await graph.picture("graph-ring");
 }
 
-/** The places layout clusters peers by region, at distances that follow the latencies. */
+/** The site layout clusters peers by region, at distances that reflect the latencies. */
 async function places(graph, run) {
   await graph.open(run, "?layout=places");
   await graph.settled("places", 40);

@@ -79,7 +79,7 @@ async function measured({ page }, what, act) {
   );
 }
 
-/** A thousand peers: they are drawn one by one and can be panned. */
+/** A graph of 1,000 peers draws each peer individually and can be panned. */
 async function thousand(graph) {
   const run = make("flood", "--peers", "1000", "--messages", "1 if peerid <= 20 else 0");
   await graph.open(run);

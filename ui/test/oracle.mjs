@@ -140,7 +140,9 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** The causes of an event in a run without operations, back to the last timer that a timer set. */
+/**
+ * Returns an event's causal chain, starting at the last timer set by another timer. Assumes a run without operations.
+ */
 export function path(events, id) {
   const known = byId(events);
   const out = [];

@@ -1,5 +1,4 @@
-// Other programs as peers, in a real browser: a launched program, a new Python project, and a
-// Maelstrom test.
+// Browser tests of external programs as peers: a launched program, a new Python project and a Maelstrom test.
 
 import { execFile } from "node:child_process";
 import { cpSync } from "node:fs";

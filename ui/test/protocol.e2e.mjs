@@ -18,7 +18,7 @@ const notes = (trace, name, t = Infinity) =>
 const latest = (trace, name, t) =>
   new Map(notes(trace, name, t).map((e) => [e.peer, e.text.split("\t")]));
 
-/** The logs as the page shows them. */
+/** Reads the replicated logs from the page. */
 const logsShown = (page) =>
   page.evaluate(() => ({
     diverge: document.querySelector('[data-testid="logs-diverge"]')?.textContent,
@@ -34,7 +34,7 @@ const logsShown = (page) =>
 const isLeader = (row) => row.role.startsWith("leader");
 const termOf = (row) => Number(/term (\d+)/.exec(row.role)[1]);
 
-/** Three clicks: the experiment, the leader, Isolate. The page follows the live run. */
+/** Isolates the Raft leader of a live run in three clicks: the experiment, the leader and the Isolate button. */
 async function raft(lab) {
   const { page } = lab;
   // The experiment's own faults begin after 2 s, and would race with the clicks on a busy machine.
@@ -90,7 +90,7 @@ async function raft(lab) {
   });
 }
 
-/** Two clicks: the experiment, an operation. */
+/** Shows the hops of a lookup in two clicks: the experiment and an operation. */
 async function lookup(lab) {
   const { page } = lab;
   await lab.click("experiment-dht");

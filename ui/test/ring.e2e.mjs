@@ -26,7 +26,7 @@ function placesOf(trace) {
   return new Map(placed.map((event) => [event.peer, event.text.split(" ").map((n) => 2 * n - 1)]));
 }
 
-/** Loads a run's graph view afresh. */
+/** Reloads the page at a run's graph view. */
 async function open(lab, run, query = "") {
   await lab.load(`#/run/${run.id}/graph${query}`);
   await lab.page.waitForSelector(id("graph-canvas"));
@@ -139,7 +139,7 @@ await finish(() =>
     await positions(lab, run);
     await lab.picture("ring");
     await relations(lab, run, Number.POSITIVE_INFINITY, "at the end");
-    // Between the crash of a peer and its restart.
+    // Check a time between a peer's crash and its restart.
     const crash = run.trace.find((event) => event.kind === "crashed");
     const t = Number((crash.t + 0.9).toFixed(3));
     await open(lab, run, `?t=${t}`);

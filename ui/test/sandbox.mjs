@@ -36,9 +36,9 @@ export function addExperiment(name, source) {
 }
 
 /**
- * A loopback port for a server that restarts, reserved until this process exits. The system could
- * assign an ephemeral port to another program while the server is down. As in the Rust tests
- * (tests/kit/src/ports.rs), holding the UDP port above keeps other tests away.
+ * Reserves a loopback port for a server that restarts, until this process exits. An ephemeral port could be assigned to
+ * another program while the server is down. As in the Rust tests (tests/kit/src/ports.rs), binding UDP port `port + 1`
+ * acts as a lock against other tests.
  */
 export async function reservePort() {
   for (let nth = 0; nth < 500; nth += 1) {

@@ -5,7 +5,7 @@ import { ask, openRun } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
-/** Every valid experiment has a sketch and a summary. */
+/** Every valid experiment has a thumbnail and a summary. */
 async function gallery(lab) {
   const { page } = lab;
   const { body } = await ask(page, "experiments");

@@ -1,11 +1,11 @@
-// Checks that wait for a condition, their counts, and access to the page's elements.
+// Polling assertions, result counts, and helpers for accessing the page's elements.
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const screenshots = process.env.SCREENSHOTS;
-/** Generous, because only a failing check waits this long. */
+/** Timeout of a check. It can be generous, because only a failing check waits this long. */
 export const WAIT_MS = 60_000;
 /** After one failure, later checks probably fail too, so they give up sooner. */
 const WAIT_AFTER_FAILURE_MS = 5000;
@@ -23,7 +23,7 @@ export async function until(condition, wait_ms = WAIT_MS) {
   }
 }
 
-/** Counts and prints a failure. The further lines of its message are indented. */
+/** Counts and prints a failure, indenting the continuation lines of its message. */
 function fail(message) {
   counts.failed += 1;
   console.log(`FAILED  ${message.trimEnd().replaceAll("\n", "\n        ")}`);

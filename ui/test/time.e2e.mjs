@@ -64,7 +64,7 @@ async function agrees(lab, events, what) {
   return { t, n };
 }
 
-/** Dragging the cursor and single steps. */
+/** The cursor can be dragged, and stepped one event at a time. */
 async function scrub(lab, events) {
   const { page } = lab;
   await seekTo(page, 0.4);
@@ -171,7 +171,7 @@ async function addresses(lab, events) {
   await agrees(lab, events, "in a fresh page");
 }
 
-/** Play, pause, speed. */
+/** Playback can be started, paused and sped up. */
 async function play(lab, events) {
   const { page } = lab;
   await press(page, "Home");
@@ -318,7 +318,7 @@ async function liveRun(lab) {
   await lab.click("stop");
 }
 
-/** The tour of a first visit, each time in a page with empty storage. */
+/** Checks the first-visit tour. Each case uses a new page with empty storage. */
 async function tour(open) {
   const lab = await open({ tour: true });
   const { page } = lab;

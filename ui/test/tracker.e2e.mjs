@@ -52,7 +52,7 @@ class Tracker {
   }
 }
 
-/** The tracker probes a suspect on the port above the one in its name; these never answer. */
+/** The tracker probes a suspect at the node's port + 1. The mock servers on those ports never reply. */
 const echoes = await Promise.all(Array.from({ length: 12 }, deadServer));
 const name = (i) => `127.0.0.1:${echoes[i].port - 1}`;
 

@@ -20,7 +20,7 @@ async function open(lab, run, view) {
   await lab.page.waitForSelector(id("cursor"));
 }
 
-/** The header and the list of violations. */
+/** The header reports the outcome, and every violation is listed. */
 async function listed(lab, run, violations) {
   const { page } = lab;
   await open(lab, run, "graph");

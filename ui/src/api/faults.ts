@@ -46,7 +46,7 @@ export type DiskFault =
   | "fill"
   | "free";
 
-/** A fault, a repair or a request. */
+/** An action in a plan: a fault, a repair or a client request. */
 export type Fault =
   | "heal"
   | "drop_in_flight"
@@ -87,7 +87,7 @@ export interface BranchRequest {
 
 const runUrl = (run: string) => `/api/runs/${encodeURIComponent(run)}`;
 
-/** Injects a fault into a running run. The lab adds it to the plan at the returned time. */
+/** Injects a fault into a live run. The lab adds it to the plan at the returned time. */
 export function inject(run: string, fault: Fault): Promise<{ at_s: number; text: string }> {
   return request(`${runUrl(run)}/faults`, post({ fault }));
 }

@@ -33,9 +33,9 @@ interface SpacetimeBase {
   hidden_peers: number;
   /** Number of peers omitted because they had no events. */
   quiet_peers: number;
-  /** Only a sample unless `detail` is set. */
+  /** A sample of the messages, or all of them if `detail` is set. */
   messages: MessageRow[];
-  /** Number of messages returned, and their total. */
+  /** Number of messages returned (`shown`) and number in the range (`of`). */
   shown?: number;
   of?: number;
 }

@@ -22,7 +22,7 @@ export interface Experiment {
   name: string;
   title: string;
   about: string;
-  /** Its heading in the gallery. */
+  /** The gallery heading under which the experiment is listed. */
   topic?: string;
   protocol: string;
   modes: Mode[];
@@ -30,9 +30,9 @@ export interface Experiment {
   network: string;
   faults: { at_s: number; text: string }[];
   stop: string;
-  /** The seed that its file names, if any. */
+  /** The seed set in the experiment's file, if any. */
   seed?: number | null;
-  /** The properties that its runs check. */
+  /** The properties that the experiment checks. */
   checks?: string[];
   source: string;
   /** The error, if the file failed to load. */
@@ -79,7 +79,7 @@ export interface Messages {
   bytes: number;
 }
 
-/** Number of peers that have met a target, and number that have that target. */
+/** Number of peers that have met a target, out of the peers that declared it. */
 export interface TargetCount {
   met: number;
   peers: number;
@@ -101,7 +101,7 @@ export interface RunState {
 /** One run, live or recorded. */
 export interface Run extends RunState {
   id: string;
-  /** The name for links, which the page uses as the id. */
+  /** The stable name used in URLs. The page uses it as the run's id. */
   link?: string;
   /** For a simulation that this lab is running: a speed factor, or "max". */
   speed?: string | null;
@@ -181,8 +181,8 @@ export type TargetCell = [number, number, number];
 /** [peer, status, done, targets, communities, process id or 0] */
 export type PeerRow = [number, number, number, TargetCell[], number[], number];
 /**
- * [from, to, kind, community, count, bytes, lost] since the previous frame, then the run time in microseconds
- * at which the last of these messages was sent or lost. After a seek, that can be any time before the frame's.
+ * [from, to, kind, community, count, bytes, lost, last] for the messages since the previous frame. `last` is the run
+ * time in microseconds of the latest send or loss. After a seek, it can be any time before the frame.
  */
 export type EdgeRow = [number, number, number, number, number, number, number, number?];
 /** [kind, sent, bytes] since the run began */
@@ -200,7 +200,7 @@ export type RelatedTotal = [number, number];
 /** [peer, the ring ranges it owns as [from, to]]. Positions run from 0 to 1, clockwise from the top. */
 export type RangeRow = [number, [number, number][]];
 
-/** [peer, the note's name, its text] */
+/** [peer, note name, note text] */
 export type PublishedRow = [number, string, string];
 export type OperationRow = [
   position: number,

@@ -11,7 +11,7 @@ export function runColor(place: number, dark: boolean): string {
   return kindColor(place, dark);
 }
 
-/** The first run gets a solid line. */
+/** Returns a run's dash pattern. The first run gets a solid line. */
 export function runDash(place: number): string | undefined {
   return DASHES[place % DASHES.length] || undefined;
 }

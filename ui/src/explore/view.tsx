@@ -187,7 +187,7 @@ function Shrunk({ of, found }: { of: Shrinking; found: ShrunkFailure | null }) {
 
 function Smallest({ of }: { of: ShrunkFailure }) {
   const there = of.run && runRoute(of.run);
-  // The search has added an experiment to the gallery.
+  // Reload the gallery, to which the exploration has added the shrunk experiment.
   useEffect(() => void loadExperiments(), [of.experiment]);
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>

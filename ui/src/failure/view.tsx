@@ -38,7 +38,7 @@ export function FailureView({ model }: { model: RunModel }) {
       {/* biome-ignore lint/a11y: the keyboard reaches the same events in the space-time view */}
       <div
         onClick={select}
-        // The lab escapes every text in it, and the page's security policy allows no inline script.
+        // The lab escapes all text in this HTML, and the content security policy forbids inline scripts.
         dangerouslySetInnerHTML={{ __html: value.map((of) => of.html).join("") }}
       />
       {first.peers.length > 0 && (

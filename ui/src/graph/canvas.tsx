@@ -41,7 +41,7 @@ interface Props {
   layout: Layout;
   /** The tree of first deliveries, when it is shown. */
   branches: readonly Branch[];
-  /** The canvas's test id. */
+  /** Test id of the canvas. */
   name: string;
 }
 

@@ -41,7 +41,7 @@ export function attachPointer(
   };
 
   const down = (event: PointerEvent) => {
-    // Capturing the pointer would take the click away from a button on the picture.
+    // Pointer capture would swallow clicks on buttons inside the graph.
     if (event.button !== 0 || (event.target as Element).closest("button")) return;
     const at = place(event);
     on.setPointerCapture(event.pointerId);

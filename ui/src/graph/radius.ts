@@ -13,7 +13,7 @@ export function radiusFor(spacing_px: number): number {
 
 /** Maximum number of discs for which captions are shown without zooming in. */
 const CAPTIONS_MAX = 60;
-/** Minimum graph width for captions, in pixels. In less, they would crowd out the discs. */
+/** Minimum graph width for captions, in pixels. In a narrower graph they would crowd out the discs. */
 const CAPTIONS_WIDTH_MIN = 460;
 /** Captions for more discs than this need a wider graph. */
 const FEW = 12;

@@ -107,7 +107,7 @@ export interface NetworkReport {
   everywhere: Conditions | null;
 }
 
-/** Number of relation lines drawn, and their total. */
+/** Number of relation lines drawn, out of all known ones. */
 export interface RelationReport {
   drawn: number;
   known: number;
@@ -119,7 +119,7 @@ export interface Report {
   /** The value of the longest bar, or 0 without bars. */
   longest: number;
   units: number;
-  /** Number of links drawn, and their total. */
+  /** Number of links drawn, out of all known ones. */
   edges: number;
   known: number;
   /** The shortest path between the two selected peers over the observed links, or null. */

@@ -16,7 +16,7 @@ interface Props {
   verb: string;
   testid: string;
   fields: ActionField[];
-  /** Texts to choose from for the first field. */
+  /** Suggested values for the first field. */
   examples?: readonly Request[];
   /** Applies the entered values. Returns an error message if they are invalid. */
   apply: (values: Record<string, string>) => string | null;

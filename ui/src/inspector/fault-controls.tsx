@@ -67,7 +67,7 @@ function ActionButton({ name, text, title, press, open }: ActionButtonProps) {
 
 const HEAL = "Remove all partitions, cuts and per-link conditions";
 
-/** Offered wherever a partition or a cut is shown. */
+/** The Heal button, shown wherever a partition or a cut is displayed. */
 export function Heal() {
   if (faultMode.value.can === "nothing") return null;
   return (

@@ -10,7 +10,7 @@ const DEBOUNCE_MS = 120;
 const POLL_INTERVAL_MS = 1500;
 const ANSWER_SHARE = 5;
 
-/** Returns both directions, or null while loading or if the run is not recorded. */
+/** Returns the statistics of both directions, or null while loading or if the run is not recorded. */
 export function useLinkStats(
   model: RunModel,
   from: number,

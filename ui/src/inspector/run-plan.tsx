@@ -12,7 +12,7 @@ import { exact, span } from "../text/format";
 import { propertyLabel } from "../text/property-label";
 import { Heal } from "./fault-controls";
 
-/** Maximum number of faults listed. The timeline also marks the rest. */
+/** Maximum number of faults listed. The rest appear only on the timeline. */
 const SHOWN = 40;
 
 export function Parent({ run }: { run: Run }) {

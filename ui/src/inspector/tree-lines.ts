@@ -76,7 +76,7 @@ function isOpen(of: Tree, path: string, depth: number, choice: boolean | undefin
   return depth < 2 && !isInline(of) && children(of).length <= 8;
 }
 
-/** `choices` holds the paths that the user has expanded or collapsed. */
+/** Returns the visible lines of a state tree. `choices` holds the paths that the user has expanded or collapsed. */
 export function treeLines(
   state: Tree,
   before: Tree | null,

@@ -113,7 +113,7 @@ export function join(found: readonly LogLine[], live: readonly Entry[]): readonl
   if (found.length === 0) return live;
   const ids = new Set(found.map((e) => e.id));
   let from = 0;
-  // All live events after the last one in both lists are newer.
+  // Find the last event that both lists contain. The live events after it are new.
   for (let i = live.length - 1; i >= 0; i--) {
     const entry = live[i];
     if (entry && !isGap(entry) && ids.has(entry.id)) {

@@ -1,4 +1,4 @@
-// The text beside a peer: its name or site, and its role, or else its targets.
+// Builds the caption beside a peer: its name or site, followed by its role or its target progress.
 
 import { Status, statusLabel } from "./peers";
 import type { RunModel } from "./run";
@@ -9,13 +9,13 @@ export function isName(label: string): boolean {
   return !/^\d+$/.test(label);
 }
 
-/** Whether a peer has crashed or shut down. What it published before no longer holds. */
+/** Returns whether a peer has crashed or shut down, which makes its published data stale. */
 export function isDown(model: RunModel, peer: number): boolean {
   const status = model.statusOf(peer);
   return status === Status.Crashed || status === Status.Stopped;
 }
 
-/** "leader, term 3"; empty for a peer that has published no role, or is down. */
+/** Formats a peer's role: "leader, term 3". Empty if the peer is down or has published no role. */
 export function roleLabel(model: RunModel, peer: number): string {
   const role = isDown(model, peer) ? undefined : model.published.roles.get(peer);
   return [role?.name, role?.detail].filter(Boolean).join(", ");

@@ -5,7 +5,7 @@ import type { EdgeRow } from "../api/types";
 /** Maximum number of links stored. Further links are counted as hidden. */
 export const EDGES_MAX = 150_000;
 
-/** Highest peer number allowed for in runs whose peers join dynamically. */
+/** Highest supported peer number in runs whose peers join dynamically. */
 const GROWTH_MAX = 0xffff;
 
 /** The counters of one message kind on one link. */

@@ -1,9 +1,9 @@
-// What the protocol has published for the page, as of the cursor: roles, logs, tables, matrices,
-// operations, requests and its default view. docs/traces.md specifies the notes.
+// The data that the protocol has published up to the cursor: roles, logs, tables, matrices, operations, requests and
+// the default view. docs/traces.md specifies the trace notes that carry it.
 
 import type { Frame, OperationRow, PublishedRow } from "../api/types";
 
-/** The lab keeps this many operations: the most recent ones. */
+/** Number of most recent operations that the lab retains. */
 const OPERATIONS_MAX = 1000;
 
 export interface Role {
@@ -14,7 +14,7 @@ export interface Role {
 export interface Log {
   first: number;
   committed: number;
-  /** Runs of equal entries. */
+  /** The entries, run-length encoded. */
   runs: { count: number; text: string }[];
 }
 
@@ -22,11 +22,11 @@ export interface Log {
 export type Table = Map<number, Map<string, string>>;
 
 export interface Operation {
-  /** Its position among all operations of the run. */
+  /** Index among all operations of the run. */
   position: number;
   peer: number;
   text: string;
-  /** Its key on the ring, 0 to 1. */
+  /** Ring position of the operation's key, from 0 to 1. */
   key: number | null;
   invoked: [event: string, t: number];
   completed: [event: string, t: number] | null;
@@ -47,7 +47,7 @@ function entry<K, V>(map: Map<K, V>, key: K, make: () => V): V {
 
 export class Published {
   readonly roles = new Map<number, Role>();
-  /** By title, then by peer. */
+  /** Logs by title, then by peer. */
   readonly logs = new Map<string, Map<number, Log>>();
   readonly tables = new Map<string, Table>();
   /** Tables whose columns are peers. */
@@ -98,7 +98,7 @@ export class Published {
     });
   }
 
-  /** In order of invocation. */
+  /** The operations in order of invocation. */
   get operations(): readonly Operation[] {
     this.sorted ??= [...this.byPosition.values()].sort((a, b) => a.position - b.position);
     return this.sorted;
@@ -109,7 +109,10 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /** Only the first peers publish their requests. The rest are assumed to accept the same as the last of those. */
+  /**
+   * Returns the requests that a peer accepts. Only the lowest-numbered peers publish a list, so all other peers use the
+   * list of the highest-numbered publisher.
+   */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];
@@ -137,7 +140,7 @@ function logOf([, first, committed, ...fields]: readonly string[]): Log {
   };
 }
 
-/** Logs, tables or matrices in a fixed order. They arrive in the order of their last change. */
+/** Sorts logs, tables or matrices by title, because they arrive in the order of their last change. */
 export function byTitle<T>(all: ReadonlyMap<string, T>): [title: string, T][] {
   return [...all].sort(([a], [b]) => a.localeCompare(b));
 }

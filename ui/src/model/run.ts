@@ -172,7 +172,7 @@ export class RunModel {
     }
   }
 
-  /** Whether traffic should be animated. It is not while loading a recording or after a seek. */
+  /** Whether to animate traffic. False while a recording loads and after a seek. */
   private get moving(): boolean {
     const { cursor } = this;
     if (cursor && !cursor.live) return cursor.speed > 0 && cursor.speed <= ANIMATED_SPEED_MAX;

@@ -2,10 +2,10 @@
 
 import type { Span } from "../api/faults";
 
-/** More sites could not be distinguished in the graph, or laid out within a second. */
+/** Maximum number of sites. More could not be distinguished in the graph, or laid out within a second. */
 const SITES_MAX = 400;
 
-/** Peer p is at site (p - 1) % sites. */
+/** The sites of a network. Peer p is at site (p - 1) % number of sites. */
 export interface Sites {
   names: string[];
   /** Row-major matrix of one-way latencies, in seconds. */

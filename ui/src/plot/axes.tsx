@@ -15,7 +15,7 @@ interface Props {
   yName: string;
 }
 
-/** Returns about `about` ticks, thinning out the excess that a logarithmic scale produces. */
+/** Returns approximately the requested number of ticks, dropping the excess that a logarithmic scale produces. */
 function ticks(scale: Scale, about: number): number[] {
   const all = scale.ticks(about);
   if (all.length <= about * 1.6) return all;

@@ -1,19 +1,19 @@
-// Lays out logs side by side. A stretch in which no log changes becomes one column, so the point where they diverge
-// stays visible however long they grow.
+// Lays out logs side by side. An index range in which each log repeats one value collapses into a single column, so the
+// point of divergence stays visible however long the logs grow.
 
 import type { Log } from "../model/published";
 
-/** A stretch of up to this many entries gets a column for each. */
+/** Maximum length of an index range that still gets one column per entry. */
 const SINGLE_MAX = 3;
-/** Only the last columns are shown. */
+/** Maximum number of columns. The oldest are dropped. */
 const COLUMNS_MAX = 120;
 
 export interface Column {
   first: number;
   last: number;
-  /** For each log: the text of its entries here, if it has any. */
+  /** Each log's entry text in this column, or undefined if the log has no entry at these indices. */
   texts: (string | undefined)[];
-  /** Whether two logs have different entries here. */
+  /** Whether any two logs differ in this column. */
   diverges: boolean;
 }
 

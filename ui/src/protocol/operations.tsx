@@ -1,4 +1,4 @@
-// The operations up to the cursor, each with its span. Selecting one draws its hops in the graph.
+// Lists the operations up to the cursor with their time spans. Selecting one draws its hops in the graph.
 
 import { VirtualList } from "../frame/virtual-list";
 import type { Operation } from "../model/published";

@@ -6,7 +6,7 @@ import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { exact, outOf, percent, span } from "../text/format";
 
-/** Returns whether progress starts at a minority of the peers. Otherwise hop counts are meaningless. */
+/** Returns whether fewer than half of the peers are origins (hop 0). Otherwise hop counts are meaningless. */
 export function hasSpread({ spread, size }: RunModel): boolean {
   return spread[0] !== undefined && spread[0][0] < size / 2;
 }

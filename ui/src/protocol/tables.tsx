@@ -10,9 +10,8 @@ import { theme } from "../state/preferences";
 import { updateRoute } from "../state/route";
 import { exact } from "../text/format";
 
-/** Only the peers up to this number publish tables. */
+/** Highest peer number that publishes tables. */
 const PEERS_MAX = 100;
-/** Side length of a matrix. */
 const MATRIX_PX = 240;
 
 interface Props {
@@ -71,7 +70,7 @@ export function PeerTable({ model, table }: Props) {
   );
 }
 
-/** The most common value is drawn pale, and the others are also listed in words. */
+/** A peer-by-peer matrix. The most common value is drawn pale, and the other values are also listed as text. */
 export function Matrix({ model, table }: Props) {
   watchRun();
   const size = Math.min(model.size, PEERS_MAX);
@@ -131,7 +130,7 @@ export function Matrix({ model, table }: Props) {
   );
 }
 
-/** "peer 7 (by 2, 3), peer 9 (by 12 peers)" */
+/** Lists the peers that the cells refer to, with their reporters: "peer 7 (by 2, 3), peer 9 (by 12 peers)". */
 function who(cells: { peer: number; of: number }[]): string {
   const subjects = [...Map.groupBy(cells, (cell) => cell.of)].sort(([a], [b]) => a - b);
   const words = subjects.slice(0, 4).map(([of, by]) => {

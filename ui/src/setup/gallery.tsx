@@ -10,7 +10,7 @@ import { firstSentence } from "./thumbnail-model";
 
 const OWN = "Your experiments";
 
-/** The user's own come first, then the topics by name. */
+/** Groups experiments by topic: the user's own experiments first, then the topics in alphabetical order. */
 function byTopic(all: readonly Experiment[]): [string, Experiment[]][] {
   const rank = (topic: string) => (topic === OWN ? "" : topic);
   const topics = [...Map.groupBy(all, (of) => of.topic || OWN)];

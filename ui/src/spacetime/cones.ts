@@ -57,7 +57,7 @@ export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   return ids.slice(0, LOOKED_UP_MAX);
 }
 
-/** The times at which the past cone ends and the future cone begins on a row, or null if it has no part in one. */
+/** The times at which the past cone ends and the future cone begins on a row. Null if the row is outside that cone. */
 export interface Reach {
   past: number | null;
   future: number | null;

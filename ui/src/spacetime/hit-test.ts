@@ -4,7 +4,6 @@ import type { LogLine } from "../api/types";
 import { type Frame, rowAt, secondsPerPixel, timeAt, xOf, yOf } from "./geometry";
 import type { Arrow, Mark, Scene } from "./scene";
 
-/** Hit radii. */
 const EVENT_PX = 7;
 const ARROW_PX = 5;
 

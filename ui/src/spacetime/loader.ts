@@ -14,13 +14,13 @@ const DEBOUNCE_MS = 70;
 const COLUMN_PX_MAX = 4;
 
 export interface SceneRequest {
-  /** Null means the whole run. */
+  /** The time range, or null for the whole run. */
   span: Span | null;
-  /** Null lets the lab select and order the peers. */
+  /** The peers to show, or null to let the lab select and order them. */
   peers: readonly number[] | null;
   rows: number;
   fold: boolean;
-  /** In pixels. */
+  /** Width of the diagram in pixels. */
   width: number;
 }
 

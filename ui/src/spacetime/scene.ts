@@ -45,7 +45,7 @@ export interface Scene {
   peers: readonly number[];
   rowOf: ReadonlyMap<number, number>;
   arrows: readonly Arrow[];
-  /** In time order. If events are aggregated, only the rare ones. */
+  /** The markers in time order. If events are aggregated, only rare events have one. */
   marks: readonly Mark[];
   /** The markers of each row. */
   byRow: readonly (readonly Mark[])[];
@@ -78,7 +78,7 @@ export function eventAt(peer: number, count: number): string {
   return String((BigInt(peer) << COUNT_BITS) | BigInt(count));
 }
 
-/** `kinds` lists the run's message kinds by index. */
+/** Builds the scene for a response. `kinds` lists the run's message kinds by index. */
 export function sceneOf(answer: Spacetime, kinds: readonly string[]): Scene {
   const rowOf = new Map(answer.peers.map((peer, row) => [peer, row]));
   const between = arrowsOf(answer, rowOf, kinds);

@@ -11,7 +11,6 @@ import type { Scene } from "./scene";
 const HOVER_DELAY_MS = 110;
 /** Polling interval for the selected event's cones while the run is in progress. */
 const POLL_INTERVAL_MS = 2000;
-/** Number of cached responses. */
 const CACHE_MAX = 48;
 
 export interface EventCones {

@@ -12,7 +12,6 @@ import { joined } from "./rows";
 import type { Scene } from "./scene";
 import { hideIdle, rowLimit } from "./settings";
 
-/** Debounce delay before the range is written to the URL. */
 const URL_DEBOUNCE_MS = 250;
 /** Polling interval while the run is in progress. */
 const POLL_INTERVAL_MS = 1000;

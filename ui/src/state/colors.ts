@@ -1,5 +1,5 @@
-// Gives each message kind and role the same colour in every run of a protocol. The order in which
-// they appear differs between runs, so the browser remembers the first one.
+// Gives each message kind and role the same colour in every run of a protocol. Their order of appearance differs
+// between runs, so the order first seen is saved in the browser.
 
 import type { RunModel } from "../model/run";
 import { loadPreference, savePreference } from "./preferences";

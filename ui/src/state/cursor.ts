@@ -6,7 +6,6 @@ import { connectionState, openModel, sendRequest, watchRun } from "./open-run";
 import { route, updateRoute } from "./route";
 import { RequestThrottle } from "./throttle";
 
-/** Debounce delay before the cursor time is written to the URL. */
 const URL_DEBOUNCE_MS = 250;
 
 /** The cursor of the open run, or null until the lab has sent it. */

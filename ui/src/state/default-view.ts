@@ -1,5 +1,5 @@
-// When a run is opened, the form shows its experiment. Unless the link or the user chooses a view, the page shows the
-// run's failure, or else the protocol's default view.
+// When a run is opened, loads its experiment into the form and selects a view. Unless the URL or the user chooses one,
+// that is the failure view if the run has a violation, otherwise the protocol's default view.
 
 import { effect, untracked } from "@preact/signals";
 import type { RunModel } from "../model/run";
@@ -16,7 +16,7 @@ function defaultView(of: RunModel): View | undefined {
 }
 
 export function followOpenedRun(): void {
-  // Once for each run: a reloaded gallery must not undo what the user has typed since.
+  // Fill the form only once per run, so that reloading the gallery does not overwrite the user's edits.
   let adopted: string | undefined;
   effect(() => {
     const run = openModel.value?.run;

@@ -6,9 +6,9 @@ import type { Experiment, Run } from "../api/types";
 
 const RUNS_EVERY_MS = 2000;
 
-/** Null until loaded. */
+/** The lab's experiments, or null until loaded. */
 export const experiments = signal<Experiment[] | null>(null);
-/** Live runs come first. Null until loaded. */
+/** The lab's runs, live ones first, or null until loaded. */
 export const runs = signal<Run[] | null>(null);
 /** The error, if the lab is unreachable. */
 export const labError = signal<string | null>(null);

@@ -191,7 +191,7 @@ export async function start(): Promise<void> {
   if (of && ready.peek()) await submit(order(of));
 }
 
-/** Runs an experiment as its file defines it. If it cannot run, its form shows why. */
+/** Runs an experiment with its default values. On failure, its form shows the error. */
 export async function startWithDefaults(of: Experiment): Promise<void> {
   if (starting.peek()) return;
   const as = of.modes.includes("sim") ? "sim" : "processes";

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 
-/** In ascending order. Empty if there is no lasso selection. */
+/** The lassoed peers in ascending order. Empty if there is no lasso selection. */
 export const lassoed = signal<number[]>([]);
 
 /** Replaces the lasso selection. */

@@ -9,7 +9,7 @@ import { openModel, refreshRun, watchRun } from "./open-run";
 const COLUMNS = 600;
 const POLL_INTERVAL_MS = 1000;
 
-/** Null until loaded. */
+/** The open run's timeline, or null until loaded. */
 export const timeline = signal<Timeline | null>(null);
 export const timelineError = signal<string | null>(null);
 

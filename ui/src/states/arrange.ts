@@ -1,5 +1,5 @@
-// Lays out a statechart with dagre (MIT). Both are loaded only when a chart is shown. elkjs would also work, but the
-// built page would then have to carry its EPL-2.0 or GPL license.
+// Lays out a statechart with dagre (MIT). This module and dagre are loaded only when a chart is shown. elkjs would also
+// work, but the built page would then have to carry its EPL-2.0 or GPL license.
 
 import dagre from "@dagrejs/dagre";
 import type { Chart } from "../api/trace";

@@ -15,7 +15,7 @@ const POLL_INTERVAL_MS = 700;
 export interface ChartsAt {
   charts: Charts | null;
   error: string | null;
-  /** Their time in seconds, or null for the end of the recording. */
+  /** The run time of the charts in seconds, or null for the end of the recording. */
   t: number | null;
 }
 

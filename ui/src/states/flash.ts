@@ -8,7 +8,6 @@ import type { RunModel } from "../model/run";
 import { cursor } from "../state/cursor";
 import { watchRun } from "../state/open-run";
 
-/** Duration of the highlight. */
 const LIT_MS = 700;
 /** Maximum number of new events examined per update. */
 const LINES_MAX = 400;

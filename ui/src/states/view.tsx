@@ -79,7 +79,7 @@ function ChartTile({ titled, ...of }: ChartTileProps) {
   );
 }
 
-/** `3 peers in "follower", 1 in "leader".` */
+/** Summarizes the peers per state: `3 peers in "follower", 1 in "leader".` */
 export function countsSentence(chart: Chart): string {
   const held = chart.states.filter((state) => state.peers_now > 0);
   if (held.length === 0) return "no peer is in any state.";
@@ -92,7 +92,7 @@ export function countsSentence(chart: Chart): string {
     .join(", ")}.`;
 }
 
-/** `peer 3 is in "up › leader".` */
+/** Describes a peer's active states: `peer 3 is in "up › leader".` */
 export function peerSentence(charts: Charts, peer: number, label: string): string {
   const of = charts.charts.map((chart) => statesOf(charts, chart.name, peer).join(" › "));
   return `peer ${label} is in ${of.filter(Boolean).map(quoted).join(" and ") || "no state"}.`;

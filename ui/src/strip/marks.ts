@@ -26,7 +26,7 @@ const MARK_LABELS: Record<MarkKind, [one: string, many: string]> = {
   note: ["note", "notes"],
 };
 
-/** "2 more crashes" */
+/** Formats a count of additional markers: "2 more crashes". */
 export function moreMarks(count: number, kind: MarkKind): string {
   const [one, many] = MARK_LABELS[kind];
   return plural(count, `more ${one}`, `more ${many}`);

@@ -77,7 +77,7 @@ export function Transport() {
   );
 }
 
-/** The speed of the simulation itself, while the page follows it. */
+/** The control for the speed of a live simulation, as opposed to the playback speed. */
 function RunSpeed({ run }: { run: Run }) {
   const now = run.speed ?? "1";
   const factors = new Set([...SPEEDS, ...(now === "max" ? [] : [Number(now)])]);

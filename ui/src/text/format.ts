@@ -86,17 +86,17 @@ export function percent(share: number): string {
   return `${share >= 1 ? 100 : rounded >= 10 ? Math.floor(rounded) : rounded} %`;
 }
 
-/** "1 peer", "2 peers". Pass `many` for a noun whose plural does not just add an s. */
+/** Formats a count with its noun: "1 peer", "2 peers". Pass `many` for an irregular plural. */
 export function plural(n: number, noun: string, many = `${noun}s`): string {
   return `${exact(n)} ${n === 1 ? noun : many}`;
 }
 
-/** "3 of 10 peers", "1 of 1 peer", or "no peers" instead of "0 of 0 peers". */
+/** Formats a part of a total: "3 of 10 peers", "1 of 1 peer", or "no peers" instead of "0 of 0 peers". */
 export function outOf(part: number, total: number, noun: string): string {
   return part === 0 && total === 0 ? `no ${noun}s` : `${exact(part)} of ${plural(total, noun)}`;
 }
 
-/** A protocol-supplied name inside a sentence. It can be any text, so it is never used as a noun. */
+/** Quotes a protocol-supplied name for use in a sentence. The name can be any text, so it cannot serve as a noun. */
 export function quoted(name: string): string {
   return name.trim() === "" ? "(unnamed)" : `"${name}"`;
 }

@@ -5,7 +5,7 @@ import { isNetwork } from "../systems/chart-network/status";
 import { outOf, plural, quoted, span } from "./format";
 import { propertyLabel } from "./property-label";
 
-/** `10 of 10 peers met target "messages"`, for the least advanced target of the run. */
+/** Describes the run's least advanced target: `10 of 10 peers met target "messages"`. */
 export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
   const entries = Object.entries(run.targets).filter(([, { peers }]) => peers > 0);
   const least = entries.reduce<[string, { met: number; peers: number }] | undefined>(
@@ -18,7 +18,7 @@ export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
   return `${outOf(met, peers, "peer")} met target ${quoted(name)}`;
 }
 
-/** "3 of 10 peers met it", next to the name of a target. */
+/** Returns the text beside a target's name: "3 of 10 peers met it". */
 export function metText({ met, peers }: TargetCount): string {
   return `${outOf(met, peers, "peer")} met it`;
 }
@@ -33,7 +33,7 @@ export function describeCone(events: number, peers: number): string {
   return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
 }
 
-/** `property "agreement" violated` */
+/** Describes a violation: `property "agreement" violated`. */
 export function describeViolation(property: string): string {
   return `property ${quoted(propertyLabel(property))} violated`;
 }
@@ -66,7 +66,7 @@ export function stateLabel(run: Run): string {
   return run.outcome ?? "ended";
 }
 
-/** "line 1, column 14: expected ...". The position is omitted if the lab gives none. */
+/** Formats an error: "line 1, column 14: expected ...". The position is omitted if the lab gives none. */
 export function errorSentence(error: FieldError): string {
   const place = [
     error.line != null ? `line ${error.line}` : "",
@@ -78,7 +78,7 @@ export function errorSentence(error: FieldError): string {
   return `${place.join(", ")}: ${message}`;
 }
 
-/** "flood · seed 42 · 10 processes" */
+/** Returns a run's title: "flood · seed 42 · 10 processes". */
 export function runTitle(run: Run): string {
   // Remote programs have no seed.
   if (isNetwork(run)) return plural(run.peers, "chart");
@@ -86,7 +86,7 @@ export function runTitle(run: Run): string {
   return [...seed, describeSize(run), modeLabel(run.mode)].filter(Boolean).join(" · ");
 }
 
-/** "1 peer", "10 processes" */
+/** Describes a run's size: "1 peer", "10 processes". */
 export function describeSize({ mode, peers }: Pick<Run, "mode" | "peers">): string {
   return mode === "processes" ? plural(peers, "process", "processes") : plural(peers, "peer");
 }

@@ -3,7 +3,7 @@
 
 const TOKEN = /"(?:\\.|[^"\\])*"?|[A-Za-z_]\w*(?: \{ |\(|: )?| \}|./gsu;
 
-/** Whether a text is a struct or an enum's variant, and not JSON or prose. */
+/** Matches the `Debug` output of a struct or enum variant, but not JSON or prose. */
 const IS_DEBUG = /^[A-Z]\w*(?: \{\s|\()/;
 
 export function formatDebugText(text: string): string {

@@ -45,7 +45,6 @@ class Element {
 
   addEventListener(): void {}
 
-  /** Returns the first element in this subtree with the given test id. */
   byTestId(name: string): Element | undefined {
     if (this.attributes.get("data-testid") === name) return this;
     for (const child of this.childNodes) {

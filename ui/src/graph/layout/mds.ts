@@ -1,5 +1,5 @@
-// Places points so that their distances come close to given ones: classical multidimensional scaling
-// (Torgerson, "Multidimensional scaling: I. Theory and method", Psychometrika 17, 1952).
+// Classical multidimensional scaling: places points so that their distances approximate a distance matrix (Torgerson,
+// "Multidimensional scaling: I. Theory and method", Psychometrika 17, 1952).
 
 /** Number of power iterations. The two largest eigenvalues of a latency matrix are well separated. */
 const ROUNDS = 200;

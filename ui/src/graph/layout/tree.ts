@@ -17,8 +17,8 @@ export function branchesOf(packed: Float64Array): Branch[] {
 }
 
 /**
- * Removes cycles. With several origins, each may have received its first message from another. The peer in a
- * cycle that was reached first then becomes a root.
+ * Removes cycles, which arise when several origins receive their first messages from each other. In each cycle, the
+ * peer that was reached first becomes a root.
  */
 export function forest(branches: readonly Branch[]): Branch[] {
   const byPeer = new Map(branches.map((branch) => [branch.peer, branch]));

@@ -9,11 +9,13 @@ import type { Context2D } from "./strokes";
 
 /** Number of distinct progress levels. */
 const STEPS = 48;
-/** Minimum radius for the tick. Smaller discs show completion with a stronger fill. */
+/** Minimum radius for the check mark. Smaller discs show completion with a stronger fill. */
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/** Mix of the line and muted text colours for the empty ring, which must be visible on a partition background. */
+/**
+ * Colour of the empty ring, as a mix ratio of the line and muted text colours. It must show on a partition background.
+ */
 const TRACK = 0.4;
 /** Maximum number of disc sizes cached. */
 const SIZES_MAX = 24;
@@ -137,7 +139,7 @@ function bars(g: Context2D, radius: number): void {
   g.fillRect(at + 4.5, at - 1, 2.5, 7);
 }
 
-/** Draws the tick of a finished peer at the lower right. */
+/** Draws the check mark of a finished peer at the lower right. */
 function tick(g: Context2D, radius: number, palette: Palette): void {
   if (radius < TICK_RADIUS) return;
   const at = radius * 0.7;

@@ -5,7 +5,7 @@ import type { Sprite } from "./raster";
 /** Outline width in CSS pixels. */
 const RIM_PX = 1.2;
 
-/** `rim` is the colour of an optional outline. */
+/** Returns the sprite of a dot. `rim` is the colour of an optional outline. */
 export function dotSprite(radius: number, color: string, ratio: number, rim?: string): Sprite {
   const reach = radius + (rim ? RIM_PX : 0);
   const side = Math.ceil(reach * 2 * ratio) + 2;

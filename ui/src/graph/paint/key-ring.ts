@@ -13,9 +13,8 @@ import type { Context2D } from "./strokes";
 export const COPIES = "copy";
 /** Line width of an owned range. */
 const BAND_PX = 7;
-/** With more discs than this, the stems would be hidden. */
+/** Maximum number of discs for drawing stems (lines to the ring). More discs would cover them. */
 const STEMS_MAX = 300;
-/** Length of the longest bar. */
 const BAR_PX = 38;
 /** Gap between the outermost discs and the bars. */
 const GAP_PX = 5;

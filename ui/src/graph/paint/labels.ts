@@ -7,7 +7,7 @@ import type { Context2D } from "./strokes";
 
 /** Minimum radius in pixels for a number to fit inside a disc. */
 const NUMBER_RADIUS = 9;
-/** How strongly a role colours the middle of its disc. */
+/** Strength of the role's colour in the middle of a disc. */
 const ROLE_TINT = 0.55;
 const FONT = "system-ui, sans-serif";
 
@@ -32,7 +32,7 @@ export function halo(g: Context2D, at: Point, radius: number, color: string, wid
   g.stroke();
 }
 
-/** Writes each disc's number, or count of peers, inside it, on the colour of its role. */
+/** Writes the peer number or group size inside each disc, over the colour of the peer's role. */
 export function numbers(g: Context2D, { scene, visible, at, radius, palette }: LabelContext): void {
   g.textAlign = "center";
   g.textBaseline = "middle";

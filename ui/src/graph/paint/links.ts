@@ -26,7 +26,7 @@ export interface Link {
   kind: number;
   /** Run time of the last delivered message, in seconds. */
   last: number;
-  /** Whether a cut or a partition blocks it. */
+  /** Whether a cut or a partition blocks the link. */
   isBlocked?: boolean;
 }
 

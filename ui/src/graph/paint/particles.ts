@@ -7,7 +7,7 @@ import { controlPoint } from "./strokes";
 
 /** Maximum number of particles at once. Further messages appear only in the links and counts. */
 const PARTICLES_MAX = 220;
-/** Lower bound to which the limit drops on a slow machine. */
+/** Minimum particle limit, reached on a slow machine. */
 const PARTICLES_MIN = 24;
 /** Frame intervals above which the limit is lowered, and below which it is raised. */
 const SLOW_MS = 45;
@@ -42,7 +42,7 @@ export interface ParticleContext {
   reach: (index: number) => number;
   /** Device pixels per CSS pixel. */
   ratio: number;
-  /** Unless -1, only the messages to and from this disc are drawn. */
+  /** Index of the only disc whose messages are drawn, or -1 to draw all messages. */
   focus: number;
   /** Whether links are curved, in which case particles follow the curve. */
   bowed: boolean;

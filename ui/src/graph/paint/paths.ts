@@ -2,7 +2,7 @@
 
 import type { Edge } from "../../model/edges";
 
-/** `forward` is set if every link of the path points in the direction of its messages. */
+/** A path between two peers. `forward` is set if it follows the direction of messages on every link. */
 export interface Path {
   peers: number[];
   forward: boolean;

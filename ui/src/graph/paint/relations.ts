@@ -14,7 +14,7 @@ const LINES_MAX = 700;
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
-/** Opacity of the lines to further neighbors, relative to the line to the first. */
+/** Opacity of the lines to a peer's other neighbors, relative to the line to its first neighbor. */
 const FURTHER = 0.4;
 /** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;

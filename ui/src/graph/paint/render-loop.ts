@@ -65,7 +65,7 @@ export class RenderLoop {
   /** Whether the main thread has yet to display the last frame. */
   private waiting = false;
   private holdUntil = 0;
-  /** The peers received since the last seek and, until those are complete, the peers from before it. */
+  /** Peer state received since the last seek. Until it is complete, `before` holds the state from before the seek. */
   private peers: Peers;
   private before: Peers | null = null;
   private peersReceived = 0;
@@ -117,7 +117,7 @@ export class RenderLoop {
       this.holdUntil = Math.min(performance.now() + HOLD_MS, this.drawnAt + FREEZE_MS_MAX);
       const was = this.before ?? this.peers;
       this.peers = this.model.peers;
-      // The previous state is no use if it is empty or has a different number of peers.
+      // Keep the previous state only if it is non-empty and has the same number of peers.
       this.before = was.size > 0 && was.size === this.peers.size ? was : null;
       this.peersReceived = 0;
       this.renderer.particles.clear();

@@ -27,7 +27,7 @@ const CANVAS_DISCS_MAX = 120;
 export interface ViewBranch {
   from: number;
   to: number;
-  /** Whether it lies on the path to the selected peer. */
+  /** Whether the edge lies on the path to the selected peer. */
   onPath: boolean;
 }
 
@@ -236,7 +236,6 @@ export class Renderer {
     }
   }
 
-  /** Draws the markers on cut and degraded links. */
   private faultMarkers({ broken, context }: View, bowed: boolean): void {
     const at = (index: number) => this.at(index);
     const radius = (index: number) => this.radius(index);

@@ -20,9 +20,9 @@ export interface StrokeContext {
   by: Measure;
   /** The displayed run time, in seconds. */
   now: number;
-  /** Unless -1, only the links that touch this disc are drawn at full opacity. */
+  /** Index of the disc whose links keep their opacity while the others are dimmed, or -1 for none. */
   focus: number;
-  /** Unless -1, the links that touch this disc are highlighted. */
+  /** Index of the disc whose links are highlighted, or -1 for none. */
   selected: number;
   /** The links that are emphasised, if any. */
   chosen: ReadonlySet<Link>;

@@ -13,7 +13,6 @@ const FLAG_PX = 6;
 const WORDS_PX = 8;
 /** A violation with less room than this to its right is labelled on its left. */
 const ROOM_PX_MIN = 90;
-/** Hit radius of a flag. */
 const REACH_PX = 7;
 
 /** A visible flag with its label and position. */

@@ -115,7 +115,7 @@ function* visible(
   const marks = scene.byRow[row] ?? [];
   const margin = secondsPerPixel(frame) * 8;
   const lastAt = new Map<Shape, number>();
-  // Omit arrow endpoints in very low rows.
+  // Omit arrow endpoints if the rows are too thin.
   const ends = frame.row >= 14;
   for (let i = firstFrom(marks, frame.span[0] - margin); i < marks.length; i++) {
     const mark = marks[i];

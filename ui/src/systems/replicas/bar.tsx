@@ -4,7 +4,7 @@
 import { exact } from "../../text/format";
 import type { Cell } from "./model";
 
-/** Up to this many updates get a segment each. More would look like hatching in a short bar. */
+/** Maximum number of updates drawn as separate segments. More would look like hatching in a short bar. */
 const FIELDS_MAX = 12;
 
 interface Props {

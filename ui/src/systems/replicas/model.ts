@@ -5,7 +5,7 @@ import type { Gauges } from "../../model/gauges";
 
 /** An update stream: the updates that one incarnation of a replica accepted, or the forced updates. */
 export interface UpdateStream {
-  /** The store's name for it: `1`, `1.3fa` for a later incarnation of replica 1, or `F` for forced updates. */
+  /** The stream's key: `1`, `1.3fa` for a later incarnation of replica 1, or `F` for forced updates. */
   slot: string;
   /** The originating replica, or null for forced updates. */
   replica: string | null;
@@ -31,7 +31,7 @@ export interface Row {
   calls: number | null;
   /** The last reported service state. */
   service: "online" | "offline" | "overloaded";
-  /** Whether it has reported nothing since it started. */
+  /** Whether the replica has reported nothing since it started. */
   silent: boolean;
   /** False for a spare or a removed replica. */
   member: boolean;

@@ -22,7 +22,7 @@ export function streamName({ replica, incarnation }: UpdateStream): string {
   return incarnation === null ? replica : `${replica}.${incarnation.slice(0, INCARNATION_CHARS)}`;
 }
 
-/** "received 5 of 7, executed 3" */
+/** Describes a replica's progress in one stream: "received 5 of 7, executed 3". */
 export function cellSentence(cell: Cell, most: number): string {
   if (cell.held === 0 && most === 0) return "no updates yet";
   const received = `received ${exact(cell.held)} of ${exact(most)}`;

@@ -26,7 +26,7 @@ export interface PolledService<Now> {
   now: Now | null;
   /** Whether the service responds, or null if that is not known yet. */
   answers: boolean | null;
-  /** Why it does not respond, and since when (a `performance.now()` time). */
+  /** Why the service is unreachable, and since when (a `performance.now()` time). */
   why: string | null;
   since: number | null;
   /** An error in the request itself, which retrying cannot fix. */

@@ -7,7 +7,7 @@ export function kindTitle(kind: ServiceKind): string {
   return kind === "store" ? "Store" : "Tracker";
 }
 
-/** "12 s ago" */
+/** Formats an age: "12 s ago". */
 export function ago(ms: number): string {
   return ms < 1000 ? "just now" : `${formatSeconds(ms)} ago`;
 }

@@ -13,7 +13,7 @@ const SAMPLES_MAX = 200;
 const APART_MS = 500;
 /** Barriers are usually brief, so a replica is shown as blocked only after this many consecutive polls. */
 const STOPS_SHOWN = 2;
-/** How long a restart is mentioned. */
+/** How long the restart notice stays on a replica's row. */
 const FRESH_MS = 60_000;
 
 /** The counters that are shown as rates. */
@@ -40,9 +40,9 @@ export type DisplayStatus =
 export interface StoreRow extends Row {
   reached: boolean;
   standing: DisplayStatus;
-  /** Rejects calls because it does not have a member's state. */
+  /** Whether the replica rejects calls because it lacks a member's state. */
   fenced: boolean;
-  /** Number of updates it must still execute to reach the others' position at the time it returned. */
+  /** Number of updates that the replica must still execute to reach its catch-up target. */
   behind: number;
   waiting: number;
   /** The times of the last successful poll and of a recently detected restart, or null. */
@@ -68,18 +68,17 @@ const UNKNOWN: RateSample["rates"] = {
 };
 
 interface ReplicaHistory {
-  /** The last status received. */
   status: ReplicaStatus | null;
   at: number | null;
   reached: boolean;
   /** The last known membership. */
   member: boolean;
-  /** Number of consecutive polls at which it was blocked at a barrier. */
+  /** Number of consecutive polls at which the replica was blocked at a barrier. */
   stops: number;
   /** The baseline status for the next rates, and its time. */
   counted: { status: ReplicaStatus; at: number } | null;
   again: number | null;
-  /** The catch-up target per stream: the others' position at the time it returned. */
+  /** The catch-up target per stream: the position of the other replicas when this one came back. */
   goal: Map<string, number> | null;
   samples: RateSample[];
 }

@@ -105,7 +105,6 @@ function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
   );
 }
 
-/** A replica's name, status and details. */
 function Name({ row, now }: { row: StoreRow; now: StoreState }) {
   const aside = detailText(row, now.at, now.primary);
   return (

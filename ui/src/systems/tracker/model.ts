@@ -12,7 +12,7 @@ export interface NodeLink {
 export interface OverlayNode extends NodeStatus {
   /** The address without the parts that all nodes share. */
   short: string;
-  /** Cheapest first. */
+  /** The outgoing links, cheapest first. */
   links: NodeLink[];
 }
 

@@ -22,7 +22,7 @@ export function describeMembershipEvent({
   return by === null ? EVENT_LABELS[event] : `reported by ${by}`;
 }
 
-/** "5 nodes and 20 links; 1 node suspected" */
+/** Summarizes an overlay: "5 nodes and 20 links; 1 node suspected". */
 export function overlaySentence({ totals, nodes, links }: OverlayState): string {
   const { suspects } = totals;
   const all = `${plural(totals.nodes, "node")} and ${plural(totals.links, "link")}`;

@@ -55,7 +55,6 @@ function TrackerBody({ now }: { now: OverlayState }) {
   );
 }
 
-/** The caption that explains the graph. */
 function GraphCaption() {
   return (
     <figcaption class="quiet">
