@@ -43,7 +43,7 @@ fn deliver_all(members: &mut [TestPeer<Flood>; 2], effects: Vec<EffectOf<Flood>>
 }
 
 #[test]
-fn a_message_is_pushed_once_to_at_most_ten_neighbors_and_not_back() {
+fn a_message_is_pushed_once_to_at_most_ten_neighbors_excluding_its_sender() {
     let neighbors: Vec<u64> = (2..=30).collect();
     let mut member = member(&[0; 30], "no", 1, &neighbors);
     member.config.share_max = 1;
@@ -56,7 +56,7 @@ fn a_message_is_pushed_once_to_at_most_ten_neighbors_and_not_back() {
 }
 
 #[test]
-fn a_member_creates_its_share_then_is_done() {
+fn a_member_is_done_after_creating_its_messages() {
     let mut member = member(&[3, 0], "yes", 1, &[2]);
     member.start();
     for created in 1..=3_u64 {
@@ -136,7 +136,7 @@ fn a_flood_without_messages_is_done_immediately() {
 }
 
 #[test]
-fn parameters_out_of_range_are_named() {
+fn an_out_of_range_error_names_the_parameter() {
     let error = Flood::config(&parameters(&[1], "perhaps")).unwrap_err();
     assert!(error.to_string().starts_with("signed: "), "{error}");
     let mut short = parameters(&[1], "auto");

@@ -29,6 +29,6 @@ fn the_digest_is_the_pinned_one_for_any_number_of_threads() {
 }
 
 #[test]
-fn another_seed_has_another_digest() {
+fn different_seeds_give_different_digests() {
     assert_ne!(run(8, 1).digest.to_string(), PINNED.trim());
 }
