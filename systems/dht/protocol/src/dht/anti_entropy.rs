@@ -104,7 +104,7 @@ impl Dht {
             let keys = session.fetch.iter().take(LISTED_KEYS_MAX).copied().collect();
             Message::Fetch { ticket, keys }
         } else if !session.give.is_empty() {
-            let (given, copies) = self.copies(cx, session.give.iter().copied());
+            let (given, copies) = self.build_batch(cx, session.give.iter().copied());
             session.given = given;
             Message::Take { ticket, copies }
         } else if let Some(&range) = session.ranges.last() {
@@ -189,7 +189,7 @@ impl Dht {
 
     /// Responds to the initiator's pull.
     pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, keys: Vec<Id>) {
-        let (keys, copies) = self.copies(cx, keys);
+        let (keys, copies) = self.build_batch(cx, keys);
         cx.send(from, Message::Fetched { ticket, keys: keys as u32, copies });
     }
 
@@ -205,7 +205,7 @@ impl Dht {
 
     /// Batches the versions of as many keys as fit in a message. The returned count includes keys that are no longer
     /// stored, which the batch omits.
-    fn copies(&self, cx: &mut Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
+    fn build_batch(&self, cx: &mut Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
         let (mut copies, mut bytes, mut count) = (Vec::new(), 0, 0);
         for key in keys {
             count += 1;

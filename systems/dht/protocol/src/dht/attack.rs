@@ -75,5 +75,5 @@ fn forge(cx: &Context<'_, Dht>, key: Id, versions: &mut super::Versions) {
     }
     let seen = versions.seen().clone();
     let write = Write { call: CallId(cx.now.as_nanos()), again: false, seen, value: Some((value, None)) };
-    let _ = versions.write(super::Actor::holder(cx.me.0), write, Instant::ZERO);
+    let _ = versions.write(super::Actor::for_replica(cx.me.0), write, Instant::ZERO);
 }

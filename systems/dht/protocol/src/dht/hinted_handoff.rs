@@ -77,7 +77,7 @@ impl Dht {
             return;
         }
         self.strays.job = None;
-        let stray = match self.strays.leaving {
+        let first_key = match self.strays.leaving {
             Some(leaving) if cx.now >= leaving.until => return self.depart(cx),
             Some(leaving) => {
                 let first = leaving.left.and_then(|left| self.key_store.fingerprints(left).next());
@@ -91,16 +91,16 @@ impl Dht {
                 let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
                 let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(SCAN_KEYS_MAX).collect();
                 let Some(&last) = some.last() else { return };
-                let stray = some.into_iter().find(|&key| !self.is_responsible(cx.now, lease, key));
-                self.strays.next = next(stray.unwrap_or(last));
-                let Some(key) = stray else { return };
+                let first_key = some.into_iter().find(|&key| !self.is_responsible(cx.now, lease, key));
+                self.strays.next = next(first_key.unwrap_or(last));
+                let Some(key) = first_key else { return };
                 key
             }
         };
-        self.strays.job = Some(Job { key: stray, since: cx.now, range: None, open: 0, silent: false });
-        match PreferenceList::own(&self.ring, stray) {
-            Some(own) => self.hand_off(cx, stray, &own.nodes),
-            None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(stray))),
+        self.strays.job = Some(Job { key: first_key, since: cx.now, range: None, open: 0, silent: false });
+        match PreferenceList::own(&self.ring, first_key) {
+            Some(own) => self.hand_off(cx, first_key, &own.nodes),
+            None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(first_key))),
         }
     }
 
@@ -111,22 +111,22 @@ impl Dht {
         let Some(owner) = owners.first() else { return };
         let is_leaving = self.strays.leaving.is_some();
         let range = Range { after: before(key), upto: owner.id() };
-        let holders = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
-        let holders: Vec<PeerId> =
-            holders.filter(|peer| !self.strays.skipped.contains(peer)).take(cx.config.copies).collect();
-        if holders.is_empty() {
+        let replicas = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
+        let replicas: Vec<PeerId> =
+            replicas.filter(|peer| !self.strays.skipped.contains(peer)).take(cx.config.copies).collect();
+        if replicas.is_empty() {
             // No other node can take the keys.
             return self.depart(cx);
         }
-        if holders.contains(&cx.me) {
+        if replicas.contains(&cx.me) {
             // This node is a replica, but the owner has not announced that yet.
             self.strays.job = None;
             self.strays.next = next(range.upto);
             return;
         }
-        job.open = holders.len();
+        job.open = replicas.len();
         job.range = Some((range, self.key_store.digest(range)));
-        for peer in holders {
+        for peer in replicas {
             self.start_session(cx, peer, Purpose::HandOver, range);
         }
     }

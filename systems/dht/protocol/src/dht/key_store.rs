@@ -243,11 +243,11 @@ impl KeyStore {
     ) -> Result<bool, Crowded> {
         let mut record = record.unwrap_or_else(|| {
             // A fresh actor, so that no dot is reused: see `Actor`.
-            let actor = Actor::holder(cx.rng.next_u64() ^ cx.now.as_nanos());
+            let actor = Actor::for_replica(cx.rng.next_u64() ^ cx.now.as_nanos());
             Record { versions: Versions::default(), actor, print: 0 }
         });
         let before = record.versions.clone();
-        let changed = change(&mut record.versions, Actor::holder(record.actor.0 ^ self.epoch));
+        let changed = change(&mut record.versions, Actor::for_replica(record.actor.0 ^ self.epoch));
         // A record that was read back from a damaged disk may be inconsistent to begin with.
         if cfg!(debug_assertions) && before.is_consistent() {
             debug_assert!(record.versions.is_consistent(), "the causal context includes every sibling");

@@ -72,7 +72,7 @@ mod tests {
     proptest! {
         #[test]
         fn ranges_match_a_model_of_a_small_circle(after in 0..9_u8, upto in 0..9_u8, from in 0..9_u8, to in 0..9_u8) {
-            let walk = |after: u8, upto: u8| -> BTreeSet<u8> {
+            let positions = |after: u8, upto: u8| -> BTreeSet<u8> {
                 let mut met = BTreeSet::new();
                 let mut at = after;
                 loop {
@@ -83,7 +83,7 @@ mod tests {
             };
             let (range, other) =
                 (Range { after: place(after), upto: place(upto) }, Range { after: place(from), upto: place(to) });
-            let (mine, theirs) = (walk(after, upto), walk(from, to));
+            let (mine, theirs) = (positions(after, upto), positions(from, to));
             let circle: BTreeSet<Id> = (0..9).map(place).collect();
             prop_assert!((0..9).all(|at| range.has(place(at)) == mine.contains(&at)));
             let intervals = range.intervals().flat_map(|interval| circle.range(interval).copied());

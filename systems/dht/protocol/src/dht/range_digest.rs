@@ -70,8 +70,8 @@ pub(super) fn fingerprint(key: Id, versions: &Versions) -> u128 {
 }
 
 impl RangeDigest {
-    fn add(self, print: u128) -> Self {
-        Self { total: self.total.wrapping_add(print), keys: self.keys + 1 }
+    fn add(self, key_digest: u128) -> Self {
+        Self { total: self.total.wrapping_add(key_digest), keys: self.keys + 1 }
     }
 }
 
@@ -79,7 +79,7 @@ impl KeyStore {
     /// The digest of all versions stored in a range.
     #[must_use]
     pub fn digest(&self, range: Range) -> RangeDigest {
-        self.fingerprints(range).fold(RangeDigest::default(), |sum, (_, print)| sum.add(print))
+        self.fingerprints(range).fold(RangeDigest::default(), |sum, (_, key_digest)| sum.add(key_digest))
     }
 
     /// Compares a peer's digest of a range with this node's.
@@ -96,8 +96,8 @@ impl KeyStore {
         let mut parts = Vec::with_capacity(PARTS);
         let (mut sum, mut before) = (RangeDigest::default(), 0);
         let each = (mine.keys as usize).div_ceil(PARTS);
-        for (key, print) in self.fingerprints(range) {
-            sum = sum.add(print);
+        for (key, key_digest) in self.fingerprints(range) {
+            sum = sum.add(key_digest);
             before += 1;
             if before % each == 0 && parts.len() + 1 < PARTS {
                 parts.push((key, std::mem::take(&mut sum)));
@@ -142,12 +142,12 @@ impl KeyStore {
                 }
                 difference.ranges.extend(range.rest(upto));
                 let mut mine = self.fingerprints(named).peekable();
-                for (key, print) in keys {
+                for (key, key_digest) in keys {
                     while let Some((alone, _)) = mine.next_if(|(other, _)| order(*other) < order(key)) {
                         difference.mine.push(alone);
                     }
                     match mine.next_if(|(other, _)| *other == key) {
-                        Some((_, same)) if same == print => {}
+                        Some((_, same)) if same == key_digest => {}
                         Some(_) => {
                             difference.theirs.push(key);
                             difference.mine.push(key);

@@ -20,7 +20,7 @@ impl Dht {
         key: Id,
         theirs: Option<u64>,
     ) {
-        let (copy, whole) = (self.copy(cx, key), self.is_whole(cx, key));
+        let (copy, whole) = (self.replica_state(cx, key), self.is_whole(cx, key));
         let route = theirs.map_or(Route::Right, |theirs| self.check_view(cx, key, theirs));
         let ticket = if self.is_new() { ticket | IS_NEW } else { ticket };
         self.send_or_handle(cx, from, Message::Have { ticket, copy, whole, route });
@@ -65,7 +65,7 @@ impl Dht {
 
     /// Replicates a key to other peers.
     pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>, call: (PeerId, u64), key: Id, to: &[PeerId]) {
-        let copy = self.copy(cx, key);
+        let copy = self.replica_state(cx, key);
         for &peer in to {
             self.send_or_handle(cx, peer, Message::Keep { call, key, copy: copy.clone() });
         }
@@ -103,7 +103,7 @@ impl Dht {
     }
 
     /// Returns this node's versions of a key.
-    fn copy(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
+    fn replica_state(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
         ReplicaState { versions: self.key_store.read(cx, key).unwrap_or_default(), now: cx.now }
     }
 }

@@ -110,7 +110,7 @@ fn values(content: Content) -> Vec<String> {
 }
 
 #[test]
-fn any_node_reads_what_any_node_wrote() {
+fn a_write_is_readable_from_every_node() {
     for peers in [1, 2, 3, 9] {
         let mut table = Table::new(peers).synchronized();
         for peer in 1..=u64::from(peers) {
@@ -228,7 +228,7 @@ fn only_the_author_can_write_a_signed_key() {
     let write =
         Write { call: CallId(1), again: false, seen: VersionVector::default(), value: Some(("mine".into(), None)) };
     let mut versions = Versions::default();
-    versions.write(Actor::holder(7), write.clone(), Instant::ZERO).unwrap();
+    versions.write(Actor::for_replica(7), write.clone(), Instant::ZERO).unwrap();
     let copy = ReplicaState { versions, now: Instant::ZERO };
     for node in &mut table.nodes {
         let effects =
@@ -313,7 +313,7 @@ fn reconcile(mine: &[(Id, Versions)], theirs: &[(Id, Versions)]) -> usize {
 }
 
 #[test]
-fn one_changed_key_among_many_costs_few_hashes() {
+fn reconciling_one_changed_key_exchanges_few_hashes() {
     let value = |number: u64, text: &str, seen: VersionVector| {
         let write = Write { call: CallId(number), again: false, seen, value: Some((text.into(), None)) };
         let mut versions = Versions::default();
@@ -368,18 +368,18 @@ fn the_trace_records_the_replicas_of_a_node() {
     let config = <Dht as Launch>::config(&parameters).unwrap();
     let state = Dht::peer(&config, Seat { peerid: 1, peers: 5 });
     let mut node = TestPeer::new(state, config, PeerId(1), &[2, 3, 4, 5].map(PeerId));
-    let told = |effects: Vec<EffectOf<Dht>>| {
+    let trace_events = |effects: Vec<EffectOf<Dht>>| {
         let observed = effects.into_iter().filter_map(|effect| match effect {
             Effect::Observed(text) if text.starts_with("related copy ") => Some(text),
             _ => None,
         });
         observed.collect::<Vec<_>>()
     };
-    let first = told(node.start());
+    let first = trace_events(node.start());
     let after = node.state.ring().neighbors().successors()[..2].iter().map(|node| node.peer());
     assert_eq!(first, [format!("related copy {:?}", after.collect::<Vec<_>>())]);
     let since = node.state.member_since.unwrap();
-    assert_eq!(told(node.timer(Timer::Sync(since))), [""; 0], "nothing is new");
+    assert_eq!(trace_events(node.timer(Timer::Sync(since))), [""; 0], "nothing is new");
 }
 
 #[test]

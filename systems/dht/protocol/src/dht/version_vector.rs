@@ -152,7 +152,7 @@ const SIGNED_MAX: usize = super::VALUE_MAX + 256;
 
 impl Actor {
     /// Maps a random number to a replica's actor, avoiding the reserved ones.
-    pub(super) fn holder(number: u64) -> Self {
+    pub(super) fn for_replica(number: u64) -> Self {
         Self(number.clamp(BLOCKS.0 + 1, AUTHOR.0 - 1))
     }
 
@@ -355,13 +355,13 @@ impl Versions {
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };
-        let news: SmallVec<[Sibling; 1]> =
+        let unseen: SmallVec<[Sibling; 1]> =
             other.siblings.iter().filter(|theirs| !seen.has(theirs.dot) && !is_old(theirs, self)).cloned().collect();
         self.siblings.retain(|mine| {
             !is_old(mine, other) && (!other.seen.has(mine.dot) || other.dots().any(|dot| dot == mine.dot))
         });
         self.remember(&other.again);
-        for theirs in news {
+        for theirs in unseen {
             // A block is in no causal context, so it may be here already. The later expiry wins.
             match self.siblings.iter_mut().find(|mine| mine.dot == theirs.dot) {
                 Some(mine) => mine.until = mine.until.zip(theirs.until).map(|(mine, theirs)| mine.max(theirs)),

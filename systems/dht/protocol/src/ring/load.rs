@@ -56,7 +56,7 @@ impl Ring {
     }
 
     /// Starts the next lookup.
-    pub(super) fn think(&mut self, cx: &mut Context<'_, Self>) {
+    pub(super) fn start_synthetic_lookup(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member && self.load.begun < cx.config.lookups(self.seat.peerid) {
             self.load.begun += 1;
             let key = Id::random(&mut cx.rng);

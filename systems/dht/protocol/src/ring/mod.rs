@@ -248,7 +248,7 @@ impl Protocol for Ring {
             Timer::Stabilize => self.tick(cx),
             Timer::Late(ticket) => self.handle_rpc_timeout(cx, ticket),
             Timer::Join => self.join(cx),
-            Timer::Think => self.think(cx),
+            Timer::Think => self.start_synthetic_lookup(cx),
             Timer::Overdue(number) => self.retry_recursive(cx, number),
         }
     }

@@ -81,11 +81,11 @@ impl Ring {
 
     /// Returns a malicious node's response, which lists only colluders.
     fn lie(&self, config: &Config, key: Id) -> (Node, Step) {
-        let accomplices = config.colluders(key, 2 * config.kademlia.bucket);
+        let colluders = config.colluders(key, 2 * config.kademlia.bucket);
         let step = match config.overlay {
-            Overlay::Chord => Step::Owners(accomplices.skip(config.kademlia.bucket).take(config.successors).collect()),
+            Overlay::Chord => Step::Owners(colluders.skip(config.kademlia.bucket).take(config.successors).collect()),
             Overlay::Kademlia => {
-                let mut nearest: Vec<Node> = accomplices.collect();
+                let mut nearest: Vec<Node> = colluders.collect();
                 nearest.sort_unstable_by_key(|node| node.id().xor(key));
                 nearest.truncate(config.kademlia.bucket);
                 Step::Nearer(nearest)

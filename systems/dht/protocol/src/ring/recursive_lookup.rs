@@ -61,25 +61,25 @@ impl Ring {
         cx: &mut Context<'_, Self>,
         from: PeerId,
         ticket: u64,
-        mut errand: RecursiveLookup,
+        mut lookup: RecursiveLookup,
     ) {
-        if self.questions.count() >= RPCS_MAX || errand.hops >= HOPS_MAX {
+        if self.questions.count() >= RPCS_MAX || lookup.hops >= HOPS_MAX {
             return;
         }
         cx.send(from, Message::Pong { ticket });
-        errand.hops += 1;
-        self.forward(cx, errand);
+        lookup.hops += 1;
+        self.forward(cx, lookup);
     }
 
     /// Forwards a recursive lookup to the next hop, or sends its result to the initiator.
-    pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, errand: RecursiveLookup) {
-        let is_own = errand.origin == cx.me;
+    pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, lookup: RecursiveLookup) {
+        let is_own = lookup.origin == cx.me;
         let (before, step) =
-            if is_own { self.step(cx.config, errand.key) } else { self.respond_to(cx.config, errand.key) };
+            if is_own { self.step(cx.config, lookup.key) } else { self.respond_to(cx.config, lookup.key) };
         match step {
             Step::Nearer(nodes) => {
                 if let Some(&next) = nodes.first() {
-                    self.ask(cx, next, RpcPurpose::Relay(errand));
+                    self.ask(cx, next, RpcPurpose::Relay(lookup));
                 }
             }
             Step::Owners(mut owners) => {
@@ -87,9 +87,9 @@ impl Ring {
                     owners.push(before);
                 }
                 if is_own {
-                    self.handle_arrived(cx, cx.me, errand, owners);
+                    self.handle_arrived(cx, cx.me, lookup, owners);
                 } else {
-                    cx.send(errand.origin, Message::Arrived { errand, owners });
+                    cx.send(lookup.origin, Message::Arrived { errand: lookup, owners });
                 }
             }
         }
@@ -100,7 +100,7 @@ impl Ring {
         &mut self,
         cx: &mut Context<'_, Self>,
         from: PeerId,
-        errand: RecursiveLookup,
+        lookup: RecursiveLookup,
         owners: Vec<Node>,
     ) {
         if owners.is_empty() || owners.len() > SUCCESSORS_MAX {
@@ -108,8 +108,8 @@ impl Ring {
                 .indicate(Indication::Misbehaved { peer: from, why: "a lookup result with no owners, or too many" });
         }
         // A retransmitted lookup may return two results.
-        let Some(sent) = self.errands.remove(&errand.number) else { return };
-        let cost = Cost { hops: errand.hops, timeouts: errand.timeouts, took: cx.now.since(sent.since) };
+        let Some(sent) = self.errands.remove(&lookup.number) else { return };
+        let cost = Cost { hops: lookup.hops, timeouts: lookup.timeouts, took: cx.now.since(sent.since) };
         self.lookup_succeeded(cx, (sent.key, sent.purpose), None, owners, cost);
     }
 }

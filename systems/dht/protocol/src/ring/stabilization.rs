@@ -44,7 +44,7 @@ impl Ring {
         let table = cx.config.table(cx.me, self.seat.peerid, ids);
         if cx.config.overlay == Overlay::Kademlia {
             self.buckets.begin(self.node(), &table, cx.config.kademlia.bucket, &mut cx.rng);
-            return self.enter(cx);
+            return self.become_member(cx);
         }
         let begun = |number: usize| {
             let mut place = Neighbors::alone(Node::new(cx.me, number as u16), cx.config.successors);
@@ -57,11 +57,11 @@ impl Ring {
         self.places = VirtualNodes::new(begun(0));
         (1..cx.config.virtual_nodes(self.seat.peerid)).for_each(|number| self.places.add(begun(number)));
         self.fingers.begin(self.node(), &table);
-        self.enter(cx);
+        self.become_member(cx);
     }
 
     /// Becomes a member, and starts stabilization and the synthetic load.
-    fn enter(&mut self, cx: &mut Context<'_, Self>) {
+    fn become_member(&mut self, cx: &mut Context<'_, Self>) {
         self.phase = Phase::Member;
         cx.persist(MEMBER, &[]);
         cx.indicate(Indication::Joined);
@@ -93,7 +93,7 @@ impl Ring {
         let has_waited = self.restarted.is_some_and(|at| cx.now.since(at) >= cx.config.timeout * REJOIN_TIMEOUTS);
         if cx.neighbors.is_empty() || has_waited {
             // There is no ring to join, so this node starts one.
-            return self.enter(cx);
+            return self.become_member(cx);
         }
         let contact = cx.rng.choose(cx.neighbors).map(|&peer| Node::new(peer, 0));
         let key = self.node().id();
@@ -105,7 +105,7 @@ impl Ring {
         let is_first = self.phase == Phase::Joining;
         if is_first && cx.config.overlay == Overlay::Kademlia {
             // The lookup has filled this node's buckets, and added it to those of the responders.
-            return self.enter(cx);
+            return self.become_member(cx);
         }
         let number = if is_first { 0 } else { self.places.count() as u16 };
         let mut place = Neighbors::alone(Node::new(cx.me, number), cx.config.successors);
@@ -116,7 +116,7 @@ impl Ring {
         }
         if is_first {
             self.places = VirtualNodes::new(place);
-            self.enter(cx);
+            self.become_member(cx);
         } else {
             self.places.add(place);
         }
@@ -264,10 +264,10 @@ impl Ring {
                 predecessor = own.map_or(predecessor, Neighbors::predecessor);
             }
             let predecessor = predecessor.filter(is_other);
-            let mut told: Vec<PeerId> =
+            let mut recipients: Vec<PeerId> =
                 predecessor.into_iter().chain(successors.first().copied()).map(Node::peer).collect();
-            told.dedup();
-            cx.send_all(told, &Message::Leaving { place: place.me().place(), predecessor, successors });
+            recipients.dedup();
+            cx.send_all(recipients, &Message::Leaving { place: place.me().place(), predecessor, successors });
         }
     }
 

@@ -72,28 +72,31 @@ fn a_response_is_accepted_only_from_the_queried_node() {
 #[test]
 fn a_leaving_node_notifies_its_neighbors() {
     let mut founder = peer(1, 3);
-    let told = sent(&founder.request(Request::Leave));
-    assert_eq!(told.len(), 2);
+    let announcements = sent(&founder.request(Request::Leave));
+    assert_eq!(announcements.len(), 2);
     assert_eq!(founder.state.phase(), Phase::Away);
     let mut other = peer(2, 3);
-    let effects = other.message(PeerId(1), told[0].1.clone());
+    let effects = other.message(PeerId(1), announcements[0].1.clone());
     assert_eq!(other.state.neighbors().successors(), [Node::new(PeerId(3), 0)]);
     assert_eq!(sent(&effects).len(), 1, "it stabilizes immediately");
 }
 
 #[test]
 fn a_peer_leaves_with_all_its_virtual_nodes() {
-    let places = [("places", Value::PerPeer([4, 1, 1].into()))];
-    let mut founder = peer_with(1, 3, &places);
+    let virtual_nodes = [("places", Value::PerPeer([4, 1, 1].into()))];
+    let mut founder = peer_with(1, 3, &virtual_nodes);
     assert_eq!(founder.state.virtual_nodes().count(), 4);
     assert!(founder.state.virtual_nodes().all(|place| place.successors().len() == 5), "there are six virtual nodes");
-    let told = sent(&founder.request(Request::Leave));
-    for (_, message) in &told {
+    let announcements = sent(&founder.request(Request::Leave));
+    for (_, message) in &announcements {
         let Message::Leaving { predecessor, successors, .. } = message else { panic!("{message:?}") };
         assert!(successors.iter().chain(predecessor).all(|node| node.peer() != PeerId(1)), "{message:?}");
     }
-    let mut other = peer_with(2, 3, &places);
-    told.into_iter().filter(|(to, _)| *to == PeerId(2)).for_each(|(_, message)| _ = other.message(PeerId(1), message));
+    let mut other = peer_with(2, 3, &virtual_nodes);
+    announcements
+        .into_iter()
+        .filter(|(to, _)| *to == PeerId(2))
+        .for_each(|(_, message)| _ = other.message(PeerId(1), message));
     let known = other.state.neighbors();
     let third = Node::new(PeerId(3), 0);
     assert_eq!((known.successors().first(), known.predecessor()), (Some(&third), Some(third)));
@@ -115,15 +118,15 @@ fn a_node_that_knows_the_whole_ring_answers_lookups_locally() {
 }
 
 #[test]
-fn a_recursive_lookup_is_acknowledged_and_answered_to_its_initiator() {
+fn the_last_hop_acknowledges_a_recursive_lookup_and_replies_to_the_initiator() {
     let one_successor = [("successors", Value::Count(1))];
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
     let mut before = peer_with(all[0].peer().0 as u32, 3, &one_successor);
     let errand = RecursiveLookup { origin: all[2].peer(), number: 7, key: all[1].id(), hops: 1, timeouts: 0 };
-    let said = sent(&before.message(all[2].peer(), Message::Relay { ticket: 5, errand }));
+    let replies = sent(&before.message(all[2].peer(), Message::Relay { ticket: 5, errand }));
     let arrived = Message::Arrived { errand: RecursiveLookup { hops: 2, ..errand }, owners: vec![all[1]] };
-    assert_eq!(said, [(all[2].peer(), Message::Pong { ticket: 5 }), (all[2].peer(), arrived.clone())]);
+    assert_eq!(replies, [(all[2].peer(), Message::Pong { ticket: 5 }), (all[2].peer(), arrived.clone())]);
     let mut other = peer_with(all[2].peer().0 as u32, 3, &one_successor);
     assert_eq!(other.message(all[0].peer(), arrived), [], "the peer did not send that request");
 }
@@ -154,14 +157,14 @@ fn the_trace_records_routing_state_only_when_it_changes() {
     let config = || config(3, &[]);
     let state = Ring::peer(&config(), Seat { peerid: 1, peers: 3 });
     let mut founder = TestPeer::new(state, config(), PeerId(1), &[PeerId(2), PeerId(3)]);
-    let told = |effects: Vec<rumormill_core::testing::EffectOf<Ring>>| {
+    let trace_events = |effects: Vec<rumormill_core::testing::EffectOf<Ring>>| {
         let observed = effects.into_iter().filter_map(|effect| match effect {
             Effect::Observed(text) if !text.starts_with("measured") => Some(text),
             _ => None,
         });
         observed.collect::<Vec<_>>()
     };
-    let first = told(founder.start());
+    let first = trace_events(founder.start());
     let begins = |start: &str| first.iter().filter(|text| text.starts_with(start)).count();
     for start in ["placed ", "covers [(", "related successor [#", "related predecessor [#"] {
         assert_eq!(begins(start), 1, "{start} in {first:?}");
@@ -169,8 +172,8 @@ fn the_trace_records_routing_state_only_when_it_changes() {
     // In a ring this small, a node may need no finger beyond its first successor.
     let fingers = usize::from(founder.state.fingers().nodes().next().is_some());
     assert_eq!(begins("related finger [#"), fingers);
-    assert_eq!(told(founder.request(Request::Stabilize)), [""; 0], "nothing is new");
-    let left = told(founder.request(Request::Leave));
+    assert_eq!(trace_events(founder.request(Request::Stabilize)), [""; 0], "nothing is new");
+    let left = trace_events(founder.request(Request::Leave));
     let all = ["related successor []", "related predecessor []", "covers []", "related finger []"];
     assert_eq!(left, all[..3 + fingers]);
 }

@@ -87,15 +87,15 @@ mod tests {
     #[test]
     fn the_virtual_node_that_precedes_a_key_is_found() {
         let mut nodes: Vec<Node> = (0..5).map(|place| Node::new(PeerId(1), place)).collect();
-        let mut places = VirtualNodes::new(Neighbors::alone(nodes[0], 3));
-        nodes[1..].iter().for_each(|&node| places.add(Neighbors::alone(node, 3)));
-        assert_eq!((places.count(), places.get(4).map(Neighbors::me)), (5, Some(nodes[4])));
-        assert!(places.get(5).is_none() && places.get_mut(5).is_none());
+        let mut virtual_nodes = VirtualNodes::new(Neighbors::alone(nodes[0], 3));
+        nodes[1..].iter().for_each(|&node| virtual_nodes.add(Neighbors::alone(node, 3)));
+        assert_eq!((virtual_nodes.count(), virtual_nodes.get(4).map(Neighbors::me)), (5, Some(nodes[4])));
+        assert!(virtual_nodes.get(5).is_none() && virtual_nodes.get_mut(5).is_none());
         nodes.sort();
         for (place, node) in nodes.iter().enumerate() {
-            assert_eq!(places.before(node.id()).me(), *node);
+            assert_eq!(virtual_nodes.before(node.id()).me(), *node);
             let just_before = Id::default().plus_power(0).distance(node.id());
-            assert_eq!(places.before(just_before).me(), nodes[(place + 4) % 5], "{just_before:?}");
+            assert_eq!(virtual_nodes.before(just_before).me(), nodes[(place + 4) % 5], "{just_before:?}");
         }
     }
 

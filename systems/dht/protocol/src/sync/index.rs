@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_conflict_name_keeps_the_extension_and_fits() {
+    fn a_conflict_name_keeps_the_extension_within_the_length_limit() {
         let name =
             |path: &str, nth| String::from_utf8(conflict_names(path.as_bytes(), None).nth(nth).unwrap()).unwrap();
         assert_eq!(name("a.b/notes.txt", 0), "a.b/notes.conflict-00000000.txt");

@@ -87,10 +87,10 @@ fn a_write_right_after_a_join_reaches_both_replicas() {
 /// The injected bug acknowledges a write that only one node has, which a lost disk exposes.
 #[test]
 fn the_loss_of_an_unreplicated_write_is_detected() {
-    let violations_with = |seed: u64, flaw: &str| {
+    let violations_with = |seed: u64, bug: &str| {
         let peers = one(1 + (seed % 16) as u32);
         let mut world = World::new(seed, 16).with("operations", 40).with("keys", 1_000);
-        world = world.text("flaw", flaw).at(5_000, Fault::Crash { peers: peers.clone() });
+        world = world.text("flaw", bug).at(5_000, Fault::Crash { peers: peers.clone() });
         world.at(10_000, Fault::Restart { peers, disk: DiskFate::Lost }).judge::<Dht>(60)
     };
     (1..=8).for_each(|seed| assert_eq!(violations_with(seed, "none"), Vec::<String>::new()));

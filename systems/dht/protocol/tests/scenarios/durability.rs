@@ -25,7 +25,7 @@ fn some(rng: &mut Rng, first: u32, last: u32) -> Vec<u32> {
 }
 
 #[test]
-fn nodes_that_leave_together_delete_only_what_others_keep() {
+fn concurrent_leaves_delete_only_keys_stored_on_remaining_nodes() {
     holds_unless_injected("leaving-nodes-store", |seed, bug| {
         let world = World::new(seed, 5).with("operations", 10).with("keys", 100).text("flaw", bug);
         let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
@@ -46,7 +46,7 @@ fn nodes_that_leave_together_delete_only_what_others_keep() {
 
 /// Nodes stop together and restart at different times. Meanwhile the first node reads and, for odd seeds, also writes.
 #[test]
-fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
+fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
     holds_unless_injected("no-coverage", |seed, bug| {
         let mut rng = Rng::new(seed);
         let is_writing = seed % 2 == 1;
@@ -103,7 +103,7 @@ fn new_keys_are_available_during_a_long_repair() {
 
 /// If more adjacent nodes join than the replication factor, none synchronizes with the node that covered their ranges.
 #[test]
-fn missing_keys_become_available_after_many_nodes_join_at_once() {
+fn reads_of_absent_keys_succeed_after_many_concurrent_joins() {
     for seed in 1..=scaled(2, 20) {
         let world = World::new(seed, 24).with("founders", 1).set("join_every", Value::Span(Duration::from_millis(1)));
         let world = world.with("writers", 1).with("operations", 400).with("keys", 100_000);
@@ -139,7 +139,7 @@ fn with_disk_faults(seed: u64) -> World {
 }
 
 #[test]
-fn disk_faults_of_one_node_at_a_time_lose_nothing() {
+fn disk_faults_on_one_node_at_a_time_lose_no_data() {
     for seed in 1..=scaled(6, 2_000) {
         assert_eq!(with_disk_faults(seed).judge::<Dht>(70), Vec::<String>::new());
     }
@@ -147,7 +147,7 @@ fn disk_faults_of_one_node_at_a_time_lose_nothing() {
 
 /// The properties see only cached values, so check instead that eviction leaves the run's digest unchanged.
 #[test]
-fn a_run_that_evicts_every_value_is_the_same() {
+fn cache_eviction_does_not_change_the_run_digest() {
     for seed in 1..=scaled(3, 200) {
         let [cached, evicted] = [None, Some(0)].map(|cache_bytes| {
             let settings = with_disk_faults(seed).settings(40, StopRule::TimeLimit);

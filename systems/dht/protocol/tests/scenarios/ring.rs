@@ -33,9 +33,9 @@ fn every_lookup_finds_the_owner() {
         lookups(kademlia(World::new(seed, peers)), 20);
     }
     for seed in seeds(6..=8) {
-        let places = Value::PerPeer((0..30).map(|peer| 1 + peer % 7).collect());
-        lookups(recursive(World::new(seed, 30).set("places", places.clone())).with("proximity", 4), 40);
-        lookups(World::new(seed, 30).set("places", places), 40);
+        let virtual_nodes = Value::PerPeer((0..30).map(|peer| 1 + peer % 7).collect());
+        lookups(recursive(World::new(seed, 30).set("places", virtual_nodes.clone())).with("proximity", 4), 40);
+        lookups(World::new(seed, 30).set("places", virtual_nodes), 40);
         lookups(kademlia(World::new(seed, 100)).with("paths", 4).with("bucket", 8), 20);
     }
 }

@@ -80,8 +80,8 @@ fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
 /// The injected bug skips the verification of blocks, which one liar exposes.
 #[test]
 fn accepting_an_unverified_block_is_detected() {
-    let violations_with = |flaw: &str| {
-        let world = swarm(1, 6, 1_000, 20 * MBIT).with("liars", 1).text("flaw", flaw);
+    let violations_with = |bug: &str| {
+        let world = swarm(1, 6, 1_000, 20 * MBIT).with("liars", 1).text("flaw", bug);
         let (_, report) = run(world, 60);
         report.violations.iter().map(|violation| violation.property.to_string()).collect::<Vec<_>>()
     };

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_changes_while_it_is_read_fails_at_its_end() {
+    fn reading_a_concurrently_modified_file_fails_at_eof() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), "old").unwrap();
         assert_eq!(io::read_to_string(Unchanged::open(file.path()).unwrap()).unwrap(), "old");

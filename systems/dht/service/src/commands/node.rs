@@ -127,7 +127,7 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
     let addresses: Vec<SocketAddr> = before.into_iter().chain(addresses).collect();
     let knows_others =
         !known::load(&settings.folder, KNOWN).is_empty() || matches!(settings.access, Access::Invited(_));
-    let mut said = Vec::new();
+    let mut reported = Vec::new();
     loop {
         let resolved = seeds.resolve().await;
         settings.join = resolved.iter().flatten().copied().collect();
@@ -141,9 +141,9 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
         }
         problems
             .iter()
-            .filter(|problem| !said.contains(*problem))
+            .filter(|problem| !reported.contains(*problem))
             .for_each(|problem| output::note(&format!("{problem}; retrying")));
-        said = problems;
+        reported = problems;
         tokio::time::sleep(RETRY_AFTER).await;
     }
 }

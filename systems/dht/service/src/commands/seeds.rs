@@ -58,10 +58,10 @@ impl Seeds {
 
     /// Adds a seed to the node's contacts whenever it first resolves or changes its address. Never returns.
     pub(super) async fn follow(&self, node: &Node) {
-        let mut told = vec![None; self.0.len()];
+        let mut last_added = vec![None; self.0.len()];
         loop {
-            for ((nth, told), contact) in (0..).zip(&mut told).zip(self.resolve().await) {
-                if let Some(contact) = contact.ok().filter(|&contact| told.replace(contact) != Some(contact)) {
+            for ((nth, last_added), contact) in (0..).zip(&mut last_added).zip(self.resolve().await) {
+                if let Some(contact) = contact.ok().filter(|&contact| last_added.replace(contact) != Some(contact)) {
                     let _ = node.add_contact(nth, contact).await;
                 }
             }

@@ -99,14 +99,14 @@ async fn receive<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io
 /// Sends the response in one write, because BitDrizzle reads only once. Then waits for the client to close, since
 /// unread input would reset the connection and discard the response.
 async fn respond(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
-    let said = async {
+    let send_and_drain = async {
         stream.write_all(reply.as_bytes()).await?;
         stream.shutdown().await?;
         let mut rest = [0; 1_024];
         while stream.read(&mut rest).await? > 0 {}
         Ok(())
     };
-    timeout(CLOSE_TIMEOUT, said).await?
+    timeout(CLOSE_TIMEOUT, send_and_drain).await?
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ impl LocalPort {
         let mut keys = Vec::new();
         for piece in pieces(text) {
             let key = Key::of(piece);
-            let answer = self.tell(&format!("WRITE_DATA|{key}|{piece}"), |answer| answer == WRITTEN).await?;
+            let answer = self.send_command(&format!("WRITE_DATA|{key}|{piece}"), |answer| answer == WRITTEN).await?;
             if answer != WRITTEN {
                 return Err(DrizzleError::Refused(answer));
             }
@@ -75,10 +75,10 @@ impl LocalPort {
             return Ok(Found::Value(String::new()));
         }
         let is_whole = |answer: &str| key.is_of(answer) || answer == MISSING;
-        Ok(Found::answered(key, self.tell(&format!("READ_DATA|{key}"), is_whole).await?))
+        Ok(Found::answered(key, self.send_command(&format!("READ_DATA|{key}"), is_whole).await?))
     }
 
-    async fn tell(&self, command: &str, is_whole: impl Fn(&str) -> bool) -> Result<String, DrizzleError> {
+    async fn send_command(&self, command: &str, is_whole: impl Fn(&str) -> bool) -> Result<String, DrizzleError> {
         let answer = exchange(&self.0.ip().to_string(), self.0.port(), command, RESPONSE_TIMEOUT, is_whole).await;
         answer.map_err(|_| DrizzleError::NoNetwork(self.0.to_string()))
     }

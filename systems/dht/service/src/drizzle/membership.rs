@@ -29,7 +29,7 @@ impl Peer {
         }
         let before = self.ring().phase;
         self.with(|state| state.change(|ring| ring.phase = Phase::Joining));
-        let Ok((pred, succ)) = timeout(OPERATION_TIMEOUT, self.find_place(&entry)).await else {
+        let Ok((pred, succ)) = timeout(OPERATION_TIMEOUT, self.find_neighbors(&entry)).await else {
             self.change(|ring| ring.phase = before);
             return Err(DrizzleError::NotPlaced("a required node does not respond"));
         };
@@ -40,7 +40,7 @@ impl Peer {
     }
 
     /// Retries until this node has been inserted, and returns its predecessor and successor.
-    async fn find_place(&self, entry: &Contact) -> (Contact, Contact) {
+    async fn find_neighbors(&self, entry: &Contact) -> (Contact, Contact) {
         let (me, mut tries) = (self.me(), 0);
         loop {
             match self.owner_from(entry.clone(), &me.id.into()).await {
@@ -51,7 +51,7 @@ impl Peer {
                 }
                 // The ring still lists an earlier node at this address. Only Rumormill nodes detect that.
                 Ok(_) if tries >= ATTEMPTS_MAX => {
-                    if let Some(neighbors) = self.find_old_place(entry).await {
+                    if let Some(neighbors) = self.find_former_neighbors(entry).await {
                         return neighbors;
                     }
                 }
@@ -63,7 +63,7 @@ impl Peer {
     }
 
     /// Finds the neighbors of an earlier node at this address that stopped without leaving.
-    async fn find_old_place(&self, entry: &Contact) -> Option<(Contact, Contact)> {
+    async fn find_former_neighbors(&self, entry: &Contact) -> Option<(Contact, Contact)> {
         let me = self.me();
         let (mut pred, mut succ) = (None, None);
         for node in self.find(&entry.host).await.into_iter().chain([entry.clone()]) {
@@ -96,17 +96,17 @@ impl Peer {
             }
             if new != pred {
                 // Transfer the keys first, because the new node receives reads as soon as others know it.
-                let given = self.hand_over(&new).await;
-                let told =
+                let transferred = self.hand_over(&new).await;
+                let is_linked =
                     is_alone || self.ask(&pred, &Message::UpdateSucc(new.clone())).await.as_deref() == Ok(UPDATED_SUCC);
-                if told {
+                if is_linked {
                     self.change(|ring| {
                         if is_alone {
                             ring.set_succ(new.clone());
                         }
                         ring.set_pred(new);
                     });
-                    self.with(|state| given.iter().for_each(|(key, value)| state.mark_replicated(key, value)));
+                    self.with(|state| transferred.iter().for_each(|(key, value)| state.mark_replicated(key, value)));
                     return Some(pred);
                 }
             }

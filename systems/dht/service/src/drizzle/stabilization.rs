@@ -69,9 +69,9 @@ impl Peer {
     /// order, or `None` if a repair failed.
     pub async fn round(&self) -> Option<Vec<Contact>> {
         let (me, mut last, mut others) = (self.me(), self.me(), Vec::new());
-        // `told` is the successor that `last` reports, and `at` the one that it should have.
-        let mut told = self.ring().succ().clone();
-        let mut at = told.clone();
+        // `reported` is the successor that `last` reports, and `at` the one that it should have.
+        let mut reported = self.ring().succ().clone();
+        let mut at = reported.clone();
         while at != me && at.id.is_within(last.id, me.id) {
             if others.len() == MEMBERS_MAX {
                 return None;
@@ -82,25 +82,25 @@ impl Peer {
                 continue;
             };
             // The successor must own every key after its predecessor, or some keys have no owner.
-            if at != told || !self.has(&at, last.id.next()).await {
+            if at != reported || !self.has(&at, last.id.next()).await {
                 let now = self.succ_of(&last).await?;
-                if now != told {
+                if now != reported {
                     // A node joined or left meanwhile, and the ring is intact.
-                    (told, at) = (now.clone(), now);
+                    (reported, at) = (now.clone(), now);
                     continue;
                 }
-                if let Some(between) = self.between(&last, &at).await.filter(|_| at == told) {
+                if let Some(between) = self.between(&last, &at).await.filter(|_| at == reported) {
                     self.set_succ_of(&last, &between).await.then_some(())?;
-                    (told, at) = (between.clone(), between);
+                    (reported, at) = (between.clone(), between);
                     continue;
                 }
                 self.link(&last, &at).await.then_some(())?;
             }
             others.push(at.clone());
             last = at;
-            (told, at) = (next.clone(), next);
+            (reported, at) = (next.clone(), next);
         }
-        self.close(last, told).await.then_some(())?;
+        self.close(last, reported).await.then_some(())?;
         let known = others.clone();
         self.with(|state| {
             state.change(|ring| ring.set_members(known));
@@ -148,15 +148,15 @@ impl Peer {
         None
     }
 
-    /// Ends a round by linking the last node to this one. `told` is the successor that the last node reported.
-    async fn close(&self, last: Contact, told: Contact) -> bool {
+    /// Ends a round by linking the last node to this one. `reported` is the successor that the last node reported.
+    async fn close(&self, last: Contact, reported: Contact) -> bool {
         let (me, pred) = (self.me(), self.ring().pred().clone());
-        if pred == last && told == me {
+        if pred == last && reported == me {
             return true;
         }
         // A concurrent join or leave needs no repair, so check again after a pause.
         sleep(PAUSE).await;
-        if *self.ring().pred() != pred || self.succ_of(&last).await != Some(told) {
+        if *self.ring().pred() != pred || self.succ_of(&last).await != Some(reported) {
             return false;
         }
         if pred != last && pred.id.is_within(last.id, me.id) && self.next_of(&pred).await == Some(me.clone()) {

@@ -36,7 +36,7 @@ async fn ring(count: usize) -> Vec<Node> {
 }
 
 /// Whether every node has the correct neighbors.
-fn is_whole(nodes: &[Node]) -> bool {
+fn has_correct_neighbors(nodes: &[Node]) -> bool {
     let mut nodes: Vec<&Node> = nodes.iter().collect();
     nodes.sort_by_key(|node| node.me().id);
     let count = nodes.len();
@@ -46,7 +46,7 @@ fn is_whole(nodes: &[Node]) -> bool {
 
 async fn becomes_whole(nodes: &[Node]) {
     let start = Instant::now();
-    while !is_whole(nodes) {
+    while !has_correct_neighbors(nodes) {
         assert!(start.elapsed() < Duration::from_secs(20), "the ring does not close");
         sleep(Duration::from_millis(20)).await;
     }
@@ -75,18 +75,18 @@ async fn read_all(node: &Node, written: &[(Key, String)]) {
 }
 
 /// Sends a command to a node's local port, and returns the response.
-async fn tell(node: &Node, command: &str) -> String {
+async fn send_command(node: &Node, command: &str) -> String {
     exchange("127.0.0.1", node.local().port(), command, Duration::from_secs(20), |_| false).await.unwrap()
 }
 
 #[test]
-fn rings_of_all_sizes_are_counted_and_find_each_key() {
+fn node_counts_and_lookups_are_correct_for_each_ring_size() {
     run(async {
         for count in [1, 2, 3, 24] {
             let nodes = ring(count).await;
-            assert!(is_whole(&nodes), "{count} nodes");
+            assert!(has_correct_neighbors(&nodes), "{count} nodes");
             assert_eq!(nodes[count / 2].size().await.unwrap(), count);
-            assert_eq!(tell(&nodes[0], "NETWORK_SIZE|").await, format!("Total nodes in network: {count}"));
+            assert_eq!(send_command(&nodes[0], "NETWORK_SIZE|").await, format!("Total nodes in network: {count}"));
             let mut ids: Vec<_> = nodes.iter().map(|node| node.me().id).collect();
             ids.sort();
             for nth in 0..50 {
@@ -130,7 +130,7 @@ fn keys_are_handed_off_on_joins_and_leaves() {
         while nodes.len() > 1 {
             let left = nodes.remove(0);
             left.leave().await.unwrap();
-            assert!(is_whole(&nodes));
+            assert!(has_correct_neighbors(&nodes));
             read_all(&nodes[0], &written).await;
             assert!(matches!(left.leave().await, Err(DrizzleError::Out)));
         }
@@ -213,27 +213,29 @@ fn the_local_port_supports_bitdrizzles_commands() {
         let nodes = ring(2).await;
         let (me, other) = (nodes[0].me(), nodes[1].me());
         let (key, text) = (Key::of("a|b\nc"), "a|b\nc");
-        assert_eq!(tell(&nodes[0], "PING|").await, "OK");
-        assert_eq!(tell(&nodes[0], &format!("WRITE_DATA|{key}|{text}")).await, "OK");
-        assert_eq!(tell(&nodes[1], &format!("READ_DATA|{}", key.to_string().to_lowercase())).await, text);
-        assert_eq!(tell(&nodes[1], "DUMP_PEER_DATA|").await, format!("{key},'a|b\\nc'"));
+        assert_eq!(send_command(&nodes[0], "PING|").await, "OK");
+        assert_eq!(send_command(&nodes[0], &format!("WRITE_DATA|{key}|{text}")).await, "OK");
+        assert_eq!(send_command(&nodes[1], &format!("READ_DATA|{}", key.to_string().to_lowercase())).await, text);
+        assert_eq!(send_command(&nodes[1], "DUMP_PEER_DATA|").await, format!("{key},'a|b\\nc'"));
         let owner = nodes[0].lookup(&key).await.unwrap();
-        assert_eq!(tell(&nodes[1], &format!("LOOKUP|{key}")).await, owner.to_string());
-        assert_eq!(tell(&nodes[0], &format!("DELETE|{key}")).await, format!("Deleted: {key} from {owner}"));
-        assert_eq!(tell(&nodes[1], &format!("READ_DATA|{key}")).await, "0");
-        assert_eq!(tell(&nodes[1], "READ_DATA|NOTHING").await, "failed read");
+        assert_eq!(send_command(&nodes[1], &format!("LOOKUP|{key}")).await, owner.to_string());
+        assert_eq!(send_command(&nodes[0], &format!("DELETE|{key}")).await, format!("Deleted: {key} from {owner}"));
+        assert_eq!(send_command(&nodes[1], &format!("READ_DATA|{key}")).await, "0");
+        assert_eq!(send_command(&nodes[1], "READ_DATA|NOTHING").await, "failed read");
         let (port, host) = (me.port, "127.0.0.1");
         let beside = format!("{},{host},{}", other.id, other.port);
         let csv = format!("{port},{},{host},{port},{beside},{beside}", me.id);
-        assert_eq!(tell(&nodes[0], "GET_NET_STAT|CSV").await, csv);
+        assert_eq!(send_command(&nodes[0], "GET_NET_STAT|CSV").await, csv);
         assert!(
-            tell(&nodes[0], "GET_NET_STAT|FULL").await.contains(&format!("SUCC:{}|{host}|{}|", other.id, other.port))
+            send_command(&nodes[0], "GET_NET_STAT|FULL")
+                .await
+                .contains(&format!("SUCC:{}|{host}|{}|", other.id, other.port))
         );
-        assert_eq!(tell(&nodes[0], "JOIN_NETWORK|").await, "Already a member of network");
-        assert_eq!(tell(&nodes[0], "LEAVE_NETWORK|").await, "Left network");
-        assert_eq!(tell(&nodes[0], "NETWORK_SIZE|").await, "this node has not joined a network");
-        assert_eq!(tell(&nodes[0], "JOIN_NETWORK|").await, format!("Joined at: {other}"));
-        assert_eq!(tell(&nodes[1], "NETWORK_SIZE|").await, "Total nodes in network: 2");
+        assert_eq!(send_command(&nodes[0], "JOIN_NETWORK|").await, "Already a member of network");
+        assert_eq!(send_command(&nodes[0], "LEAVE_NETWORK|").await, "Left network");
+        assert_eq!(send_command(&nodes[0], "NETWORK_SIZE|").await, "this node has not joined a network");
+        assert_eq!(send_command(&nodes[0], "JOIN_NETWORK|").await, format!("Joined at: {other}"));
+        assert_eq!(send_command(&nodes[1], "NETWORK_SIZE|").await, "Total nodes in network: 2");
     });
 }
 

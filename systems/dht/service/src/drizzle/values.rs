@@ -104,7 +104,7 @@ impl Peer {
                 }
                 let next = self.ask_node(&owner, &Message::Lookup(owner.id.next().into())).await;
                 let found = match next {
-                    Ok(next) if next == self.me() => self.kept(key),
+                    Ok(next) if next == self.me() => self.read_local(key),
                     Ok(next) if next != owner => self.read_at(&next, key).await,
                     _ => None,
                 };
@@ -116,7 +116,7 @@ impl Peer {
 
     /// Serves a read. If this node owns the key but lacks it, it fetches it from its successor.
     pub async fn serve_read(&self, key: &Key) -> Found {
-        if let Some(found) = self.kept(key) {
+        if let Some(found) = self.read_local(key) {
             return found;
         }
         let succ = self.ring().succ().clone();
@@ -132,7 +132,7 @@ impl Peer {
     }
 
     /// Returns the locally stored value.
-    fn kept(&self, key: &Key) -> Option<Found> {
+    fn read_local(&self, key: &Key) -> Option<Found> {
         self.with(|state| state.get(key)).map(|value| Found::answered(key, value.to_string()))
     }
 
@@ -168,11 +168,11 @@ impl Peer {
             // The ring is changing.
             return false;
         }
-        let given = self.transfer(&to, key).await;
-        if let Some(value) = &given {
+        let transferred = self.transfer(&to, key).await;
+        if let Some(value) = &transferred {
             self.with(|state| state.mark_replicated(key, value));
         }
-        given.is_some()
+        transferred.is_some()
     }
 
     /// Makes one attempt to replicate each marked key.
@@ -196,17 +196,17 @@ impl Peer {
 
     /// Sends values to another node for at most `within`, and returns those that were acknowledged.
     pub async fn transfer_all(&self, to: &Contact, keys: Vec<Key>, within: Duration) -> Vec<(Key, Arc<str>)> {
-        let mut given = Vec::new();
+        let mut transferred = Vec::new();
         let mut all = stream::iter(keys)
             .map(async |key| self.transfer(to, &key).await.map(|value| (key, value)))
             .buffer_unordered(TRANSFERS_MAX);
         let _ = timeout(within, async {
             while let Some(one) = all.next().await {
-                given.extend(one);
+                transferred.extend(one);
             }
         })
         .await;
         drop(all);
-        given
+        transferred
     }
 }

@@ -362,7 +362,7 @@ impl Node {
     /// If the lookup fails.
     pub async fn lookup(&self, key: Id) -> Result<Vec<Place>, RingError> {
         let owners = self.locate(key).await?;
-        self.places(&owners).await
+        self.resolve_contacts(&owners).await
     }
 
     /// Returns all nodes in ring order, starting with this one.
@@ -371,7 +371,7 @@ impl Node {
     /// If a node on the way does not respond, or there are more than [`PEERS_MAX`].
     pub async fn peers(&self) -> Result<Vec<Place>, RingError> {
         let me = self.status().await?.node;
-        let walk = async {
+        let traversal = async {
             let mut nodes = vec![me];
             let mut last = me;
             while nodes.len() <= PEERS_MAX {
@@ -385,8 +385,8 @@ impl Node {
             }
             Err(RingError::Large(PEERS_MAX))
         };
-        let nodes = timeout(LIST_TIMEOUT, walk).await.map_err(|_| RingError::Late(LIST_TIMEOUT))??;
-        self.places(&nodes).await
+        let nodes = timeout(LIST_TIMEOUT, traversal).await.map_err(|_| RingError::Late(LIST_TIMEOUT))??;
+        self.resolve_contacts(&nodes).await
     }
 
     /// Returns the node's status and neighbors.
@@ -401,7 +401,7 @@ impl Node {
     }
 
     /// Looks up the contacts of these nodes.
-    pub(super) async fn places(&self, nodes: &[ring::Node]) -> Result<Vec<Place>, RingError> {
+    pub(super) async fn resolve_contacts(&self, nodes: &[ring::Node]) -> Result<Vec<Place>, RingError> {
         let contacts = self.0.net.contacts(nodes.iter().map(|node| node.peer()).collect()).await?;
         let place =
             |(at, entry): (&ring::Node, _)| Place { id: at.id(), peer: at.peer(), contact: node::contact(entry) };
@@ -464,8 +464,8 @@ impl Node {
     async fn save_neighbors(&self) {
         let Ok(status) = self.status().await else { return };
         let neighbors: Vec<ring::Node> = status.successors.iter().copied().chain(status.predecessor).collect();
-        let Ok(places) = self.places(&neighbors).await else { return };
-        let mut contacts: Vec<Contact> = places.into_iter().filter_map(|place| place.contact).collect();
+        let Ok(resolved) = self.resolve_contacts(&neighbors).await else { return };
+        let mut contacts: Vec<Contact> = resolved.into_iter().filter_map(|place| place.contact).collect();
         let is_member = *self.0.calls.phase().borrow() == Phase::Member;
         let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
         // Nodes that are gone may come back, so they only move down the list.

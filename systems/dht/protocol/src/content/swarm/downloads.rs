@@ -68,10 +68,10 @@ impl Swarm {
         block_store::set_wanted(cx, root, Some(&bundle.holders));
         if bundle.known.insert(root) {
             bundle.now.insert(root);
-            self.begin(cx, root, &holders);
+            self.start_exchange(cx, root, &holders);
         } else {
             let now: Vec<Id> = bundle.now.iter().copied().collect();
-            now.into_iter().for_each(|content| self.begin(cx, content, &holders));
+            now.into_iter().for_each(|content| self.start_exchange(cx, content, &holders));
         }
         if !self.wanted.is_reporting {
             self.wanted.is_reporting = true;
@@ -80,7 +80,7 @@ impl Swarm {
     }
 
     /// Starts or joins the exchange of one content.
-    fn begin(&mut self, cx: &mut Context<'_, Self>, root: Id, holders: &[PeerId]) {
+    fn start_exchange(&mut self, cx: &mut Context<'_, Self>, root: Id, holders: &[PeerId]) {
         if let Some(exchange) = self.exchanges.get_mut(&root) {
             if exchange.is_complete() {
                 cx.set_timer(Duration::ZERO, Timer::Settled { root });
@@ -154,7 +154,7 @@ impl Swarm {
         let holders = bundle.holders.clone();
         let others = self.exchanges.get(&content).map(|exchange| exchange.neighbors.keys().copied());
         let holders: Vec<PeerId> = holders.into_iter().chain(others.into_iter().flatten()).collect();
-        next.into_iter().for_each(|content| self.begin(cx, content, &holders));
+        next.into_iter().for_each(|content| self.start_exchange(cx, content, &holders));
         Ok(())
     }
 

@@ -158,7 +158,7 @@ impl Exchange {
             }
         }
         if missing.is_scan_complete() {
-            self.begin(cx);
+            self.finish_scan(cx);
         } else {
             cx.set_timer(Duration::from_millis(1), Timer::Look { root: self.root, epoch });
         }
@@ -166,7 +166,7 @@ impl Exchange {
     }
 
     /// Ends the disk scan: advertises the stored blocks and requests the missing ones.
-    fn begin(&mut self, cx: &mut Context<'_, Swarm>) {
+    fn finish_scan(&mut self, cx: &mut Context<'_, Swarm>) {
         let Stage::Blocks(missing) = &self.stage else { return };
         if missing.left() == 0 {
             let (kind, length) = (missing.catalog().kind(), missing.catalog().length());

@@ -102,11 +102,11 @@ impl Missing {
         let number = self.picker.pick(|number| held.has(number)).or_else(|| {
             // Endgame mode (Cohen 2003, section 2.4.4): the last blocks should not wait for the slowest peer.
             let is_end = self.picker.left() == 0;
-            let may_help = |number: u32, copies: u8| {
-                copies < ENDGAME_REQUESTS && held.has(number) && !is_asked(self.catalog.hash(number))
+            let may_help = |number: u32, requests: u8| {
+                requests < ENDGAME_REQUESTS && held.has(number) && !is_asked(self.catalog.hash(number))
             };
-            let mut flying = self.flying.iter().map(|(&number, &copies)| (number, copies));
-            flying.find(|&(number, copies)| is_end && may_help(number, copies)).map(|(number, _)| number)
+            let mut flying = self.flying.iter().map(|(&number, &requests)| (number, requests));
+            flying.find(|&(number, requests)| is_end && may_help(number, requests)).map(|(number, _)| number)
         })?;
         self.picker.take(number);
         *self.flying.entry(number).or_insert(0) += 1;
@@ -116,9 +116,9 @@ impl Missing {
     /// Cancels one outstanding request for a block.
     pub(super) fn cancel_request(&mut self, hash: Id, rng: &mut Rng) {
         let Some(number) = self.catalog.number(hash) else { return };
-        let Some(copies) = self.flying.get_mut(&number) else { return };
-        *copies -= 1;
-        if *copies == 0 {
+        let Some(requests) = self.flying.get_mut(&number) else { return };
+        *requests -= 1;
+        if *requests == 0 {
             self.flying.remove(&number);
             self.picker.put_back(number, rng);
         }

@@ -211,7 +211,7 @@ fn a_peer_that_sends_corrupt_blocks_is_reported_and_banned() {
 }
 
 #[test]
-fn dropping_a_content_keeps_the_blocks_that_another_shares() {
+fn dropping_content_keeps_blocks_shared_with_other_content() {
     let one = bytes(100_000, 4);
     let other = [&one[..65_536], b"another end"].concat();
     let ((one, first), (other, second)) = (built(Kind::File, &one), built(Kind::File, &other));

@@ -90,10 +90,10 @@ impl Dht {
             }
             _ => return,
         };
-        if let Some(&holder) = call.answered.first() {
+        if let Some(&replica) = call.answered.first() {
             let to: Vec<PeerId> = call.next().take(missing).collect();
             call.asked += to.len();
-            return self.send_or_handle(cx, holder, Message::Spread { ticket, key, to });
+            return self.send_or_handle(cx, replica, Message::Spread { ticket, key, to });
         }
         let Some(writer) = call.next().next() else { return };
         call.asked += 1;
@@ -123,7 +123,7 @@ impl Dht {
         match call.stage {
             // No nodes are left, so the responses received must suffice.
             Stage::Reading
-                if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.proves_nothing() =>
+                if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.is_inconclusive() =>
             {
                 self.finish_read(cx, ticket);
             }
@@ -175,10 +175,10 @@ impl Dht {
         call.whole += usize::from(whole);
         debug_assert!(call.whole <= call.answered.len(), "a replica counts once towards the read quorum");
         let needed = call.needed(cx.config);
-        let (in_flight, holders) = (call.pending(), cx.config.copies.min(call.nodes.len()));
-        if call.whole >= needed || call.answered.len() >= holders {
+        let (in_flight, replicas) = (call.pending(), cx.config.copies.min(call.nodes.len()));
+        if call.whole >= needed || call.answered.len() >= replicas {
             self.finish_read(cx, ticket);
-        } else if call.whole + in_flight < needed && call.asked < holders {
+        } else if call.whole + in_flight < needed && call.asked < replicas {
             self.read_more(cx, ticket, 1);
         }
     }
@@ -204,7 +204,7 @@ impl Dht {
     /// Completes the read phase, once enough replicas have responded.
     fn finish_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
-        if call.proves_nothing() {
+        if call.is_inconclusive() {
             // The call's timer will retry the read.
             call.is_unsure = true;
             return;
@@ -223,9 +223,9 @@ impl Dht {
         }
         debug_assert_eq!(call.prints.len(), call.answered.len(), "each response has its fingerprint");
         let right = fingerprint(call.key, &call.found);
-        let is_holder = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
+        let is_replica = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
         let stale =
-            call.answered.iter().zip(&call.prints).filter(|(peer, print)| **print != right && is_holder(**peer));
+            call.answered.iter().zip(&call.prints).filter(|(peer, theirs)| **theirs != right && is_replica(**peer));
         let stale: SmallVec<[PeerId; 4]> = stale.map(|(peer, _)| *peer).collect();
         if !stale.is_empty() {
             // Read repair: send the merged versions to the stale replicas.
@@ -286,7 +286,7 @@ impl Call {
     /// Whether the read found nothing, but no replica with complete data has responded. A blind write that proceeded
     /// would not supersede the key's value. It does not wait for new replicas, however: a growing ring must accept
     /// writes.
-    fn proves_nothing(&self) -> bool {
+    fn is_inconclusive(&self) -> bool {
         let is_blind_write = matches!(self.deed, Operation::Write(_, None)) && !self.has_new_replica;
         (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()
     }

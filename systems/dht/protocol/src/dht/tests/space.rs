@@ -39,7 +39,7 @@ fn evicted_values_are_read_and_replaced() {
 }
 
 #[test]
-fn a_block_that_is_written_again_without_expiry_is_permanent_after_a_restart() {
+fn rewriting_a_block_without_a_ttl_durably_clears_its_expiry() {
     let mut table = Table::new(1).synchronized();
     table.put_block("block", Some(Duration::from_secs(1)));
     let hash = table.put_block("block", None);
@@ -48,7 +48,7 @@ fn a_block_that_is_written_again_without_expiry_is_permanent_after_a_restart() {
 }
 
 #[test]
-fn a_full_replica_refuses_growth_before_the_others_store_it() {
+fn a_write_over_quota_is_refused_before_other_replicas_store_it() {
     let mut table = Table::with(3, &[("write", 3)]).synchronized();
     table.nodes[2].config.quota = Some(10);
     table.put(1, "kept", "0123456789", None).unwrap();
@@ -59,7 +59,7 @@ fn a_full_replica_refuses_growth_before_the_others_store_it() {
 }
 
 #[test]
-fn a_sweep_keeps_new_blocks_and_repair_restores_none_until_the_collection_ends() {
+fn a_collection_keeps_new_blocks_and_suspends_repair_of_swept_ones() {
     let mut table = Table::new(3).synchronized();
     let [old, new] = ["old", "new"].map(|block| table.put_block(block, None));
     table.nodes.iter_mut().for_each(|node| node.state.begin_collection(node.now, 7));

@@ -102,7 +102,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 proptest! {
     /// The model records the full causal history of every write.
     #[test]
-    fn replicas_hold_exactly_the_writes_that_none_supersedes(steps in steps()) {
+    fn replicas_hold_exactly_the_unsuperseded_writes(steps in steps()) {
         use std::collections::{BTreeMap, BTreeSet};
         let mut copies: [Versions; 3] = std::array::from_fn(|_| Versions::default());
         let mut known: [BTreeSet<usize>; 3] = std::array::from_fn(|_| BTreeSet::new());
@@ -131,8 +131,8 @@ proptest! {
                     let merged = copies[to].merge(&theirs, NOW);
                     prop_assert!(merged || theirs.agrees(&copies[to]) || copies[to].seen().covers(theirs.seen()));
                     prop_assert!(!copies[to].clone().merge(&theirs, NOW), "merging is idempotent");
-                    let news = known[from].clone();
-                    known[to].extend(news);
+                    let received = known[from].clone();
+                    known[to].extend(received);
                 }
             }
             for (copy, known) in copies.iter().zip(&known) {

@@ -64,7 +64,7 @@ impl DisjointPathLookup {
     /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         let responder = if place == from.place() { from } else { Node::new(from.peer(), place) };
-        self.answered(from, |walk| walk.hear(responder, step))
+        self.answered(from, |path_lookup| path_lookup.hear(responder, step))
     }
 
     /// Handles the timeout of a query.
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_on_one_path_only() {
+    fn no_two_paths_query_the_same_node() {
         let key = Id::of(b"key");
         let node = |number| Node::new(PeerId(number), 0);
         let mut lookup = DisjointPathLookup::of(key, 2, [node(1), node(2)]);

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_power_is_beyond_the_successor() {
+    fn the_first_finger_starts_beyond_the_successor() {
         let me = Node::new(PeerId(1), 0).id();
         let far = me.plus_power(77);
         assert_eq!(first_power(me, far), Some(78));

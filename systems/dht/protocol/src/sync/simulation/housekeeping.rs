@@ -65,7 +65,7 @@ impl Model<'_> {
     }
 
     /// Advances the event between two rounds. Returns whether this call started it.
-    pub fn keep_house(&mut self, is_published: bool) -> bool {
+    pub fn advance_event(&mut self, is_published: bool) -> bool {
         let begins = self.is_waiting() && is_published;
         match &mut self.disk.stage {
             Stage::Before(backup) if begins && self.config.event == Some(Event::Restore) => {

@@ -208,7 +208,7 @@ impl FolderSync {
             config,
             edits_max,
         };
-        let has_begun = model.keep_house(is_published);
+        let has_begun = model.advance_event(is_published);
         if model.rng.chance(0.5) {
             model.edit();
         }

@@ -118,19 +118,19 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
     };
     let Some(watcher) = watcher else {
         let report = device.round().map_err(Failure::Run)?;
-        device.tell(args, &report);
+        device.print_report(args, &report);
         return Ok(if report.problems.is_empty() && report.held == 0 { Exit::Success } else { Exit::Failed });
     };
     // No signal handler is needed: a round can be stopped at any point.
     let (mut last_round, mut pause) = (Instant::now(), Duration::ZERO);
     loop {
         let is_due = watcher.wait(POLL_EVERY.min(pause)) || last_round.elapsed() >= pause;
-        if !is_due && !device.has_news() {
+        if !is_due && !device.has_remote_changes() {
             continue;
         }
         pause = match device.round() {
             Ok(report) => {
-                device.tell(args, &report);
+                device.print_report(args, &report);
                 if report.problems.is_empty() { args.rescan_every } else { RETRY_AFTER.min(args.rescan_every) }
             }
             Err(error) => {
@@ -150,7 +150,7 @@ fn shown(path: &Path) -> String {
 
 impl Device {
     /// Whether another device has published changes. Also true after an error, so that the next round reports it.
-    fn has_news(&mut self) -> bool {
+    fn has_remote_changes(&mut self) -> bool {
         self.state
             .as_ref()
             .is_none_or(|state| self.remote.refresh(&mut self.folder.blocks, state.device()).unwrap_or(true))
@@ -227,7 +227,7 @@ impl Device {
         self.warnings = warnings;
     }
 
-    fn tell(&mut self, args: &SyncArgs, report: &Report) {
+    fn print_report(&mut self, args: &SyncArgs, report: &Report) {
         let skipped = self.folder.warnings.iter().map(|(path, why)| format!("{} is skipped: {why}", shown(path)));
         let failed = report.problems.iter().map(|(path, why)| format!("{} is not synchronized: {why}", shown(path)));
         let held = (report.held > 0).then(|| {

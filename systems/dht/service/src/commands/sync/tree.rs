@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_tells_whether_the_root_is_a_listing() {
+    fn file_size_determines_whether_the_root_is_a_listing() {
         for size in [0, 8, DATA_MAX, DATA_MAX + 8, 10 * DATA_MAX] {
             for data in [bytes(size), vec![0; size]] {
                 let tree = Tree::read(&data[..]).unwrap();

@@ -80,7 +80,8 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let mut tallies = session.measure(&experiment, orders)?;
     let mut hidden = tallies.split_off(SHARES.len() * DEFENCES.len());
     let flooded = hidden.split_off(SHARES.len() * ECLIPSES.len());
-    let tables = vec![reads_table(&tallies), eclipse_table(&hidden), ring::misrouting_table(session)?, kept(&flooded)];
+    let tables =
+        vec![reads_table(&tallies), eclipse_table(&hidden), ring::misrouting_table(session)?, flood_table(&flooded)];
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 
@@ -118,7 +119,7 @@ fn eclipse_table(tallies: &[Tally]) -> Table {
 }
 
 /// Tabulates the data that honest nodes store under a write flood.
-fn kept(tallies: &[Tally]) -> Table {
+fn flood_table(tallies: &[Tally]) -> Table {
     let columns =
         [("limit per peer", Unit::Plain), ("MiB at an honest node", Unit::Number), ("correct reads", Unit::Number)];
     let mut table = Table::new("Three of sixty nodes flood the ring with writes for 30 s", &columns);

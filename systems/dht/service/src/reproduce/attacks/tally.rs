@@ -34,11 +34,11 @@ impl Tally {
         let mut circle: Vec<Node> = (1..=self.peers).map(|number| Node::new(PeerId(number.into()), 0)).collect();
         circle.sort_unstable();
         let (mut known, mut right) = (0, 0);
-        for (me, said) in &self.successors {
+        for (me, reported) in &self.successors {
             let place = circle.partition_point(|node| node.id() < Node::new(*me, 0).id());
             let after = (1..).map(|further| circle[(place + further) % circle.len()].peer());
-            known += said.len();
-            right += said.iter().zip(after).filter(|(said, right)| *said == right).count();
+            known += reported.len();
+            right += reported.iter().zip(after).filter(|(reported, right)| *reported == right).count();
         }
         right as f64 / known.max(1) as f64
     }
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_honest_nodes_count() {
+    fn the_tally_ignores_attackers() {
         let mut tally = Tally::new(3, 2);
         let tell = |tally: &mut Tally, peer: u32, kind, name: &'static str, value, text: &str| {
             let mut event = Event::new(EventId::new(peer, 1), Instant::ZERO, PeerId(peer.into()), kind);

@@ -13,8 +13,8 @@ const TOLERANCE: f64 = 0.3;
 
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let peers = if quick { 2_000 } else { 10_000 };
-    let of = |places| Setting::new(peers, 0).with("virtual_nodes", places).with("lookups", 0).lasting(1);
-    PAPER.iter().map(|&(places, _)| of(places)).collect()
+    let of = |virtual_nodes| Setting::new(peers, 0).with("virtual_nodes", virtual_nodes).with("lookups", 0).lasting(1);
+    PAPER.iter().map(|&(virtual_nodes, _)| of(virtual_nodes)).collect()
 }
 
 pub(super) fn table(measured: &[Run]) -> Table {
@@ -29,14 +29,14 @@ pub(super) fn table(measured: &[Run]) -> Table {
     ];
     let mut table = Table::new("Keys per node, relative to the mean", &columns);
     let (mut near, mut tops) = (true, Vec::new());
-    for ((setting, tally), (places, paper)) in measured.iter().zip(PAPER) {
+    for ((setting, tally), (virtual_nodes, paper)) in measured.iter().zip(PAPER) {
         let mean = 1e9 / f64::from(setting.peers);
         let mut shares: Vec<f64> = tally.shares.values().map(|&share| share as f64 / mean).collect();
         let top = percentile(&mut shares, 0.99);
         near &= paper.is_none_or(|(paper, _)| (top - paper).abs() <= TOLERANCE);
         tops.push(top);
         table.row([
-            Cell::from(places),
+            Cell::from(virtual_nodes),
             (shares.len() as u64).into(),
             percentile(&mut shares, 0.01).into(),
             top.into(),

@@ -142,8 +142,8 @@ impl From<Place> for Member {
 )]
 pub(super) async fn ring(State(ApiState { node, http }): State<ApiState>) -> Reply<About> {
     let status = node.status().await?;
-    let mut next = node.places(&status.successors).await?.into_iter().map(Member::from);
-    let mut before = node.places(status.predecessor.as_slice()).await?.into_iter().map(Member::from);
+    let mut next = node.resolve_contacts(&status.successors).await?.into_iter().map(Member::from);
+    let mut before = node.resolve_contacts(status.predecessor.as_slice()).await?.into_iter().map(Member::from);
     Ok(Json(About {
         pid: std::process::id(),
         id: status.node.id(),

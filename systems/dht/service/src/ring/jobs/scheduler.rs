@@ -99,10 +99,10 @@ impl Scheduler {
             let mut backup = pin!(sleep(BACKUP_AFTER));
             loop {
                 tokio::select! {
-                    places = &mut lookup, if !is_located => {
+                    replicas = &mut lookup, if !is_located => {
                         is_located = true;
-                        let places = places.inspect_err(|error| *why = error.to_string()).unwrap_or_default();
-                        if let Some(Place { peer, contact, .. }) = self.choose(&places, &busy, &refused)? {
+                        let replicas = replicas.inspect_err(|error| *why = error.to_string()).unwrap_or_default();
+                        if let Some(Place { peer, contact, .. }) = self.choose(&replicas, &busy, &refused)? {
                             busy.push(peer);
                             attempts += 1;
                             let name = contact.map_or(peer.to_string(), |contact| contact.address.to_string());
@@ -136,9 +136,9 @@ impl Scheduler {
     }
 
     /// Picks the replica with the fewest misses that is not running the task and has not refused it.
-    fn choose(&self, places: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
-        let willing = places.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
-        if !places.is_empty() && willing.clone().next().is_none() {
+    fn choose(&self, replicas: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
+        let willing = replicas.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
+        if !replicas.is_empty() && willing.clone().next().is_none() {
             return Err("no node that holds a piece of the file runs jobs; start the nodes with --allow-jobs".into());
         }
         let idle = willing.filter(|place| !busy.contains(&place.peer));
