@@ -11,7 +11,7 @@ import { finish, flush, holds, id } from "./steps.mjs";
 import { BAD_REQUEST, visit } from "./visit.mjs";
 
 /** The thermostat example. It prints its key and address, then each state that it enters. */
-class House {
+class Thermostat {
   states = [];
 
   async up() {
@@ -22,8 +22,8 @@ class House {
     await new Promise((done, fail) => {
       this.process.on("error", fail);
       lines.on("line", (line) => {
-        const said = /--key (\S+) --join (\S+)/.exec(line);
-        if (said) [, this.key, this.place] = said;
+        const match = /--key (\S+) --join (\S+)/.exec(line);
+        if (match) [, this.key, this.place] = match;
         else this.states.push(line);
         done();
       });
@@ -45,12 +45,12 @@ async function joinNetwork(lab, { place, key }) {
 }
 
 /** The form reports an invalid address or key. */
-async function invalidJoin(lab, house) {
-  await joinNetwork(lab, { place: "nowhere", key: house.key });
+async function invalidJoin(lab, thermostat) {
+  await joinNetwork(lab, { place: "nowhere", key: thermostat.key });
   await holds("an invalid address is reported", () =>
     lab.is("join-error", /amqp:\/\/.*KEY@HOST:PORT/),
   );
-  await lab.fill("join-place", house.place);
+  await lab.fill("join-place", thermostat.place);
   await lab.fill("join-key", "sesame");
   await lab.click("join-start");
   await holds("an invalid key is reported, with the command that generates one", () =>
@@ -61,8 +61,8 @@ async function invalidJoin(lab, house) {
 }
 
 /** Each chart is drawn completely, and highlights the state that the program reports. */
-async function activeStates(lab, house) {
-  await joinNetwork(lab, house);
+async function activeStates(lab, thermostat) {
+  await joinNetwork(lab, thermostat);
   await holds("both charts are drawn, with their nested states", async () => {
     for (const state of ["house", "idle", "heating", "room", "cooling", "warming"])
       if (!(await lab.seen(`state-${state}`))) return false;
@@ -71,17 +71,17 @@ async function activeStates(lab, house) {
   for (const state of ["heating", "idle"])
     await holds(`the chart highlights ${state} when the thermostat is in it`, async () => {
       const lit = await lab.attribute(`state-${state}`, "active");
-      return lit === "true" && house.states.at(-1) === state;
+      return lit === "true" && thermostat.states.at(-1) === state;
     });
   await holds("both rooms are counted in their parent state", async () => {
     return (await lab.number("state-room", "count")) === 2;
   });
-  house.seenAt = await lab.number("cursor", "t");
+  thermostat.seenAt = await lab.number("cursor", "t");
   await lab.picture("charts-states");
 }
 
 /** Messages appear in the graph and the space-time diagram, and trace lines in the log. */
-async function messagesAndLog(lab, house) {
+async function messagesAndLog(lab, thermostat) {
   const { page } = lab;
   await lab.click("view-graph");
   await holds("peers are labelled with their charts' names", async () => {
@@ -115,14 +115,14 @@ async function messagesAndLog(lab, house) {
   await lab.picture("charts-log");
   const file = await readFile(join(run.folder, "run.json"), "utf8");
   await holds("the run does not contain the key", async () => {
-    const told = JSON.stringify([run, file]);
-    return told.includes(house.place) && !told.includes(house.key);
+    const recorded = JSON.stringify([run, file]);
+    return recorded.includes(thermostat.place) && !recorded.includes(thermostat.key);
   });
 }
 
 /** The run outlives the charts until it is stopped, and its recording can then be played back. */
-async function stoppedCharts(lab, house) {
-  await house.stop();
+async function stoppedCharts(lab, thermostat) {
+  await thermostat.stop();
   const { page } = lab;
   await lab.click("view-states");
   await holds("stopped charts have no active state", async () => {
@@ -138,16 +138,16 @@ async function stoppedCharts(lab, house) {
   const { name } = await openRun(page);
   await page.evaluate((hash) => {
     location.hash = hash;
-  }, `#/run/${name}/states?t=${house.seenAt}`);
+  }, `#/run/${name}/states?t=${thermostat.seenAt}`);
   await holds("the recording shows the charts at an earlier time", async () => {
     return (await lab.number("state-house", "count")) === 1;
   });
 }
 
 /** A wrong key and an unreachable broker are both reported, the latter with a link to the broker's management page. */
-async function connectionErrors(lab, house) {
-  const other = house.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
-  await joinNetwork(lab, { place: house.place, key: other });
+async function connectionErrors(lab, thermostat) {
+  const other = thermostat.key.replace(/^./, (letter) => (letter === "A" ? "B" : "A"));
+  await joinNetwork(lab, { place: thermostat.place, key: other });
   await holds("a wrong key is reported", () => lab.is("no-states", /another key/));
   const { id: run } = await openRun(lab.page);
   // More messages with the wrong key arrive meanwhile.
@@ -156,7 +156,7 @@ async function connectionErrors(lab, house) {
   await holds("the wrong key is logged only once", async () => body.events.length === 1, 0);
   await lab.click("stop");
   const { address } = await deadServer();
-  await joinNetwork(lab, { place: `amqp://guest:secret@${address}`, key: house.key });
+  await joinNetwork(lab, { place: `amqp://guest:secret@${address}`, key: thermostat.key });
   await holds("an unreachable broker is reported", () =>
     lab.is("no-states", new RegExp(`${address}.*again`)),
   );
@@ -175,16 +175,16 @@ async function connectionErrors(lab, house) {
 await finish(() =>
   visit(
     async (lab) => {
-      const house = new House();
-      await house.up();
+      const thermostat = new Thermostat();
+      await thermostat.up();
       try {
-        await invalidJoin(lab, house);
-        await connectionErrors(lab, house);
-        await activeStates(lab, house);
-        await messagesAndLog(lab, house);
-        await stoppedCharts(lab, house);
+        await invalidJoin(lab, thermostat);
+        await connectionErrors(lab, thermostat);
+        await activeStates(lab, thermostat);
+        await messagesAndLog(lab, thermostat);
+        await stoppedCharts(lab, thermostat);
       } finally {
-        await house.stop();
+        await thermostat.stop();
       }
     },
     { expected: BAD_REQUEST },

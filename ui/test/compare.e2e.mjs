@@ -6,10 +6,10 @@ import { visit } from "./visit.mjs";
 
 /** Returns the index of the first event whose visible fields differ. */
 function firstDifference(left, right) {
-  const words = (e) =>
+  const keyOf = (e) =>
     JSON.stringify([e.ns, e.id, e.kind, e.other, e.name, e.value, e.bytes, e.text]);
   const many = Math.min(left.length, right.length);
-  for (let i = 0; i < many; i++) if (words(left[i]) !== words(right[i])) return i;
+  for (let i = 0; i < many; i++) if (keyOf(left[i]) !== keyOf(right[i])) return i;
   return left.length === right.length ? null : many;
 }
 
@@ -59,7 +59,7 @@ async function scrub(lab, [one]) {
     return times.length === 2 && times.every((t) => Math.abs(t - half) < one.virtual_seconds / 100);
   });
   const events = one.trace;
-  await holds("the graph shows the peers that were done by then", async () => {
+  await holds("the graph shows the peers that were done at the cursor", async () => {
     const done = Number(
       await lab.page.locator(".compare-picture").first().getAttribute("data-done"),
     );

@@ -58,10 +58,10 @@ async function explained(lab) {
   await page.click(`${id("explore-open")}:not([disabled])`);
   await lab.fill("explore-seeds", "1..40");
   await lab.click("explore-start");
-  await holds("a search shows its parameters, with the experiment's nemesis", () =>
+  await holds("an exploration shows its parameters, including the nemesis", () =>
     lab.is("explore-parameters", /bug = always-truncates.*nemesis = 3s/),
   );
-  await holds("the search shows what it checked", () =>
+  await holds("the exploration lists the checked properties", () =>
     lab.is("coverage", /checked\w+.*faults applied\d/),
   );
   await lab.picture("explore-bug");

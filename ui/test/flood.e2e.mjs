@@ -20,7 +20,7 @@ async function form(lab) {
   await holds("an invalid expression is reported with its line and column", () =>
     lab.is("error-messages", /line 1, column \d+/),
   );
-  await holds("Run is disabled meanwhile", async () => !(await lab.ready()));
+  await holds("Run is disabled while the expression is invalid", async () => !(await lab.ready()));
   await lab.picture("form-error");
   await lab.fill("param-messages", EXPRESSION);
   await holds("the total is shown before the run", () => lab.is("total-messages", /\b100\b/));
@@ -141,7 +141,7 @@ async function many(lab) {
     async () => (await lab.number("graph-canvas", "peers")) === 200,
   );
   await holds(
-    "links among them are drawn",
+    "links between the 200 peers are drawn",
     async () => (await lab.number("graph-canvas", "edges-drawn")) > 50,
   );
   const before = await lab.number("graph-canvas", "frames");

@@ -44,17 +44,17 @@ class Graph extends Lab {
     await this.page.waitForSelector(id("graph-canvas"));
   };
   /** Returns [unit, x, y] for each unit, in layout coordinates. */
-  places = () =>
+  coords = () =>
     this.page.evaluate(() => {
-      const { units, places } = globalThis.rumormillGraph.placed;
-      return [...units].map((unit, i) => [unit, places[2 * i], places[2 * i + 1]]);
+      const { units, coords } = globalThis.rumormillGraph.placed;
+      return [...units].map((unit, i) => [unit, coords[2 * i], coords[2 * i + 1]]);
     });
   /** Returns a peer's screen position. */
-  spot = (peer) =>
+  locate = (peer) =>
     this.page.evaluate((of) => {
-      const stage = globalThis.rumormillGraph;
+      const viewport = globalThis.rumormillGraph;
       const box = document.querySelector(".picture").getBoundingClientRect();
-      const [x, y] = stage.at(stage.indexOf(of));
+      const [x, y] = viewport.at(viewport.indexOf(of));
       return [x + box.left, y + box.top];
     }, peer);
   drawn = (key) => this.number("graph-canvas", key);
@@ -62,7 +62,7 @@ class Graph extends Lab {
   settled = (layout, units) =>
     holds(`${layout} is laid out`, async () => {
       const is = await this.attribute("graph-canvas", "layout");
-      return is === layout && (await this.places()).length === units;
+      return is === layout && (await this.coords()).length === units;
     });
 }
 
@@ -74,30 +74,31 @@ const mean = (list) => list.reduce((sum, n) => sum + n, 0) / list.length;
 async function ring(graph, run, events) {
   await graph.open(run);
   await graph.settled("ring", 40);
-  const places = await graph.places();
+  const coords = await graph.coords();
   await holds("all peers are on one circle", async () =>
-    places.every((p) => Math.abs(far(p) - 1) < 1e-5),
+    coords.every((p) => Math.abs(far(p) - 1) < 1e-5),
   );
   await holds("peers are in numeric order, clockwise from the top", async () =>
-    places.every(([peer, x, y]) => {
+    coords.every(([peer, x, y]) => {
       const turn = (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1;
       return Math.abs(turn - (peer - 1) / 40) < 1e-5;
     }),
   );
-  const truth = linksOf(events).size;
-  await holds(`the ${truth} links of the trace are drawn`, async () => {
+  const expected = linksOf(events).size;
+  await holds(`the ${expected} links of the trace are drawn`, async () => {
     return (
-      (await graph.drawn("edges-drawn")) === truth && (await graph.drawn("edges-known")) === truth
+      (await graph.drawn("edges-drawn")) === expected &&
+      (await graph.drawn("edges-known")) === expected
     );
   });
   await graph.picture("graph-ring");
 }
 
 /** The site layout clusters peers by region, at distances that reflect the latencies. */
-async function places(graph, run) {
+async function siteLayout(graph, run) {
   await graph.open(run, "?layout=places");
   await graph.settled("places", 40);
-  const at = await graph.places();
+  const at = await graph.coords();
   const region = (peer) => (peer - 1) % REGIONS.length;
   const middles = REGIONS.map((_, r) => {
     const own = at.filter(([peer]) => region(peer) === r);
@@ -146,22 +147,22 @@ async function tree(graph, run, events) {
   const depth = (peer) => (peer === root ? 0 : 1 + depth(first.get(peer)[0]));
   const deepest = Math.max(...[...first.keys()].map(depth));
   await holds("each ring is one hop farther from the origin", async () =>
-    (await graph.places()).every(
+    (await graph.coords()).every(
       (p) => Math.abs(far(p) - depth(p[0]) / deepest) < (0.36 / deepest) * 2 + 1e-6,
     ),
   );
-  const at = await graph.places();
+  const at = await graph.coords();
   await holds("the origin is at the center", async () => far(at.find(([p]) => p === root)) < 1e-6);
   const [last, [, when]] = [...first].reduce((a, b) => (b[1][1] > a[1][1] ? b : a));
-  const way = [last];
-  while (way[0] !== root) way.unshift(first.get(way[0])[0]);
+  const path = [last];
+  while (path[0] !== root) path.unshift(first.get(path[0])[0]);
   await holds(`the summary names peer ${last} as the last one reached, with its path`, async () => {
-    const words = await graph.text("graph-tree");
+    const text = await graph.text("graph-tree");
     const time = when < 0.1 ? (when * 1000).toPrecision(3) : when.toPrecision(3);
     return (
-      words.includes(`${first.size} peers reached; the last was peer ${last}`) &&
-      words.includes(time) &&
-      words.endsWith(way.join(" → "))
+      text.includes(`${first.size} peers reached; the last was peer ${last}`) &&
+      text.includes(time) &&
+      text.endsWith(path.join(" → "))
     );
   });
   await graph.picture("graph-tree");
@@ -173,7 +174,7 @@ async function force(graph, run, events) {
   await graph.settled("force", 40);
   const linked = linksOf(events);
   await holds("peers that exchange messages are closer than others", async () => {
-    const at = await graph.places();
+    const at = await graph.coords();
     const [near, others] = [[], []];
     for (const a of at)
       for (const b of at)
@@ -202,21 +203,21 @@ async function groups(graph, run, events) {
   });
   await graph.picture("graph-groups");
   const [x, y] = await graph.page.evaluate(() => {
-    const stage = globalThis.rumormillGraph;
+    const viewport = globalThis.rumormillGraph;
     const box = document.querySelector(".picture").getBoundingClientRect();
-    const [px, py] = stage.at(stage.placed.units.indexOf(-1));
+    const [px, py] = viewport.at(viewport.placed.units.indexOf(-1));
     return [px + box.left, py + box.top];
   });
   await graph.page.mouse.click(x, y);
   await holds("a click expands one group into its eight peers", async () => {
-    const units = (await graph.places()).map(([unit]) => unit);
+    const units = (await graph.coords()).map(([unit]) => unit);
     return units.filter((u) => u > 0).every((p) => region(p) === 0) && units.length === 12;
   });
   await graph.picture("graph-group-opened");
   await graph.fill("graph-find", "7");
   await graph.page.keyboard.press("Enter");
   await holds("finding a peer expands its group", async () => {
-    const units = (await graph.places()).map(([unit]) => unit);
+    const units = (await graph.coords()).map(([unit]) => unit);
     return units.includes(7) && units.includes(2) && !units.includes(3) && units.length === 19;
   });
 }
@@ -235,7 +236,7 @@ async function selection(graph, run, events) {
   await holds("a peer is found and selected", () => graph.is("inspector-title", /^Peer 17$/));
   await holds("the found peer is centered", async () => {
     const box = await graph.page.locator(".picture").first().boundingBox();
-    const [x, y] = await graph.spot(17);
+    const [x, y] = await graph.locate(17);
     return Math.hypot(x - box.x - box.width / 2, y - box.y - box.height / 2) < 3;
   });
   await graph.picture("graph-found");
@@ -267,10 +268,10 @@ async function path(graph, events) {
   await graph.page.keyboard.press("Escape");
   await graph.page.keyboard.press("f");
   await flush(graph.page, 300);
-  await graph.page.mouse.click(...(await graph.spot(1)));
+  await graph.page.mouse.click(...(await graph.locate(1)));
   await holds("a click selects a peer", () => graph.is("inspector-title", /^Peer 1$/));
   await graph.page.keyboard.down("Control");
-  await graph.page.mouse.click(...(await graph.spot(15)));
+  await graph.page.mouse.click(...(await graph.locate(15)));
   await graph.page.keyboard.up("Control");
   await holds("Ctrl-click shows the shortest path", async () => {
     const peers = (await graph.attribute("graph-canvas", "path")).split("-").map(Number);
@@ -287,7 +288,7 @@ async function path(graph, events) {
 async function lasso(graph) {
   await graph.page.keyboard.press("Escape");
   const wanted = [1, 2, 3, 4];
-  const spots = await Promise.all(wanted.map((peer) => graph.spot(peer)));
+  const spots = await Promise.all(wanted.map((peer) => graph.locate(peer)));
   const [left, right] = [
     Math.min(...spots.map((s) => s[0])) - 9,
     Math.max(...spots.map((s) => s[0])) + 9,
@@ -298,10 +299,10 @@ async function lasso(graph) {
   ];
   const inside = await graph.page.evaluate(
     (box) => {
-      const stage = globalThis.rumormillGraph;
+      const viewport = globalThis.rumormillGraph;
       const host = document.querySelector(".picture").getBoundingClientRect();
-      return [...stage.placed.units].filter((_, i) => {
-        const [x, y] = stage.at(i);
+      return [...viewport.placed.units].filter((_, i) => {
+        const [x, y] = viewport.at(i);
         const [px, py] = [x + host.left, y + host.top];
         return px > box[0] && px < box[1] && py > box[2] && py < box[3];
       });
@@ -331,7 +332,7 @@ async function link(graph) {
   const run = make("flood", "--peers", "3");
   await graph.open(run);
   await graph.settled("ring", 3);
-  const [a, b] = [await graph.spot(1), await graph.spot(2)];
+  const [a, b] = [await graph.locate(1), await graph.locate(2)];
   const at = (t) => {
     const m = [(a[0] + b[0]) / 2 - (b[1] - a[1]) * 0.09, (a[1] + b[1]) / 2 + (b[0] - a[0]) * 0.09];
     const u = 1 - t;
@@ -367,31 +368,31 @@ async function sides(graph, run, events) {
     );
   });
   const soFar = linksOf(events.filter((event) => event.t <= 0.03)).size;
-  await holds(`only the ${soFar} links used by then are drawn`, async () => {
+  await holds(`only the ${soFar} links used up to the cursor are drawn`, async () => {
     return (await graph.drawn("edges-drawn")) === soFar;
   });
-  const before = await graph.places();
+  const before = await graph.coords();
   await graph.page.keyboard.press("End");
   await holds("the sides appear after a seek to the end", async () => {
     return (await graph.attribute("graph-canvas", "sides")) === "20-20";
   });
-  const after = await graph.places();
+  const after = await graph.coords();
   await holds("the seek does not move any peer", async () => String(before) === String(after));
 }
 
 /** A very large run is drawn as cells of peers, with exact counts. */
 async function cells(graph) {
   const run = make("flood", "--peers", "30000", "--messages", "1 if peerid == 1 else 0");
-  const truth = JSON.parse(await readFile(join(runs, run, "run.json"), "utf8"));
-  const sent = truth.messages.sent.toLocaleString("en-US");
+  const expected = JSON.parse(await readFile(join(runs, run, "run.json"), "utf8"));
+  const sent = expected.messages.sent.toLocaleString("en-US");
   await graph.open(run, "?layout=grid");
   await graph.settled("grid", 1000);
   await holds("the counts of peers, done peers and messages are exact", async () => {
-    const words = await graph.text("graph-counts");
+    const text = await graph.text("graph-counts");
     return (
-      words.includes("30,000 peers in 1,000 groups of 30") &&
-      words.includes("30,000 done") &&
-      words.includes(`${sent} messages`)
+      text.includes("30,000 peers in 1,000 groups of 30") &&
+      text.includes("30,000 done") &&
+      text.includes(`${sent} messages`)
     );
   });
   await graph.picture("graph-cells");
@@ -399,7 +400,7 @@ async function cells(graph) {
   await graph.page.mouse.move(box.x + box.width / 2, box.y + box.height / 2);
   for (let i = 0; i < 14; i++) await graph.page.mouse.wheel(0, -100);
   await holds("zooming in expands cells into their peers", async () => {
-    const units = (await graph.places()).map(([unit]) => unit).filter((unit) => unit > 0);
+    const units = (await graph.coords()).map(([unit]) => unit).filter((unit) => unit > 0);
     return units.length >= 30;
   });
   await holds("the camera stays zoomed in", async () => {
@@ -416,7 +417,7 @@ async function cells(graph) {
 async function tests({ page, url }) {
   const { id: world, trace } = record(WORLD, 1);
   const graph = new Graph(page, url);
-  for (const part of [ring, places, tree, force, groups, selection, link, sides, cells])
+  for (const part of [ring, siteLayout, tree, force, groups, selection, link, sides, cells])
     await part(graph, world, trace);
   if (full) await large(graph);
   else skip("very large graphs", "only cargo xtask test --full runs them");

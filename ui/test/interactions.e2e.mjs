@@ -39,7 +39,7 @@ function creations(events) {
 async function parameters(lab) {
   const { page } = lab;
   await start(lab, { messages: 20, speed: "max" });
-  await holds("a run to branch completes", completed(lab));
+  await holds("the parent run completes", completed(lab));
   const parent = await openRun(page);
   const { t } = await seekTo(page, 0.4);
   await lab.click("branch-here");
@@ -140,11 +140,11 @@ async function requests(lab) {
   });
   const events = eventsOf(basename(run.folder));
   await holds("peer 2 then syncs with all its neighbors, after its disk delay", async () => {
-    const asked = seconds(at);
+    const requestedAt = seconds(at);
     const compares = events.filter(
       (e) => e.kind === "sent" && e.name === "compare" && e.peer === 2,
     );
-    const then = compares.filter((e) => e.t >= asked && e.t < asked + 0.005);
+    const then = compares.filter((e) => e.t >= requestedAt && e.t < requestedAt + 0.005);
     return new Set(then.map((e) => e.other)).size === 5;
   });
 }

@@ -87,7 +87,7 @@ async function thousand(graph) {
   const painted = () => graph.page.evaluate(() => globalThis.rumormillGraph.painted_count);
   const before = await painted();
   await graph.page.evaluate(() => globalThis.rumormillGraph.pan(40, 40));
-  await holds("panning repaints them", async () => (await painted()) > before);
+  await holds("panning repaints the graph", async () => (await painted()) > before);
   await graph.picture("graph-thousand");
 }
 

@@ -57,17 +57,17 @@ async function simulated(lab) {
     return (await lab.attribute("breaking", "can")) === "inject" && (await status(lab)) === "up";
   });
   await lab.click("kill");
-  await holds("a killed peer is crashed", async () => (await status(lab)) === "crashed");
+  await holds("a killed peer is shown as crashed", async () => (await status(lab)) === "crashed");
   await holds("a toast gives the time of the crash", () =>
     lab.is("toast", /^At [\d.]+ .*peer 3 crashes/),
   );
   await lab.picture("break-killed");
   await lab.click("restart-lost");
-  await holds("it restarts with an empty disk", async () => (await status(lab)) === "up");
+  await holds("the peer restarts with an empty disk", async () => (await status(lab)) === "up");
   await press(page, "p");
-  await holds("p pauses it", async () => (await status(lab)) === "paused");
+  await holds("pressing p pauses the peer", async () => (await status(lab)) === "paused");
   await press(page, "p");
-  await holds("p resumes it", async () => (await status(lab)) === "up");
+  await holds("pressing p again resumes the peer", async () => (await status(lab)) === "up");
   await lab.click("slow");
   await lab.fill("slow-by", "soon");
   await lab.click("slow-apply");
@@ -80,19 +80,21 @@ async function simulated(lab) {
   await lab.click("slow");
   await lab.fill("slow-by", "0");
   await lab.click("slow-apply");
-  await holds("a delay of 0 restores its speed", () => lab.is("toast", /no longer slow/));
+  await holds("a delay of 0 restores the peer's speed", () => lab.is("toast", /no longer slow/));
   await lab.click("clock");
   await lab.fill("clock-offset", "-10ms");
   await lab.fill("clock-drift", "200");
   await lab.click("clock-apply");
-  await holds("its clock is set back", () => lab.is("toast", /clocks of peer 3: -10 ms, 200 ppm/));
-  await holds("the inspector shows its clock", () => lab.is("peer-clock", /drift 200 ppm/));
+  await holds("the peer's clock can be set back", () =>
+    lab.is("toast", /clocks of peer 3: -10 ms, 200 ppm/),
+  );
+  await holds("the inspector shows the peer's clock", () => lab.is("peer-clock", /drift 200 ppm/));
   await setDetails(page, { peer: null, link: "1-2" });
   await holds("a link can be inspected", async () => {
     return (await lab.number("link", "from")) === 1 && (await lab.seen("cut"));
   });
   await press(page, "x");
-  await holds("x cuts it", () => lab.is("toast", /cut between peer 1 and peer 2/));
+  await holds("pressing x cuts the link", () => lab.is("toast", /cut between peer 1 and peer 2/));
   await lab.click("heal");
   await holds("all links heal", () => lab.is("toast", /all links are healed/));
   await lab.click("conditions");
@@ -154,14 +156,17 @@ async function saved(lab, run) {
   );
   try {
     const args = ["run", name, "--seed", String(run.seed), "--experiments", dirname(file)];
-    const said = execFileSync(bin, [...args, "--no-record", "--json"], { encoding: "utf8" });
-    const again = JSON.parse(said);
+    const output = execFileSync(bin, [...args, "--no-record", "--json"], { encoding: "utf8" });
+    const rerun = JSON.parse(output);
     await holds(
-      "the command line reproduces its digest",
-      async () => again.digest === run.digest && run.digest !== null,
+      "the command line reproduces the run's digest",
+      async () => rerun.digest === run.digest && run.digest !== null,
     );
     await lab.click("save-open");
-    await holds("its form opens", async () => (await page.inputValue(id("experiment"))) === name);
+    await holds(
+      "the saved experiment's form opens",
+      async () => (await page.inputValue(id("experiment"))) === name,
+    );
     await lab.picture("break-gallery");
   } finally {
     rmSync(file, { force: true });
@@ -176,7 +181,7 @@ async function branches(lab) {
   await lab.fill("param-messages", "10");
   await page.selectOption(id("speed"), "max");
   await lab.run();
-  await holds("a run to branch completes", completed(lab));
+  await holds("the parent run completes", completed(lab));
   const parent = await openRun(page);
   const { t } = await seekTo(page, 0.4);
   await lab.click("branch-here");
@@ -218,7 +223,7 @@ async function branches(lab) {
   await holds("a changed branch has a different digest", async () => {
     return other.digest !== null && other.digest !== parent.digest;
   });
-  await holds("it equals its parent up to the branch point", async () => {
+  await holds("the branch equals its parent up to the branch point", async () => {
     const before = (run) =>
       eventsOf(basename(run.folder))
         .filter((e) => e.ns < Math.round(t * 1e9) - 1)
@@ -228,7 +233,9 @@ async function branches(lab) {
     return before(parent) === before(other) && before(parent).length > 100;
   });
   const link = await page.locator(id("compare-parent")).getAttribute("href");
-  await holds("it can be compared with its parent", async () => /#\/compare\?runs=/.test(link));
+  await holds("the branch can be compared with its parent", async () =>
+    /#\/compare\?runs=/.test(link),
+  );
 }
 
 /** Kills and restarts a real process from the page. */
@@ -243,7 +250,10 @@ async function processes(lab) {
   });
   await holds("a real peer's state cannot be inspected", () => lab.seen("no-state"));
   await lab.click("kill");
-  await holds("a killed process is crashed", async () => (await status(lab)) === "crashed");
+  await holds(
+    "a killed process is shown as crashed",
+    async () => (await status(lab)) === "crashed",
+  );
   await lab.picture("break-process");
   await holds("exactly one process has exited", async () => {
     const gone = before.pids.filter((pid) => {

@@ -30,7 +30,10 @@ function totals({ names, rows }) {
 const near = (a, b, share = 0.002) => Math.abs(a - b) <= Math.max(1.5, Math.abs(b) * share);
 
 async function rates(lab, events) {
-  await holds("there are plots", async () => (await lab.page.locator(".figure-plot").count()) >= 3);
+  await holds(
+    "the metrics view shows plots",
+    async () => (await lab.page.locator(".figure-plot").count()) >= 3,
+  );
   const sent = events.filter((e) => e.kind === "sent");
   const answer = table(await file(lab, "csv-messages"));
   const sums = totals(answer);
@@ -53,9 +56,9 @@ async function latencies(lab, events) {
       .map(([sent, end]) => end.t - sent.t)
       .sort((a, b) => a - b);
     const p50 = spans[Math.ceil(spans.length / 2) - 1];
-    const words = await figure.first().locator("svg.plot").getAttribute("aria-label");
+    const label = await figure.first().locator("svg.plot").getAttribute("aria-label");
     await holds(`the median latency of ${kind} matches the trace`, async () => {
-      const [, number, unit] = /p50 ([\d.]+) (µs|ms|s)/.exec(words) ?? [];
+      const [, number, unit] = /p50 ([\d.]+) (µs|ms|s)/.exec(label) ?? [];
       const value = Number(number) * { s: 1, ms: 1e-3, µs: 1e-6 }[unit];
       console.log(`        ${value} s in the plot, ${p50} s in the trace`);
       return near(value * 1e4, p50 * 1e4, 0.02);
@@ -98,7 +101,7 @@ async function tests(lab) {
   const values = { peers: 20, messages: "20 if peerid == 1 else 1" };
   const run = await simulate(lab, "flood", values, 7);
   await page.goto(`${lab.origin}/#/run/${run.id}/metrics`);
-  await holds("the metrics open", () => lab.seen("metrics"));
+  await holds("the metrics view opens", () => lab.seen("metrics"));
   for (const part of [rates, latencies, files]) await part(lab, run.trace);
   await cursor(lab, run);
 }

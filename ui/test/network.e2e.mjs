@@ -54,30 +54,30 @@ async function open(lab, run, view, query) {
 }
 
 /** Returns the [red, green, blue] of the pixels at these positions. */
-async function colorsAt(page, places) {
+async function colorsAt(page, positions) {
   const png = (await page.screenshot({ scale: "css" })).toString("base64");
   return page.evaluate(
-    async ([png, places]) => {
+    async ([png, positions]) => {
       const bytes = Uint8Array.from(atob(png), (letter) => letter.charCodeAt(0));
       const seen = await createImageBitmap(new Blob([bytes], { type: "image/png" }));
       const copy = new OffscreenCanvas(seen.width, seen.height).getContext("2d");
       copy.drawImage(seen, 0, 0);
-      return places.map(([x, y]) => [
+      return positions.map(([x, y]) => [
         ...copy.getImageData(Math.round(x), Math.round(y), 1, 1).data.slice(0, 3),
       ]);
     },
-    [png, places],
+    [png, positions],
   );
 }
 
 /** Returns a peer's screen position and radius. */
-const spot = (page, peer) =>
+const locate = (page, peer) =>
   page.evaluate((of) => {
-    const stage = globalThis.rumormillGraph;
+    const viewport = globalThis.rumormillGraph;
     const box = document.querySelector(".picture").getBoundingClientRect();
-    const index = stage.indexOf(of);
-    const [x, y] = stage.at(index);
-    return [x + box.left, y + box.top, stage.radius(index)];
+    const index = viewport.indexOf(of);
+    const [x, y] = viewport.at(index);
+    return [x + box.left, y + box.top, viewport.radius(index)];
   }, peer);
 
 const distance = (a, b) => Math.hypot(...a.map((channel, i) => channel - b[i]));
@@ -93,7 +93,7 @@ function lastOf(trace, t) {
 
 /** Returns how strongly a link is drawn near its sender: its pixels' greatest contrast with the background. */
 async function strength(page, from, to) {
-  const [a, b] = [await spot(page, from), await spot(page, to)];
+  const [a, b] = [await locate(page, from), await locate(page, to)];
   const paper = await page.evaluate(() => {
     const hex = getComputedStyle(document.documentElement).getPropertyValue("--paper").trim();
     return [1, 3, 5].map((at) => Number.parseInt(hex.slice(at, at + 2), 16));
@@ -134,10 +134,10 @@ async function fades(lab, run) {
   await lab.picture("network-fades");
   for (const link of [found.fresh[0], found.old[0]]) {
     await open(lab, run, "graph", `t=${found.t}&link=${link}`);
-    const truth = lastOf(trace, now).get(link);
-    await holds(`the link ${link} had its last message at ${truth} s`, async () => {
+    const expected = lastOf(trace, now).get(link);
+    await holds(`the link ${link} had its last message at ${expected} s`, async () => {
       const last = await lab.number("direction", "last");
-      return Math.abs(last - truth) < 2e-6;
+      return Math.abs(last - expected) < 2e-6;
     });
   }
 }
@@ -156,7 +156,7 @@ async function tints(lab, run) {
     const SAMPLES = 48;
     const rings = [];
     for (let peer = 1; peer <= 12; peer++) {
-      const [x, y, radius] = await spot(page, peer);
+      const [x, y, radius] = await locate(page, peer);
       for (let i = 0; i < SAMPLES; i++) {
         const turn = (i / SAMPLES) * 2 * Math.PI;
         rings.push([x + 1.7 * radius * Math.cos(turn), y + 1.7 * radius * Math.sin(turn)]);
@@ -176,12 +176,15 @@ async function tints(lab, run) {
     within.filter(([, end]) => end?.kind === "delivered"),
     within.filter(([, end]) => end?.text === CUT),
   ];
-  await holds("there are three tints", async () => (await sample()) === 3);
-  await holds(`the ${passed.length} delivered messages stayed within one tint`, async () => {
+  await holds(
+    "the partition's three sides have distinct tints",
+    async () => (await sample()) === 3,
+  );
+  await holds(`the ${passed.length} delivered messages stayed within one side`, async () => {
     const stays = ([sent]) => tints.get(sent.peer) === tints.get(sent.other);
     return passed.length > 50 && passed.every(stays);
   });
-  await holds(`the ${lost.length} partitioned messages were between different tints`, async () => {
+  await holds(`the ${lost.length} messages lost to the partition crossed sides`, async () => {
     const crosses = ([sent]) => tints.get(sent.peer) !== tints.get(sent.other);
     return lost.length > 50 && lost.every(crosses);
   });
@@ -189,20 +192,20 @@ async function tints(lab, run) {
 }
 
 /** The summary counts and describes cut and degraded links. */
-async function signs(lab, run) {
+async function faultSummary(lab, run) {
   const t = 4.9;
   await open(lab, run, "graph", `t=${t}`);
   const seen = [...lastOf(run.trace, t).keys()].map((link) => link.split("-").map(Number));
   const isCut = ([from, to]) =>
     ([1, 9].includes(from) && to === 4) || (from === 4 && [1, 9].includes(to));
   const cut = seen.filter(isCut).length;
-  const worse = seen.filter((link) => link[0] === 3 && !isCut(link)).length;
-  await holds(`${cut} links are cut and ${worse} degraded`, async () => {
-    const told = [
+  const degraded = seen.filter((link) => link[0] === 3 && !isCut(link)).length;
+  await holds(`${cut} links are cut and ${degraded} degraded`, async () => {
+    const actual = [
       await lab.number("graph-network", "cut"),
       await lab.number("graph-network", "worse"),
     ];
-    return cut > 0 && worse > 0 && told[0] === cut && told[1] === worse;
+    return cut > 0 && degraded > 0 && actual[0] === cut && actual[1] === degraded;
   });
   await holds("the summary describes the degradation", () =>
     lab.is("graph-network", /30 % loss, 40 ms slower/),
@@ -210,8 +213,8 @@ async function signs(lab, run) {
   await lab.picture("network-signs");
   await open(lab, run, "graph", "t=5.5");
   await holds("after healing, only the global conditions are shown", async () => {
-    const words = (await lab.text("graph-network")) ?? "";
-    return /All links: 20 % loss/.test(words) && (await lab.number("graph-network", "cut")) === 0;
+    const text = (await lab.text("graph-network")) ?? "";
+    return /All links: 20 % loss/.test(text) && (await lab.number("graph-network", "cut")) === 0;
   });
 }
 
@@ -230,20 +233,20 @@ async function panel(lab, run) {
     .map(([sent]) => [sent.peer, sent.other])[0];
   await open(lab, run, "graph", `t=2.9&link=${apartFrom}-${apartTo}`);
   await holds(`peers ${apartFrom} and ${apartTo} are shown as partitioned`, async () => {
-    const told = await now(apartFrom, apartTo);
-    return told.apart === "true" && told.cut === "false" && /partitioned/.test(told.text);
+    const actual = await now(apartFrom, apartTo);
+    return actual.apart === "true" && actual.cut === "false" && /partitioned/.test(actual.text);
   });
   await open(lab, run, "graph", "t=4.9&link=1-4");
   await holds("a cut link is shown as cut in both directions", async () => {
     return (await now(1, 4)).cut === "true" && (await now(4, 1)).cut === "true";
   });
-  const heard = lastOf(run.trace, 4.9);
-  const [, other] = [...heard.keys()].find((link) => link.startsWith("3-")).split("-");
+  const lastSeen = lastOf(run.trace, 4.9);
+  const [, other] = [...lastSeen.keys()].find((link) => link.startsWith("3-")).split("-");
   await open(lab, run, "graph", `t=4.9&link=3-${other}`);
   await holds("a degraded link shows its conditions in one direction only", async () => {
-    const [there, back] = [await now(3, other), await now(other, 3)];
+    const [forward, back] = [await now(3, other), await now(other, 3)];
     return (
-      there.own === "true" && /30 % loss, 40 ms slower/.test(there.text) && back.own === "false"
+      forward.own === "true" && /30 % loss, 40 ms slower/.test(forward.text) && back.own === "false"
     );
   });
   const { t } = await cursorOf(page);
@@ -257,19 +260,22 @@ async function panel(lab, run) {
     [3, Number(other)],
     [Number(other), 3],
   ]) {
-    const truth = took(from, to);
-    const middle = truth[Math.floor((truth.length - 1) / 2)];
-    await holds(`${truth.length} messages took ${truth[0]} to ${truth.at(-1)} s`, async () => {
-      const told = await direction("link-took", from, to).evaluate((at) => ({ ...at.dataset }));
-      const near = (a, b) => Math.abs(Number(a) - b) < 1e-9;
-      return (
-        truth.length > 3 &&
-        Number(told.measured) === truth.length &&
-        near(told.least, truth[0]) &&
-        near(told.median, middle) &&
-        near(told.most, truth.at(-1))
-      );
-    });
+    const expected = took(from, to);
+    const middle = expected[Math.floor((expected.length - 1) / 2)];
+    await holds(
+      `${expected.length} messages took ${expected[0]} to ${expected.at(-1)} s`,
+      async () => {
+        const actual = await direction("link-took", from, to).evaluate((at) => ({ ...at.dataset }));
+        const near = (a, b) => Math.abs(Number(a) - b) < 1e-9;
+        return (
+          expected.length > 3 &&
+          Number(actual.measured) === expected.length &&
+          near(actual.least, expected[0]) &&
+          near(actual.median, middle) &&
+          near(actual.most, expected.at(-1))
+        );
+      },
+    );
   }
   await lab.picture("network-link");
 }
@@ -277,12 +283,12 @@ async function panel(lab, run) {
 /** An event's effects are all events that name it as their cause, however much later they occur. */
 async function effects(lab, run) {
   const { trace } = run;
-  const led = new Map();
-  for (const [place, event] of trace.entries())
-    if (event.cause) led.set(event.cause, [...(led.get(event.cause) ?? []), place]);
-  const places = new Map(trace.map((event, place) => [event.id, place]));
-  const far = ([cause, effects]) => effects.at(-1) - (places.get(cause) ?? 0);
-  const [cause, ends] = [...led].sort((a, b) => far(b) - far(a))[0];
+  const effectsOf = new Map();
+  for (const [index, event] of trace.entries())
+    if (event.cause) effectsOf.set(event.cause, [...(effectsOf.get(event.cause) ?? []), index]);
+  const positions = new Map(trace.map((event, index) => [event.id, index]));
+  const far = ([cause, effects]) => effects.at(-1) - (positions.get(cause) ?? 0);
+  const [cause, ends] = [...effectsOf].sort((a, b) => far(b) - far(a))[0];
   await open(lab, run, "graph", `event=${cause}`);
   await holds(
     `${ends.length} effects are listed, the last ${far([cause, ends])} events later`,
@@ -290,11 +296,11 @@ async function effects(lab, run) {
       const shown = await lab.page
         .locator(`${id("effects")} [data-event]`)
         .evaluateAll((all) => all.map((at) => at.dataset.event));
-      const truth = ends.map((place) => trace[place].id).slice(0, shown.length);
+      const expected = ends.map((index) => trace[index].id).slice(0, shown.length);
       return (
         (await lab.number("effects", "count")) === ends.length &&
         shown.length > 0 &&
-        shown.every((of) => truth.includes(of))
+        shown.every((of) => expected.includes(of))
       );
     },
   );
@@ -306,7 +312,7 @@ async function main() {
   const quiet = record(QUIET, 5);
   await visit(async (lab) => {
     await fades(lab, quiet);
-    for (const part of [tints, signs, panel, effects]) await part(lab, networkState);
+    for (const part of [tints, faultSummary, panel, effects]) await part(lab, networkState);
   });
 }
 

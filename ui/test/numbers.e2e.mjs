@@ -77,7 +77,7 @@ async function deliveries(lab) {
     return entries.length >= 3;
   });
   await lab.load(`#/run/${link}`);
-  await holds("the timeline counts events, and the panel handler calls", async () => {
+  await holds("the timeline counts events and the panel counts handler calls", async () => {
     const calls = ["started", "restarted", "delivered", "timer"].map((kind) => count(trace, kind));
     const shown = digits(await lab.text("handler-calls"));
     return (await cursorOf(page)).of === trace.length && shown === calls.reduce((a, b) => a + b);
@@ -139,7 +139,7 @@ async function permalink(lab, server) {
   try {
     lab.page = await context.newPage();
     await lab.page.goto(`${second.url}#/run/${link}/graph`);
-    await holds("its link opens it after the lab has restarted", async () => {
+    await holds("the run's URL still works after the lab restarts", async () => {
       return (
         (await lab.page.textContent(".run-title strong")) === "Leader election" &&
         lab.is("run-outcome", /^Completed/)

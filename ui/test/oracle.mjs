@@ -114,19 +114,20 @@ export function cone(events, id, direction) {
     if (!atPeer.has(event.peer)) atPeer.set(event.peer, []);
     atPeer.get(event.peer).push(event.id);
   }
-  const led = new Map();
+  const effects = new Map();
   for (const event of events) {
     if (!event.cause) continue;
-    if (!led.has(event.cause)) led.set(event.cause, []);
-    led.get(event.cause).push(event.id);
+    if (!effects.has(event.cause)) effects.set(event.cause, []);
+    effects.get(event.cause).push(event.id);
   }
   for (const ids of atPeer.values()) ids.sort((a, b) => countOf(a) - countOf(b));
-  const place = new Map();
-  for (const ids of atPeer.values()) for (const [i, at] of ids.entries()) place.set(at, i);
+  const indices = new Map();
+  for (const ids of atPeer.values()) for (const [i, at] of ids.entries()) indices.set(at, i);
   const next = (at) => {
     const event = known.get(at);
-    const along = atPeer.get(event.peer)[place.get(at) + (direction === "past" ? -1 : 1)];
-    const across = direction === "past" ? (event.cause ? [event.cause] : []) : (led.get(at) ?? []);
+    const along = atPeer.get(event.peer)[indices.get(at) + (direction === "past" ? -1 : 1)];
+    const across =
+      direction === "past" ? (event.cause ? [event.cause] : []) : (effects.get(at) ?? []);
     return [along, ...across].filter((to) => to !== undefined && known.has(to));
   };
   const seen = new Set([id]);

@@ -54,11 +54,11 @@ async function pointer(lab) {
   await page.waitForSelector(`${id("run")}:not([disabled])[data-checking="false"]`);
   await page.press(id("run"), "Enter");
   await holds("Enter starts a run", () => lab.is("run-outcome", /^Completed/));
-  const spot = () =>
+  const locate = () =>
     page.evaluate(() => {
-      const stage = globalThis.rumormillGraph;
+      const viewport = globalThis.rumormillGraph;
       const box = document.querySelector(".picture").getBoundingClientRect();
-      const [x, y] = stage.at(stage.indexOf(1));
+      const [x, y] = viewport.at(viewport.indexOf(1));
       return [x + box.left, y + box.top];
     });
   const hover = async (x, y) => {
@@ -67,15 +67,15 @@ async function pointer(lab) {
     return textOf(page, ".tip");
   };
   await holds("hovering shows a peer and its progress", async () =>
-    /^Peer 1.*messages: 10\/10/.test(await hover(...(await spot()))),
+    /^Peer 1.*messages: 10\/10/.test(await hover(...(await locate()))),
   );
   await lab.picture("hover");
-  const [x, y] = await spot();
+  const [x, y] = await locate();
   await page.mouse.down();
   await page.mouse.move(x + 60, y + 60, { steps: 4 });
   await page.mouse.up();
   await holds("a peer can be dragged", async () => {
-    const [nowX, nowY] = await spot();
+    const [nowX, nowY] = await locate();
     return Math.hypot(nowX - x - 60, nowY - y - 60) < 5;
   });
   await press(page, "Escape");
@@ -95,11 +95,11 @@ async function keyboard(lab) {
   const speed = async () => Number(await page.inputValue(id("play-speed")));
   const before = await speed();
   await press(page, "+");
-  await holds("+ raises the playback speed", async () => (await speed()) > before);
+  await holds("pressing + raises the playback speed", async () => (await speed()) > before);
   await press(page, "-");
-  await holds("- lowers it", async () => (await speed()) === before);
+  await holds("pressing - lowers the playback speed", async () => (await speed()) === before);
   await press(page, "/");
-  await holds("/ focuses the log's filter", () =>
+  await holds("pressing / focuses the log's filter", () =>
     page.evaluate(() => document.activeElement?.id === "log-filter"),
   );
 }
@@ -118,12 +118,12 @@ async function communities(lab, server) {
     }, runInAddress(page)),
   );
   await page.goto(`${lab.origin}/#/run/${run}/graph`);
-  const pictures = () => page.locator(".pictures figure").count();
-  await holds("each community has its own graph", async () => (await pictures()) === 3);
+  const graphCount = () => page.locator(".pictures figure").count();
+  await holds("each community has its own graph", async () => (await graphCount()) === 3);
   await lab.picture("communities");
   await page.click('fieldset[aria-label="Community"] button:text("store")');
   await holds("one community can be shown alone, with its own URL", async () => {
-    return (await pictures()) === 1 && /community=store/.test(page.url());
+    return (await graphCount()) === 1 && /community=store/.test(page.url());
   });
   program.destroy();
 }
@@ -134,7 +134,7 @@ async function restart(lab, server) {
   await until(async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
   // An orderly shutdown would end the run first.
   await server.kill();
-  await holds("the page reports a lab that is gone", async () =>
+  await holds("the page reports an unreachable lab", async () =>
     /is not responding/.test(await textOf(page, ".lost")),
   );
   await lab.picture("lab-gone");

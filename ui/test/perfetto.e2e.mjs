@@ -7,7 +7,7 @@ import { bin, runs } from "./sandbox.mjs";
 import { finish, holds, skip } from "./steps.mjs";
 
 /** Covers everything that an export can hold: lost and duplicated messages, crashes, timers and network notes. */
-const STORY = `experiment(
+const EXPERIMENT = `experiment(
     title = "For another viewer",
     about = "Messages are lost and doubled, and a peer crashes.",
     protocol = "flood",
@@ -27,17 +27,17 @@ const check = (what, of) => holds(what, of, 0);
 await finish(async () => {
   if (!install())
     return skip("Perfetto reads an export", "its trace processor cannot be downloaded");
-  const { id, trace } = record(STORY, 11);
+  const { id, trace } = record(EXPERIMENT, 11);
   const args = ["export", id, "--runs", runs, "--format", "perfetto"];
   const bytes = execFileSync(bin, args, { maxBuffer: 1 << 30 });
   const engine = await openTrace(new Uint8Array(bytes));
-  const rows = (question) => ask(engine, question);
+  const rows = (sql) => ask(engine, sql);
 
   await check("Perfetto reads an export without an error or a loss", async () => {
-    const told = await rows(
+    const actual = await rows(
       "select name, value from stats where severity in ('error', 'data_loss') and value > 0",
     );
-    if (told.length > 0) throw new Error(JSON.stringify(told));
+    if (actual.length > 0) throw new Error(JSON.stringify(actual));
     return true;
   });
   await check("each event is a slice at its time on its peer's track", async () => {
@@ -49,9 +49,9 @@ await finish(async () => {
     const peers = trace.filter(({ peer }) => peer > 0);
     const is = ({ id, ns, peer }) =>
       known.get(id)?.ts === ns && known.get(id)?.track === `peer ${peer}`;
-    const strange = peers.find((event) => !is(event));
-    if (strange)
-      throw new Error(`${JSON.stringify(strange)}: ${JSON.stringify(known.get(strange.id))}`);
+    const mismatch = peers.find((event) => !is(event));
+    if (mismatch)
+      throw new Error(`${JSON.stringify(mismatch)}: ${JSON.stringify(known.get(mismatch.id))}`);
     return peers.length > 1000 && slices.length === peers.length;
   });
   await check("each delivery has a flow arrow from its send", async () => {
@@ -59,12 +59,12 @@ await finish(async () => {
       `select extract_arg(sent.arg_set_id, 'args.id') as sent, extract_arg(got.arg_set_id, 'args.id') as got
        from flow join slice as sent on slice_out = sent.id join slice as got on slice_in = got.id`,
     );
-    const told = new Set(arrows.map(({ sent, got }) => `${sent} ${got}`));
+    const actual = new Set(arrows.map(({ sent, got }) => `${sent} ${got}`));
     const deliveries = trace.filter(({ kind }) => kind === "delivered");
     return (
       trace.some(({ kind }) => kind === "dropped") &&
-      told.size === deliveries.length &&
-      deliveries.every(({ id, cause }) => told.has(`${cause} ${id}`))
+      actual.size === deliveries.length &&
+      deliveries.every(({ id, cause }) => actual.has(`${cause} ${id}`))
     );
   });
   await check("the run and its peers are named", async () => {

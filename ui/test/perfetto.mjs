@@ -72,9 +72,10 @@ export async function openTrace(bytes) {
   globalThis.perfetto = { wasm: read("trace_processor.wasm") };
   // Suppress the processor's progress messages and its warnings about unsupported features.
   for (const level of ["log", "warn", "error"]) {
-    const told = console[level].bind(console);
+    const original = console[level].bind(console);
     console[level] = (...parts) =>
-      /Loading trace|unsupported syscall|QueryResult field/.test(parts.join(" ")) || told(...parts);
+      /Loading trace|unsupported syscall|QueryResult field/.test(parts.join(" ")) ||
+      original(...parts);
   }
   runInThisContext(glue);
 
@@ -96,8 +97,8 @@ export async function openTrace(bytes) {
 }
 
 /** Runs a query and returns its rows as objects keyed by column, with big integers as numbers. */
-export async function ask(engine, question) {
-  const answer = await engine.query(question);
+export async function ask(engine, sql) {
+  const answer = await engine.query(sql);
   const rows = [];
   for (const row = answer.iter({}); row.valid(); row.next()) {
     const value = (name) =>

@@ -28,7 +28,7 @@ async function launched(lab) {
   await setDetails(lab.page, { peer: "4" });
   for (const status of ["paused", "up"]) {
     await press(lab.page, "p");
-    await holds(`p changes a process's status to ${status}`, async () => {
+    await holds(`pressing p changes a process's status to ${status}`, async () => {
       return (await lab.attribute("inspector", "status")) === status;
     });
   }
@@ -61,7 +61,9 @@ async function python(lab) {
     return (await lab.number("graph-canvas", "peers")) === 20;
   });
   await setDetails(lab.page, { peer: "7" });
-  await holds("the inspector shows a Python state", () => lab.is("state-tree", /hops\D*[1-9]/));
+  await holds("the inspector shows a Python peer's state", () =>
+    lab.is("state-tree", /hops\D*[1-9]/),
+  );
   await lab.picture("python-state");
   await seekTo(lab.page, 0);
   await holds("the inspector shows the initial state", () => lab.is("state-tree", /hops\W*null/));

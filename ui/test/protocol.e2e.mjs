@@ -56,22 +56,25 @@ async function raft(lab) {
   await lab.picture("raft-isolated");
   await lab.darkPicture("raft-isolated");
   const leader = rows.find(isNewLeader);
-  const once = (what, truth) => holds(what, async () => truth, 0);
-  await once("another peer leads, in a later term", termOf(leader) > termOf(old));
-  const [ours, theirs] = [old, leader].map((of) => rows.find((row) => row.peer === of.peer));
+  const once = (what, passed) => holds(what, async () => passed, 0);
+  await once("another peer becomes leader in a later term", termOf(leader) > termOf(old));
+  const [oldLog, newLog] = [old, leader].map((of) => rows.find((row) => row.peer === of.peer));
   await once(
     "the diverging entries have the old term, and a later one",
-    ours.diverging[0] === String(termOf(old)) && Number(theirs.diverging[0]) > termOf(old),
+    oldLog.diverging[0] === String(termOf(old)) && Number(newLog.diverging[0]) > termOf(old),
   );
-  await once("they are not committed at the old leader", ours.commit < Number(/\d+/.exec(diverge)));
+  await once("the divergent entries are uncommitted", oldLog.commit < Number(/\d+/.exec(diverge)));
   await page.locator(id("heal-shown")).first().click();
-  await holds("Heal makes the logs agree", async () => !(await lab.seen("logs-diverge")));
+  await holds(
+    "the logs converge after the partition heals",
+    async () => !(await lab.seen("logs-diverge")),
+  );
   await page.selectOption(id("run-speed"), "max");
   await holds("the run completes at full speed", () => lab.is("run-outcome", /^Completed/));
 
   const trace = await recordingOf(page);
   const elected = notes(trace, "role").find((e) => e.text === `leader\tterm ${termOf(leader)}`);
-  await once("the trace has that leader", elected.peer === leader.peer);
+  await once("the new leader matches the trace", elected.peer === leader.peer);
   const t = elected.t + 0.2;
   await setDetails(page, { t: String(t), peer: null });
   await holds("each log's commit index and length match the trace", async () => {
@@ -98,7 +101,10 @@ async function lookup(lab) {
   const event = await operation.getAttribute("data-event");
   await page.click(`${id("operation")}[data-event="${event}"]`);
   await holds("the inspector shows the operation", () => lab.is("event-operation", /^(get|put) /));
-  await holds("its hops are drawn", async () => (await lab.number("graph-hops", "hops")) >= 2);
+  await holds(
+    "the operation's hops are drawn",
+    async () => (await lab.number("graph-hops", "hops")) >= 2,
+  );
   await lab.picture("dht-lookup");
   const [hops, key] = [
     await lab.number("graph-hops", "hops"),
@@ -113,7 +119,11 @@ async function lookup(lab) {
   for (let at = end; at.id !== begin.cause; at = known.get(at.cause))
     if (at.kind === "delivered" && at.peer !== at.other) messages += 1;
   await holds("the hops are the messages since the invocation", async () => hops === messages, 0);
-  await holds("its key is on the ring", async () => key === Number(begin.text.split("\t")[1]), 0);
+  await holds(
+    "the operation's key is drawn on the ring",
+    async () => key === Number(begin.text.split("\t")[1]),
+    0,
+  );
   await holds("all operations are counted", async () => {
     return (await lab.number("operations-total", "total")) === notes(trace, "invoked").length;
   });
@@ -131,7 +141,7 @@ async function membership(lab) {
       for (const key of cells.keys()) if (key.startsWith(`${e.peer} `)) cells.delete(key);
   }
   for (const value of ["alive", "suspect"])
-    await holds(`the matrix counts "${value}" as the trace does`, async () => {
+    await holds(`the matrix's count of "${value}" matches the trace`, async () => {
       const count = [...cells.values()].filter((it) => it === value).length;
       return count > 0 && (await lab.number(`matrix-${value}`, "count")) === count;
     });

@@ -44,7 +44,7 @@ function measuredAt(trace, t) {
 }
 
 /** Returns the vector-clock entries of all replicas, in the page's order. */
-function linesOf(trace) {
+function streamsOf(trace) {
   const names = trace.filter((e) => e.kind === "measured").map((e) => e.name);
   const slots = names.flatMap((name) =>
     [HELD, EXECUTED].filter((prefix) => name.startsWith(prefix)).map((p) => name.slice(p.length)),
@@ -57,7 +57,7 @@ function linesOf(trace) {
 function rowsAt(trace, t) {
   const now = measuredAt(trace, t);
   const all = [...now.values()];
-  const slots = linesOf(trace).filter(
+  const slots = streamsOf(trace).filter(
     (slot) =>
       all.some((m) => m.get(HELD + slot) > 0 || m.get(EXECUTED + slot) > 0) &&
       !all.some((m) => m.get(HELD + slot) === 0),
@@ -81,8 +81,8 @@ const shown = (lab) =>
   );
 
 async function agrees(lab, trace, t) {
-  const truth = rowsAt(trace, t).sort((a, b) => a.peer - b.peer);
-  return truth.length > 0 && JSON.stringify(await shown(lab)) === JSON.stringify(truth);
+  const expected = rowsAt(trace, t).sort((a, b) => a.peer - b.peer);
+  return expected.length > 0 && JSON.stringify(await shown(lab)) === JSON.stringify(expected);
 }
 
 /** The bars match the recording, at its end and at earlier times. */
@@ -112,7 +112,7 @@ async function propagation(lab, run) {
   const taken = trace.filter((e) => e.kind === "measured" && e.name === `${HELD}1`);
   const first = taken.find((e) => e.peer === 1 && e.value === 1);
   const last = ["2", "3"].map((peer) => taken.find((e) => String(e.peer) === peer && e.value >= 1));
-  const there = Math.max(...last.map((e) => e.t));
+  const convergedAt = Math.max(...last.map((e) => e.t));
   const bar = (peer) => lab.page.locator(`${id(`replica-${peer}`)} .replica-bar`).first();
   const width = (peer, part) =>
     bar(peer).evaluate((at, part) => {
@@ -124,17 +124,17 @@ async function propagation(lab, run) {
     const full = [await width(1, "executed"), await width(2, "held"), await width(3, "held")];
     return full[0] > 0.99 && full[1] < 0.01 && full[2] < 0.01;
   });
-  await holds("the summary names the replicas that lack it", () =>
+  await holds("the summary names the replicas that lack the update", () =>
     lab.is("replicas-words", /replica 2 is missing 1; replica 3 is missing [12]/),
   );
-  await holds("the bar's accessible label reports it too", async () =>
+  await holds("the bar's accessible label reports the missing update", async () =>
     /Replica 2, updates from replica 1: received 0 of 1/.test(
       await bar(2).getAttribute("aria-label"),
     ),
   );
   await lab.picture("replicas-travels");
-  await open(lab, run, `?t=${there}`);
-  await holds(`all replicas have the update at ${there.toFixed(6)} s`, async () => {
+  await open(lab, run, `?t=${convergedAt}`);
+  await holds(`all replicas have the update at ${convergedAt.toFixed(6)} s`, async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every(({ held }) => Number(held.split(",")[0]) >= 1);
   });
@@ -154,7 +154,7 @@ async function selection(lab, run) {
   await lab.picture("replicas-selected");
   await lab.page.keyboard.press("6");
   await lab.page.keyboard.press("7");
-  await holds("the key 7 opens the replicas view", async () => /\/replicas/.test(lab.page.url()));
+  await holds("pressing 7 opens the replicas view", async () => /\/replicas/.test(lab.page.url()));
   await lab.click("follow-update");
   await holds("updates are found in the space-time diagram", async () => {
     const url = new URL(lab.page.url());
@@ -188,32 +188,32 @@ async function manualGossip(lab) {
   const run = await startRun(lab, { experiment: "manual", values: {}, seed: 5, speed: "1" });
   await open(lab, { id: run });
   await holds("a live run shows its replicas", async () => (await shown(lab)).length === 3);
-  const ask = async (peer, text) => {
+  const request = async (peer, text) => {
     await lab.page.selectOption(id("asking-peer"), String(peer));
     await lab.fill("asking-text", text);
     await lab.click("asking-apply");
   };
-  await ask(4, "set x 5");
+  await request(4, "set x 5");
   const first = (of) => Number(of.held.split(",")[0]);
   await holds("an update entered at a front end reaches its own replica first", async () => {
     const [one, two] = await shown(lab);
     return first(one) >= 1 && (first(two) || 0) < first(one);
   });
-  await ask(5, "get x");
-  await holds("the other front end's replica does not have it yet", () =>
+  await request(5, "get x");
+  await holds("the other front end's replica does not have the update yet", () =>
     lab.is("answers", /peer 5 returned nothing/),
   );
   await lab.picture("replicas-asked");
-  await ask(1, "gossip");
-  await holds("all replicas have it after gossip", async () => {
+  await request(1, "gossip");
+  await holds("all replicas have the update after gossip", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every((row) => first(row) >= 1);
   });
-  await ask(5, "get x");
+  await request(5, "get x");
   await holds("the other front end then returns the value", () =>
     lab.is("answers", /peer 5 returned "5"/),
   );
-  await ask(3, "offline");
+  await request(3, "offline");
   await holds(
     "a replica that is set offline is shown as offline",
     async () =>
@@ -233,7 +233,7 @@ async function withoutStore(lab, run) {
     return tabs.includes("Log") && !tabs.includes("Replicas");
   });
   await open(lab, run);
-  await holds("the replicas URL explains that there are none", () =>
+  await holds("the replicas view explains that the run has no replicas", () =>
     lab.is("no-replicas", /No peer in this run/),
   );
 }

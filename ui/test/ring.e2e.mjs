@@ -21,7 +21,7 @@ function knownAt(trace, t) {
 }
 
 /** Returns each peer's reported position, in layout coordinates. */
-function placesOf(trace) {
+function positionsOf(trace) {
   const placed = trace.filter((event) => event.kind === "note" && event.name === "position");
   return new Map(placed.map((event) => [event.peer, event.text.split(" ").map((n) => 2 * n - 1)]));
 }
@@ -52,20 +52,20 @@ async function relations(lab, run, t, when) {
 
 /** Each peer is drawn at the angle that it reported, on the circle or radially outside it. */
 async function positions(lab, run) {
-  const truth = placesOf(run.trace);
+  const expected = positionsOf(run.trace);
   await holds("the protocol's own layout is the default", async () => {
     return (await lab.attribute("graph-canvas", "layout")) === "own";
   });
   await holds("every peer is at its reported position on the ring", async () => {
     const placed = await lab.page.evaluate(() => {
-      const { units, places } = globalThis.rumormillGraph.placed;
-      return [...units].map((unit, i) => [unit, places[2 * i], places[2 * i + 1]]);
+      const { units, coords } = globalThis.rumormillGraph.placed;
+      return [...units].map((unit, i) => [unit, coords[2 * i], coords[2 * i + 1]]);
     });
-    const isThere = ([peer, x, y]) => {
-      const [tx, ty] = truth.get(peer) ?? [0, 0];
+    const isPlaced = ([peer, x, y]) => {
+      const [tx, ty] = expected.get(peer) ?? [0, 0];
       return Math.abs(Math.atan2(x * ty - y * tx, x * tx + y * ty)) < 0.001;
     };
-    return placed.length === PEERS && truth.size === PEERS && placed.every(isThere);
+    return placed.length === PEERS && expected.size === PEERS && placed.every(isPlaced);
   });
 }
 
@@ -106,8 +106,8 @@ async function bars(lab, run) {
 /** In a DHT, the inspector lists the replicas of the selected peer's range. */
 async function replicaSets(lab) {
   const run = await simulate(lab, "dht", { peers: PEERS, operations: 5 }, 5);
-  const told = [...knownAt(run.trace, Number.POSITIVE_INFINITY)];
-  const [key, others] = told.find(([key]) => key.endsWith(" copy"));
+  const reported = [...knownAt(run.trace, Number.POSITIVE_INFINITY)];
+  const [key, others] = reported.find(([key]) => key.endsWith(" copy"));
   const [peer] = key.split(" ");
   await open(lab, run, `?peer=${peer}`);
   await holds(`the replicas of peer ${peer}'s range are ${others}`, async () => {

@@ -58,8 +58,8 @@ export async function reservePort() {
 
 /** Starts a lab. `stop` shuts it down and `kill` crashes it; both wait for it to exit. */
 export async function startLab({ port = 0, args = [] } = {}) {
-  const places = ["--listen", `127.0.0.1:${port}`, "--runs", runs, "--experiments", experiments];
-  const child = spawn(bin, ["lab", "--no-open", ...places, ...args], {
+  const baseArgs = ["--listen", `127.0.0.1:${port}`, "--runs", runs, "--experiments", experiments];
+  const child = spawn(bin, ["lab", "--no-open", ...baseArgs, ...args], {
     cwd: sandbox,
     stdio: ["ignore", "pipe", "pipe"],
   });

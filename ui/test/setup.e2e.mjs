@@ -9,9 +9,9 @@ import { visit } from "./visit.mjs";
 async function gallery(lab) {
   const { page } = lab;
   const { body } = await ask(page, "experiments");
-  const sound = body.experiments.filter((e) => !e.broken);
-  for (const of of sound) {
-    await holds(`${of.name} has a sketch`, async () => {
+  const valid = body.experiments.filter((e) => !e.broken);
+  for (const of of valid) {
+    await holds(`${of.name} has a thumbnail`, async () => {
       const peers = await lab.number(`sketch-${of.name}`, "peers");
       const links = await lab.number(`sketch-${of.name}`, "links");
       return peers >= 2 && peers <= 12 && links >= peers - 1;

@@ -137,11 +137,11 @@ async function causality(lab, run) {
     const peers = count(new Set([...ids].map(peerOf)).size, "peer");
     // The page does not count the event itself in its past or future.
     const size = ids.size === 1 ? "empty" : `${count(ids.size - 1, "event")} on ${peers}`;
-    await holds(`its causal ${side} has the expected size: ${size}`, async () =>
+    await holds(`the event's causal ${side} has the expected size: ${size}`, async () =>
       (await lab.text("cone-words")).includes(`${word}: ${size}`),
     );
   }
-  await holds("the path shown is its chain of causes", async () => {
+  await holds("the path shown is the event's causal chain", async () => {
     const steps = lab.page.locator(`${id("path")} [data-event]`);
     const ids = await steps.evaluateAll((all) => all.map((e) => e.dataset.event));
     return String(ids) === String(path(trace, event.id).map((e) => e.id));
@@ -185,16 +185,19 @@ async function searching(lab, run) {
   await lab.page.focus(id("spacetime"));
   await lab.page.keyboard.press("n");
   await holds(
-    "n selects the first of them",
+    "pressing n selects the first result",
     async () => (await diagram.selected()) === pushes[0].id,
   );
   await lab.page.keyboard.press("n");
   await holds(
-    "n again selects the second",
+    "pressing n again selects the second result",
     async () => (await diagram.selected()) === pushes[1].id,
   );
   await lab.page.keyboard.press("N");
-  await holds("N returns to the first", async () => (await diagram.selected()) === pushes[0].id);
+  await holds(
+    "pressing N returns to the first result",
+    async () => (await diagram.selected()) === pushes[0].id,
+  );
   await lab.picture("spacetime-found");
   const isPush = (kind) => (e) => e.kind === kind && e.name === "push";
   const pairs = followed(trace, isPush("delivered"), isPush("sent"), 0.002);
@@ -310,7 +313,7 @@ async function longRun(lab, run) {
   );
   await lab.picture("spacetime-density");
   const peers = [...new Set(trace.map((e) => e.peer))].filter((p) => p > 0);
-  const [from, to, loud] = quietSpan(trace, peers);
+  const [from, to, active] = quietSpan(trace, peers);
   await diagram.open(`?from=${from}&to=${to}`);
   await holds(
     "a short time range is drawn event by event",
@@ -322,15 +325,18 @@ async function longRun(lab, run) {
   );
   await lab.click("fold-quiet");
   await diagram.settled();
-  const words = `${peers.length - loud.size} idle peer`;
-  await holds(`folding keeps the ${loud.size} active peers, and reports ${words}`, async () => {
-    const rows = await diagram.rows();
-    return (
-      rows.length === loud.size &&
-      rows.every((p) => loud.has(p)) &&
-      (await diagram.words()).includes(words)
-    );
-  });
+  const words = `${peers.length - active.size} idle peer`;
+  await holds(
+    `hiding idle peers keeps the ${active.size} active ones and reports ${words}`,
+    async () => {
+      const rows = await diagram.rows();
+      return (
+        rows.length === active.size &&
+        rows.every((p) => active.has(p)) &&
+        (await diagram.words()).includes(words)
+      );
+    },
+  );
   await lab.picture("spacetime-folded");
   const [a, b] = [peers[4], peers[1]];
   await lab.click("rows-button");
@@ -338,7 +344,7 @@ async function longRun(lab, run) {
   // A click would close the form.
   await lab.page.press(id("fold-quiet"), "Enter");
   await holds(
-    "unfolding brings all rows back",
+    "showing idle peers restores all rows",
     async () => (await diagram.rows()).length === peers.length,
   );
   await holds(
@@ -357,9 +363,9 @@ async function longRun(lab, run) {
 function quietSpan(trace, peers) {
   for (let from = 0.5; from < trace.at(-1).t; from += 0.1) {
     const inside = trace.filter((e) => e.t >= from && e.t <= from + 0.1 && e.peer > 0);
-    const loud = new Set(inside.map((e) => e.peer));
-    if (loud.size > 1 && loud.size < peers.length - 2 && inside.length < EVENTS_MAX / 4)
-      return [from, from + 0.1, loud];
+    const active = new Set(inside.map((e) => e.peer));
+    if (active.size > 1 && active.size < peers.length - 2 && inside.length < EVENTS_MAX / 4)
+      return [from, from + 0.1, active];
   }
   throw new Error("every peer is busy all the time: choose another seed");
 }
@@ -386,8 +392,8 @@ async function marksFaults(lab, run) {
 /** The page alone shows which peer received the message last, by which path, and after how long. */
 async function lastDelivery(lab, run) {
   const last = run.trace.findLast((e) => e.kind === "done");
-  const way = path(run.trace, last.id);
-  const through = way.filter((e) => e.kind === "delivered").map((e) => e.peer);
+  const chain = path(run.trace, last.id);
+  const through = chain.filter((e) => e.kind === "delivered").map((e) => e.peer);
   const diagram = new Diagram(lab, run);
   await diagram.open();
   await lab.page.fill("#search", "done");
@@ -408,7 +414,7 @@ async function lastDelivery(lab, run) {
       .evaluateAll((all) => all.map((e) => e.querySelectorAll(".number")[2].textContent));
     return String(hops) === String(through);
   });
-  const took = `${((last.t - way[0].t) * 1000).toPrecision(3)} ms later`;
+  const took = `${((last.t - chain[0].t) * 1000).toPrecision(3)} ms later`;
   await holds(`the summary gives the elapsed time: ${took}`, async () =>
     (await lab.text("why-words")).includes(took),
   );

@@ -26,10 +26,10 @@ function transitions(trace) {
   const of = new Map();
   const left = new Map();
   for (const event of trace) {
-    const place = `${event.peer} ${event.community} ${event.cause}`;
-    if (event.kind === "exited") left.set(place, event.name);
-    if (event.kind !== "entered" || !left.has(place)) continue;
-    const key = `${left.get(place)} ${event.name}`;
+    const activation = `${event.peer} ${event.community} ${event.cause}`;
+    if (event.kind === "exited") left.set(activation, event.name);
+    if (event.kind !== "entered" || !left.has(activation)) continue;
+    const key = `${left.get(activation)} ${event.name}`;
     of.set(key, (of.get(key) ?? 0) + 1);
   }
   return of;
@@ -51,13 +51,13 @@ async function statesAndTransitions(lab, run) {
       if ((await countShown(lab, name)) !== (end.get(name) ?? 0)) return false;
     return true;
   });
-  const ways = transitions(run.trace);
-  await holds(`all ${ways.size} transitions have the expected counts`, async () => {
-    for (const [key, count] of ways) {
+  const expected = transitions(run.trace);
+  await holds(`all ${expected.size} transitions have the expected counts`, async () => {
+    for (const [key, count] of expected) {
       const [from, to] = key.split(" ");
       if ((await lab.number(`transition-${from}-${to}`, "count")) !== count) return false;
     }
-    return ways.size > 0;
+    return expected.size > 0;
   });
   await lab.picture("states");
 }
@@ -117,7 +117,9 @@ async function flashes(lab, run) {
 /** If no peer reports states, the view explains why it is empty. */
 async function withoutStates(lab, run) {
   await open(lab, run);
-  await holds("a run without states says so", () => lab.is("no-states", /has reported a state/));
+  await holds("the view explains that the run has no states", () =>
+    lab.is("no-states", /has reported a state/),
+  );
   await lab.picture("states-none");
 }
 

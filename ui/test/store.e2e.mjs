@@ -83,7 +83,7 @@ const spares = (lab) =>
     .evaluateAll((rows) => rows.map(({ dataset, textContent }) => [dataset.testid, textContent]));
 
 /** Returns the expected rows for the front end's report. */
-function truth(replicas) {
+function expectedRows(replicas) {
   const slot = (line) => `${line.replica ?? "F"}.${line.incarnation}`;
   const lines = replicas.flatMap(({ lines }) => lines).filter(({ held }) => held > 0);
   const slots = [...new Set(lines.map(slot))].sort();
@@ -94,7 +94,7 @@ function truth(replicas) {
 }
 
 async function agrees(lab, store) {
-  const wanted = truth(await store.replicas());
+  const wanted = expectedRows(await store.replicas());
   const rows = (await shown(lab)).map(({ testid, service, held, executed }) => ({
     ...{ testid, service, held, executed },
   }));
@@ -109,10 +109,10 @@ async function discovery(lab, store) {
     return lab.page.locator(entry).isVisible();
   });
   await lab.page.click(entry);
-  await holds("its view has its own URL", async () =>
+  await holds("the store's view has its own URL", async () =>
     lab.page.url().endsWith(`#/store/${store.address}`),
   );
-  await holds("it has a row for each replica, and all are online", async () => {
+  await holds("each replica has a row and is online", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every(({ standing }) => standing === "online");
   });
@@ -258,19 +258,19 @@ async function killedReplica(lab, store) {
       (await lab.attribute("replica-3", "standing")) === "not reached" &&
       (await lab.is("replica-3", /unreachable.*last seen/)),
   );
-  await holds("its last known state is still shown", async () => {
+  await holds("the killed replica's last known state is still shown", async () => {
     const [now] = (await shown(lab)).filter(({ testid }) => testid === "replica-3");
     return sum(now.executed) >= sum(before.executed);
   });
   await store.write(30, "without");
-  await holds("the other replicas continue without it", async () => {
+  await holds("the surviving replicas keep executing updates", async () => {
     const [one, , three] = await shown(lab);
     return sum(one.executed) === sum(three.executed) + 30;
   });
-  await holds("the summary says how many updates it is missing", () =>
+  await holds("the summary counts the killed replica's missing updates", () =>
     lab.is("store-words", /replica 3 is missing 30/),
   );
-  await holds("its service controls are disabled", () =>
+  await holds("the killed replica's service controls are disabled", () =>
     lab.page.locator(id("replica-3-offline")).isDisabled(),
   );
   await lab.picture("store-killed");
@@ -279,15 +279,15 @@ async function killedReplica(lab, store) {
     const rows = await shown(lab);
     return rows.every(({ standing }) => standing === "online") && (await agrees(lab, store));
   });
-  await holds("the page shows that it restarted", () => lab.is("replica-3", /restarted/));
+  await holds("the page shows that the replica restarted", () => lab.is("replica-3", /restarted/));
   await lab.picture("store-back");
 }
 
 /** A hidden page does not poll the store. */
 async function hiddenPage(lab) {
-  let asked = 0;
+  let polls = 0;
   const count = (request) => {
-    if (/\/api\/stores\/./.test(request.url())) asked += 1;
+    if (/\/api\/stores\/./.test(request.url())) polls += 1;
   };
   const hide = (hidden) =>
     lab.page.evaluate((hidden) => {
@@ -299,9 +299,9 @@ async function hiddenPage(lab) {
   await flush(lab.page, 1100);
   lab.page.on("request", count);
   await flush(lab.page, 1500);
-  await holds("a hidden page does not poll", async () => asked === 0, 0);
+  await holds("a hidden page does not poll", async () => polls === 0, 0);
   await hide(false);
-  await holds("polling resumes when the page is visible", async () => asked > 0);
+  await holds("polling resumes when the page is visible", async () => polls > 0);
   lab.page.off("request", count);
 }
 
@@ -374,7 +374,10 @@ async function layout(lab, store) {
     "replica 1 is offline",
     async () => (await lab.attribute("replica-1", "standing")) === "offline",
   );
-  await holds("its service control keeps its width", async () => (await width()) === before);
+  await holds(
+    "the replica's service control keeps its width",
+    async () => (await width()) === before,
+  );
   await store.write(40, "look");
   const wide = () =>
     page.locator(id("store-stage")).evaluate((at) => at.scrollWidth <= at.clientWidth + 1);

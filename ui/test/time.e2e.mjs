@@ -32,7 +32,7 @@ async function recorded(lab) {
   await lab.run();
   await holds("a run with faults completes", completed(lab));
   const events = await recordingOf(lab.page);
-  await holds("the timeline has the number of events", async () => {
+  await holds("the timeline shows the event count", async () => {
     const { of } = await cursorOf(lab.page);
     return of === events.length && of > 1000;
   });
@@ -57,9 +57,9 @@ async function agrees(lab, events, what) {
   for (const peer of [1, 7, 20])
     await holds(`${what}: peer ${peer} shows its state at that time`, async () => {
       const text = (await lab.text(`peer-${peer}`)) ?? "";
-      const mine = progress.get(peer);
+      const expected = progress.get(peer);
       const down = status.get(peer) === "crashed";
-      return (!mine || text.includes(mine)) && (!down || /crashed/.test(text));
+      return (!expected || text.includes(expected)) && (!down || /crashed/.test(text));
     });
   return { t, n };
 }
@@ -121,9 +121,12 @@ async function marks(lab, events) {
   await lab.picture("time-crash");
   const { t } = await cursorOf(page);
   await press(page, "]");
-  await holds("] goes to the next mark", async () => (await cursorOf(page)).t > t);
+  await holds("pressing ] seeks to the next mark", async () => (await cursorOf(page)).t > t);
   await press(page, "[");
-  await holds("[ goes back to it", async () => (await cursorOf(page)).t <= t + 1e-9);
+  await holds(
+    "pressing [ seeks to the previous mark",
+    async () => (await cursorOf(page)).t <= t + 1e-9,
+  );
 }
 
 /** The keyboard shortcuts for playback. */
@@ -239,15 +242,15 @@ async function event(lab, events) {
     return (await lab.attribute("event", "event")) === one.id;
   });
   const chain = path(events, one.id);
-  await holds(`its path has ${chain.length} steps`, async () => {
+  await holds(`the event's causal chain has ${chain.length} steps`, async () => {
     return (await lab.number("why", "steps")) === chain.length;
   });
-  const led = events.filter((e) => e.cause === one.id);
-  await holds(`it led to ${led.length} events`, async () => {
-    if (led.length === 0) return !(await lab.seen("effects"));
-    return (await lab.number("effects", "count")) === led.length;
+  const effects = events.filter((e) => e.cause === one.id);
+  await holds(`the event has ${effects.length} direct effects`, async () => {
+    if (effects.length === 0) return !(await lab.seen("effects"));
+    return (await lab.number("effects", "count")) === effects.length;
   });
-  await holds("its message is decoded", async () => {
+  await holds("the event's message is decoded", async () => {
     const text = (await page.locator(`${id("message")} .hex`).innerText()) ?? "";
     return /[0-9a-f]{2}/.test(text);
   });
@@ -255,7 +258,7 @@ async function event(lab, events) {
   if (await lab.seen("go-there")) await lab.click("go-there");
   const n = events.findIndex((e) => e.id === one.id) + 1;
   await holds(
-    "Go there moves the cursor just after the event",
+    "the 'Go there' button seeks to just after the event",
     async () => (await cursorOf(page)).n === n,
   );
   await press(page, "Escape");
@@ -272,12 +275,12 @@ async function lastDelivery(lab) {
   const events = await recordingOf(page);
   const last = events.filter((e) => e.kind === "progress" && e.value === e.goal).at(-1);
   await page.locator(id("mark-target")).click();
-  await holds("the target's mark leads to the last peer that got it", async () => {
+  await holds("the target's mark selects the last peer to receive the message", async () => {
     return (await lab.attribute("cursor-event", "event")) === last.id;
   });
   await lab.click("cursor-event");
   const chain = path(events, last.id);
-  await holds("its path names the events that led there, in order", async () => {
+  await holds("the causal chain lists its events in order", async () => {
     const shown = await page
       .locator(`${id("why")} [data-event]`)
       .evaluateAll((list) => list.map((at) => at.dataset.event));
@@ -370,18 +373,18 @@ async function tour(open) {
   await flush(other.page, 300);
   await holds("?tour=off suppresses the tour", async () => !(await other.seen("tour")));
   await other.page.context().close();
-  const theirs = await open({ tour: true });
+  const visitor = await open({ tour: true });
   await holds(
     "the tour begins for another new visitor",
-    async () => (await theirs.number("tour", "step")) === 1,
+    async () => (await visitor.number("tour", "step")) === 1,
   );
-  await theirs.choose("ring");
-  await theirs.run();
+  await visitor.choose("ring");
+  await visitor.run();
   await holds(
     "the tour continues with any experiment",
-    async () => (await theirs.number("tour", "step")) === 2,
+    async () => (await visitor.number("tour", "step")) === 2,
   );
-  await theirs.picture("tour-own");
+  await visitor.picture("tour-own");
 }
 
 async function tests(lab, { open }) {

@@ -21,8 +21,8 @@ class Tracker {
 
   async up() {
     this.http ??= `127.0.0.1:${await reservePort()}`;
-    const places = ["--listen", "127.0.0.1:0", "--http", this.http, "--dir", this.folder];
-    const args = ["tracker", "--json", "--epoch", `${EPOCH_MS}ms`, ...places];
+    const baseArgs = ["--listen", "127.0.0.1:0", "--http", this.http, "--dir", this.folder];
+    const args = ["tracker", "--json", "--epoch", `${EPOCH_MS}ms`, ...baseArgs];
     this.process = spawn(bin, args, { stdio: ["ignore", "pipe", "ignore"] });
     this.ended = new Promise((done) => this.process.on("close", done));
     for await (const line of createInterface({ input: this.process.stdout })) {
@@ -106,7 +106,7 @@ async function discovery(lab, tracker) {
     return lab.page.locator(entry).isVisible();
   });
   await lab.page.click(entry);
-  await holds("its view has its own URL", async () =>
+  await holds("the tracker's view has its own URL", async () =>
     lab.page.url().endsWith(`#/tracker/${tracker.http}`),
   );
   await holds("an empty overlay says that no nodes are registered", async () =>
@@ -164,7 +164,7 @@ async function removal(lab, nodes) {
   await holds("a reported node becomes suspect", async () => {
     return (await lab.attribute(row(last), "standing")) === "suspect";
   });
-  await holds("the log says who reported it", () =>
+  await holds("the log names the reporting node", () =>
     lab.is("tracker-log", new RegExp(`${name(last)}reported by ${name(0)}`)),
   );
   await lab.picture("tracker-suspect");
@@ -192,7 +192,7 @@ async function restart(lab, tracker, nodes) {
   await holds("a stopped tracker is reported as unresponsive", () =>
     lab.is("tracker-away", /The tracker has not responded.*last known state/),
   );
-  await holds("its last known state is still shown", async () => {
+  await holds("the tracker's last known state is still shown", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count;
   });
   await lab.picture("tracker-away");

@@ -24,7 +24,7 @@ async function open(lab, run, view) {
 async function listed(lab, run, violations) {
   const { page } = lab;
   await open(lab, run, "graph");
-  await holds("the run is violated", async () => {
+  await holds("the run ends with a violation", async () => {
     return (await lab.attribute("run-outcome", "outcome")) === "violated";
   });
   await holds(

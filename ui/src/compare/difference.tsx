@@ -29,11 +29,16 @@ function Side({ of, run, letter }: { of: LogLine | null; run: string; letter: st
         <strong>{letter}</strong> has no more events: the run ended.
       </li>
     );
-  const there = runRoute(run, { view: "spacetime", event: of.id, t: of.t, peer: of.peer || null });
+  const eventRoute = runRoute(run, {
+    view: "spacetime",
+    event: of.id,
+    t: of.t,
+    peer: of.peer || null,
+  });
   return (
     <li data-side={letter} data-event={of.id}>
       <strong>{letter}</strong> <span class="number">{formatLogTime(of.t)}</span> {eventSummary(of)}{" "}
-      <a href={format(there)}>Show in space-time</a>
+      <a href={format(eventRoute)}>Show in space-time</a>
     </li>
   );
 }

@@ -25,8 +25,8 @@ function weight(series: Series): number {
 /** Returns the value at time `t`, or null outside the run's time range. */
 export function valueAt(of: Metrics, series: Series, t: number): number | null {
   if (t < of.from || t > of.to) return null;
-  const place = Math.min(series.values.length - 1, Math.floor((t - of.from) / of.dt));
-  return series.values[place] ?? null;
+  const index = Math.min(series.values.length - 1, Math.floor((t - of.from) / of.dt));
+  return series.values[index] ?? null;
 }
 
 function titleOf(measure: Series): string {
@@ -44,15 +44,15 @@ export function overlay(
 ): PlotData {
   const to = Math.max(0, ...all.map((metrics) => metrics?.to ?? 0));
   const x = Array.from({ length: SAMPLES + 1 }, (_, i) => (i * to) / SAMPLES);
-  const curves = all.flatMap((metrics, place) => {
+  const curves = all.flatMap((metrics, index) => {
     const series = metrics?.series.find((one) => one.id === measure.id);
     if (!metrics || !series) return [];
-    const dash = runDash(place);
+    const dash = runDash(index);
     return {
-      id: runLetter(place),
-      name: `${runLetter(place)} ${names[place] ?? ""}`,
+      id: runLetter(index),
+      name: `${runLetter(index)} ${names[index] ?? ""}`,
       values: x.map((t) => valueAt(metrics, series, t)),
-      color: runColor(place, dark),
+      color: runColor(index, dark),
       ...(dash ? { dash } : {}),
     };
   });

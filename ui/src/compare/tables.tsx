@@ -9,9 +9,9 @@ function cell(value: number | null, unit: string): string {
   return value === null ? "–" : inUnit(value, unit);
 }
 
-function Ratio({ of, place }: { of: Total; place: number }) {
-  const ratio = of.ratios[place] ?? null;
-  if (place === 0 || ratio === null) return null;
+function Ratio({ of, index }: { of: Total; index: number }) {
+  const ratio = of.ratios[index] ?? null;
+  if (index === 0 || ratio === null) return null;
   return <span class="quiet"> ×{significant(ratio)}</span>;
 }
 
@@ -23,9 +23,9 @@ export function Totals({ of }: { of: Comparison }) {
         <thead>
           <tr>
             <th scope="col" />
-            {of.runs.map((run, place) => (
+            {of.runs.map((run, index) => (
               <th scope="col" key={run.id}>
-                {runLetter(place)}
+                {runLetter(index)}
               </th>
             ))}
           </tr>
@@ -34,10 +34,10 @@ export function Totals({ of }: { of: Comparison }) {
           {of.totals.map((total) => (
             <tr key={total.name} data-total={total.name}>
               <th scope="row">{total.name}</th>
-              {total.values.map((value, place) => (
-                <td key={of.runs[place]?.id} class="number" data-value={value}>
+              {total.values.map((value, index) => (
+                <td key={of.runs[index]?.id} class="number" data-value={value}>
                   {cell(value, total.unit)}
-                  <Ratio of={total} place={place} />
+                  <Ratio of={total} index={index} />
                 </td>
               ))}
             </tr>
@@ -48,12 +48,12 @@ export function Totals({ of }: { of: Comparison }) {
   );
 }
 
-function words(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === null || value === undefined) return "–";
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-export function Differing({ of }: { of: Comparison }) {
+export function DifferingParameters({ of }: { of: Comparison }) {
   if (of.parameters.length === 0)
     return <p class="quiet">The runs have the same parameters and settings.</p>;
   return (
@@ -63,9 +63,9 @@ export function Differing({ of }: { of: Comparison }) {
         <thead>
           <tr>
             <th scope="col" />
-            {of.runs.map((run, place) => (
+            {of.runs.map((run, index) => (
               <th scope="col" key={run.id}>
-                {runLetter(place)}
+                {runLetter(index)}
               </th>
             ))}
           </tr>
@@ -74,9 +74,9 @@ export function Differing({ of }: { of: Comparison }) {
           {of.parameters.map(({ name, values }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
-              {values.map((value, place) => (
-                <td key={of.runs[place]?.id} class="number">
-                  {words(value)}
+              {values.map((value, index) => (
+                <td key={of.runs[index]?.id} class="number">
+                  {formatValue(value)}
                 </td>
               ))}
             </tr>

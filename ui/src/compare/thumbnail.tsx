@@ -25,7 +25,7 @@ function draw(canvas: HTMLCanvasElement, of: RunModel, dark: boolean): number {
   const peerCount = of.peers.size;
   const middle = size / 2;
   const radius = middle - 10;
-  const place = (id: number): [number, number] => {
+  const positionOf = (id: number): [number, number] => {
     const turn = ((id - 1) / Math.max(1, peerCount)) * 2 * Math.PI - Math.PI / 2;
     return [middle + radius * Math.cos(turn), middle + radius * Math.sin(turn)];
   };
@@ -35,8 +35,8 @@ function draw(canvas: HTMLCanvasElement, of: RunModel, dark: boolean): number {
   for (const link of links) {
     context.globalAlpha = 0.08 + 0.4 * (Math.log1p(link.count) / Math.log1p(most));
     context.beginPath();
-    context.moveTo(...place(link.from));
-    context.lineTo(...place(link.to));
+    context.moveTo(...positionOf(link.from));
+    context.lineTo(...positionOf(link.to));
     context.stroke();
   }
   context.globalAlpha = 1;
@@ -45,7 +45,7 @@ function draw(canvas: HTMLCanvasElement, of: RunModel, dark: boolean): number {
     const status = of.peers.status[id];
     const share = of.peers.progress[id] ?? -1;
     context.beginPath();
-    context.arc(...place(id), disc, 0, 2 * Math.PI);
+    context.arc(...positionOf(id), disc, 0, 2 * Math.PI);
     context.fillStyle = share < 0 ? colors.quiet : progressColor(share, colors);
     context.strokeStyle = context.fillStyle;
     if (status === Status.Up || status === Status.Paused) context.fill();
@@ -67,7 +67,7 @@ export function RunThumbnail({ of, title }: { of: ComparedRun; title: string }) 
   if (of.error.value) return <p class="empty">{of.error.value}</p>;
   if (!model) return <p class="empty">Opening {title}…</p>;
   const links = model.edges.list.length + model.edges.hidden;
-  const words = [
+  const caption = [
     `${plural(model.size, "peer")}, ${exact(model.done)} done`,
     `${plural(links, "link")}, ${plural(model.run.messages.sent, "message")}`,
   ];
@@ -76,10 +76,10 @@ export function RunThumbnail({ of, title }: { of: ComparedRun; title: string }) 
       {model.aggregated ? (
         <p class="empty">Too many peers for a preview. Open the run to see them.</p>
       ) : (
-        <canvas ref={canvas} role="img" aria-label={`${title}: ${words.join("; ")}`} />
+        <canvas ref={canvas} role="img" aria-label={`${title}: ${caption.join("; ")}`} />
       )}
       <figcaption class="quiet">
-        at {span(model.cursor?.t ?? model.t)}: {words.join("; ")}
+        at {span(model.cursor?.t ?? model.t)}: {caption.join("; ")}
       </figcaption>
     </figure>
   );

@@ -12,7 +12,7 @@ import { ComparedRun } from "./compared-run";
 import { FirstDifference } from "./difference";
 import { measures, overlay } from "./overlay";
 import { RUNS_MAX, runColor, runDash, runLetter } from "./run-styles";
-import { Differing, Totals } from "./tables";
+import { DifferingParameters, Totals } from "./tables";
 import { RunThumbnail } from "./thumbnail";
 import "../metrics/metrics.css";
 import "./compare.css";
@@ -69,7 +69,7 @@ function ComparisonBody({ ids }: { ids: string[] }) {
       {comparison && (
         <div class="compare-tables">
           <Totals of={comparison} />
-          <Differing of={comparison} />
+          <DifferingParameters of={comparison} />
         </div>
       )}
     </div>
@@ -84,7 +84,7 @@ function RunSelector({ runs }: { runs: string[] }) {
   const set = (next: string[]) => go({ at: "compare", runs: next });
   return (
     <ul class="compare-runs" aria-label="Compared runs">
-      {runs.map((id, place) => {
+      {runs.map((id, index) => {
         const run = known.find((one) => one.id === id || one.name === id);
         return (
           <li key={id} data-run={id}>
@@ -94,12 +94,12 @@ function RunSelector({ runs }: { runs: string[] }) {
                 x2="26"
                 y1="4"
                 y2="4"
-                stroke={runColor(place, dark)}
+                stroke={runColor(index, dark)}
                 stroke-width="3"
-                stroke-dasharray={runDash(place)}
+                stroke-dasharray={runDash(index)}
               />
             </svg>
-            <strong>{runLetter(place)}</strong>
+            <strong>{runLetter(index)}</strong>
             <a href={format(runRoute(id))}>{run?.title || run?.experiment || id}</a>
             {run && (
               <span class="quiet">
@@ -109,7 +109,7 @@ function RunSelector({ runs }: { runs: string[] }) {
             <button
               type="button"
               class="plain"
-              aria-label={`Remove run ${runLetter(place)} from the comparison`}
+              aria-label={`Remove run ${runLetter(index)} from the comparison`}
               onClick={() => set(runs.filter((one) => one !== id))}
             >
               ×
@@ -156,10 +156,10 @@ function Thumbnails({ ids, at, to, move }: AtProps & { to: number }) {
   );
   useEffect(() => {
     // Debounce seeks while the scrubber is dragged.
-    const soon = setTimeout(() => {
+    const timer = setTimeout(() => {
       for (const connection of connections) connection.seek(at);
     }, 100);
-    return () => clearTimeout(soon);
+    return () => clearTimeout(timer);
   }, [at]);
   return (
     <section>
@@ -178,10 +178,10 @@ function Thumbnails({ ids, at, to, move }: AtProps & { to: number }) {
         <span class="number">{span(at ?? to)}</span>
       </label>
       <div class="compare-pictures">
-        {connections.map((connection, place) => (
-          <div key={connection.id} data-picture={runLetter(place)}>
-            <h3>{runLetter(place)}</h3>
-            <RunThumbnail of={connection} title={`Run ${runLetter(place)}`} />
+        {connections.map((connection, index) => (
+          <div key={connection.id} data-picture={runLetter(index)}>
+            <h3>{runLetter(index)}</h3>
+            <RunThumbnail of={connection} title={`Run ${runLetter(index)}`} />
           </div>
         ))}
       </div>

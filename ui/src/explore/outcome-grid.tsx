@@ -74,8 +74,8 @@ export function OutcomeGrid({ outcomes, first, found, pick }: Props) {
     const box = (event.currentTarget as Element).getBoundingClientRect();
     const scale = (columns * SIZE) / box.width;
     const column = Math.floor(((event.clientX - box.left) * scale) / SIZE);
-    const place = Math.floor(((event.clientY - box.top) * scale) / SIZE) * columns + column;
-    return place >= 0 && place < outcomes.length ? place : null;
+    const index = Math.floor(((event.clientY - box.top) * scale) / SIZE) * columns + column;
+    return index >= 0 && index < outcomes.length ? index : null;
   };
   const letter = outcomes[at] ?? ".";
   return (
@@ -95,8 +95,8 @@ export function OutcomeGrid({ outcomes, first, found, pick }: Props) {
         tabIndex={0}
         onMouseMove={(event) => setAt(under(event) ?? at)}
         onClick={(event) => {
-          const place = under(event);
-          if (place !== null) pick(first + place);
+          const index = under(event);
+          if (index !== null) pick(first + index);
         }}
         onKeyDown={(event) => {
           const steps: Record<string, number> = {
@@ -113,18 +113,18 @@ export function OutcomeGrid({ outcomes, first, found, pick }: Props) {
           event.stopPropagation();
         }}
       >
-        {[...outcomes].map((one, place) => (
+        {[...outcomes].map((one, index) => (
           <g
-            key={first + place}
-            transform={`translate(${(place % columns) * SIZE} ${Math.floor(place / columns) * SIZE})`}
+            key={first + index}
+            transform={`translate(${(index % columns) * SIZE} ${Math.floor(index / columns) * SIZE})`}
           >
             <Mark letter={one} />
-            {(place === at || first + place === found) && (
+            {(index === at || first + index === found) && (
               <rect
                 width={SIZE}
                 height={SIZE}
                 fill="none"
-                stroke={place === at ? "var(--accent)" : "var(--violation)"}
+                stroke={index === at ? "var(--accent)" : "var(--violation)"}
               />
             )}
           </g>

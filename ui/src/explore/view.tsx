@@ -68,7 +68,7 @@ export function ExploreView({ job }: { job: string }) {
       <OutcomeLegend of={value} />
       <Verdict of={value} />
       {value.shrink && <Shrunk of={value.shrink} found={value.found} />}
-      {value.found && <Smallest of={value.found} />}
+      {value.found && <ShrunkSummary of={value.found} />}
       {value.summary && <CoverageSummary of={value.summary} />}
     </div>
   );
@@ -185,8 +185,8 @@ function Shrunk({ of, found }: { of: Shrinking; found: ShrunkFailure | null }) {
   );
 }
 
-function Smallest({ of }: { of: ShrunkFailure }) {
-  const there = of.run && runRoute(of.run);
+function ShrunkSummary({ of }: { of: ShrunkFailure }) {
+  const shrunkRoute = of.run && runRoute(of.run);
   // Reload the gallery, to which the exploration has added the shrunk experiment.
   useEffect(() => void loadExperiments(), [of.experiment]);
   return (
@@ -204,9 +204,9 @@ function Smallest({ of }: { of: ShrunkFailure }) {
         </button>{" "}
         <span class="quiet">({of.file})</span>, which fails with seed {of.seed}.
       </p>
-      {there && (
+      {shrunkRoute && (
         <p>
-          <a class="primary" href={format(there)} data-testid="open-found">
+          <a class="primary" href={format(shrunkRoute)} data-testid="open-found">
             Open the failure
           </a>
         </p>

@@ -118,10 +118,10 @@ function Outcome({ of }: { of: RunModel }) {
       </p>
     );
   if (of.present.state !== "ended") {
-    const trouble = networkProblem(of);
-    return trouble ? (
-      <p class="outcome failed" role="status" data-testid="network-trouble" title={trouble}>
-        {trouble}
+    const problem = networkProblem(of);
+    return problem ? (
+      <p class="outcome failed" role="status" data-testid="network-trouble" title={problem}>
+        {problem}
       </p>
     ) : null;
   }

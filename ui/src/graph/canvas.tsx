@@ -64,14 +64,22 @@ export function GraphCanvas({ model, community, layout, branches, name }: Props)
 
   useEffect(() => {
     if (!host.current || !canvas.current || !svg.current) return;
-    const made = mountGraph(model, community, layout, host.current, canvas.current, svg.current, {
-      report: setReport,
-      tip: setTip,
-      branches: () => tree.current,
-    });
-    setParts(made);
+    const created = mountGraph(
+      model,
+      community,
+      layout,
+      host.current,
+      canvas.current,
+      svg.current,
+      {
+        report: setReport,
+        tip: setTip,
+        branches: () => tree.current,
+      },
+    );
+    setParts(created);
     return () => {
-      made.end();
+      created.end();
       setParts(null);
       setTip(null);
     };
@@ -241,12 +249,12 @@ function pointerListener(viewport: Viewport, overlay: Overlay, callbacks: Callba
   return {
     hovered: (index: number, at: [number, number]) => {
       latest += 1;
-      const mine = latest;
+      const probe = latest;
       const unit = index < 0 ? null : (viewport.placed.units[index] ?? null);
       hover(unit);
       if (unit !== null) return callbacks.tip(tipOfUnit(viewport, unit, at, callbacks.branches()));
       void viewport.probe(at).then((link) => {
-        if (mine === latest) callbacks.tip(link && tipOfLink(viewport, link, at));
+        if (probe === latest) callbacks.tip(link && tipOfLink(viewport, link, at));
       });
     },
     left: () => {

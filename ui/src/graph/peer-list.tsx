@@ -19,9 +19,9 @@ export function PeerList({ model }: { model: RunModel }) {
 }
 
 function SlowList({ model }: { model: RunModel }) {
-  const [, again] = useState(0);
+  const [, rerender] = useState(0);
   useEffect(() => {
-    const timer = setInterval(() => again((n) => n + 1), 1000);
+    const timer = setInterval(() => rerender((n) => n + 1), 1000);
     return () => clearInterval(timer);
   }, []);
   return <List model={model} />;

@@ -35,7 +35,7 @@ export function attachPointer(
   listener: PointerListener,
 ): () => void {
   let press: Press | null = null;
-  const place = (event: MouseEvent): Point => {
+  const positionOf = (event: MouseEvent): Point => {
     const box = on.getBoundingClientRect();
     return [event.clientX - box.left, event.clientY - box.top];
   };
@@ -43,14 +43,14 @@ export function attachPointer(
   const down = (event: PointerEvent) => {
     // Pointer capture would swallow clicks on buttons inside the graph.
     if (event.button !== 0 || (event.target as Element).closest("button")) return;
-    const at = place(event);
+    const at = positionOf(event);
     on.setPointerCapture(event.pointerId);
     const lasso = event.shiftKey ? [at] : null;
     press = { at, last: at, hit: lasso ? -1 : viewport.hit(at), far: false, lasso };
   };
 
   const move = (event: PointerEvent) => {
-    const at = place(event);
+    const at = positionOf(event);
     if (!press) {
       const index = viewport.hit(at);
       on.style.cursor = event.shiftKey ? "crosshair" : index >= 0 ? "pointer" : "grab";
@@ -86,7 +86,7 @@ export function attachPointer(
       if (was.far) listener.lassoed(was.lasso);
     } else if (!was.far) listener.clicked(was.hit, was.at, event.ctrlKey || event.metaKey);
     else if (was.hit >= 0 && !viewport.model.aggregated)
-      viewport.drag(was.hit, place(event), false);
+      viewport.drag(was.hit, positionOf(event), false);
   };
 
   const cancel = () => {
@@ -102,10 +102,10 @@ export function attachPointer(
     event.preventDefault();
     // Normalize pixel and line deltas to wheel notches. One notch zooms by 20 %.
     const step = event.deltaMode === 0 ? event.deltaY / 100 : event.deltaY / 3;
-    viewport.zoom(place(event), 1.2 ** -Math.max(-4, Math.min(4, step)));
+    viewport.zoom(positionOf(event), 1.2 ** -Math.max(-4, Math.min(4, step)));
   };
 
-  const double = (event: MouseEvent) => viewport.centre(place(event));
+  const double = (event: MouseEvent) => viewport.centre(positionOf(event));
 
   on.addEventListener("pointerdown", down);
   on.addEventListener("pointermove", move);

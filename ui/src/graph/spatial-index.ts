@@ -12,14 +12,14 @@ export class SpatialIndex {
   private readonly top: number;
 
   constructor(readonly placed: Placed) {
-    const { places } = placed;
-    const count = places.length / 2;
+    const { coords } = placed;
+    const count = coords.length / 2;
     let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
-    for (let i = 0; i < places.length; i += 2) {
-      left = Math.min(left, places[i] ?? 0);
-      right = Math.max(right, places[i] ?? 0);
-      top = Math.min(top, places[i + 1] ?? 0);
-      bottom = Math.max(bottom, places[i + 1] ?? 0);
+    for (let i = 0; i < coords.length; i += 2) {
+      left = Math.min(left, coords[i] ?? 0);
+      right = Math.max(right, coords[i] ?? 0);
+      top = Math.min(top, coords[i + 1] ?? 0);
+      bottom = Math.max(bottom, coords[i + 1] ?? 0);
     }
     const [wide, high] = count > 0 ? [right - left, bottom - top] : [0, 0];
     // Aim for about one disc per bucket.
@@ -37,9 +37,9 @@ export class SpatialIndex {
     const { starts } = this;
     const buckets = new Uint32Array(count);
     for (let i = 0; i < count; i++) {
-      const { places } = this.placed;
+      const { coords } = this.placed;
       const bucket =
-        this.row(places[2 * i + 1] ?? 0) * this.columns + this.column(places[2 * i] ?? 0);
+        this.row(coords[2 * i + 1] ?? 0) * this.columns + this.column(coords[2 * i] ?? 0);
       buckets[i] = bucket;
       starts[bucket + 1] = (starts[bucket + 1] ?? 0) + 1;
     }
@@ -75,11 +75,11 @@ export class SpatialIndex {
 
 /** Returns the nearest disc whose hit radius contains the point, or -1. Peers take precedence over groups. */
 export function nearest(
-  places: SpatialIndex,
+  grid: SpatialIndex,
   point: [number, number],
   reachOf: (index: number) => number,
 ): number {
-  const { placed } = places;
+  const { placed } = grid;
   const { units } = placed;
   let reach = 0;
   // Groups come first and vary in size. The peers after them all have the same size.
@@ -88,9 +88,9 @@ export function nearest(
   for (let i = 0; i < groups; i++) reach = Math.max(reach, reachOf(i));
   if (firstPeer >= 0) reach = Math.max(reach, reachOf(firstPeer));
   let [found, best] = [-1, Infinity];
-  places.near(point, reach, (i) => {
-    const dx = (placed.places[2 * i] ?? 0) - point[0];
-    const dy = (placed.places[2 * i + 1] ?? 0) - point[1];
+  grid.near(point, reach, (i) => {
+    const dx = (placed.coords[2 * i] ?? 0) - point[0];
+    const dy = (placed.coords[2 * i + 1] ?? 0) - point[1];
     const d = Math.hypot(dx, dy);
     const isGroup = (units[i] ?? 0) < 0;
     const rank = isGroup ? d + 1e6 : d;

@@ -7,7 +7,7 @@ import { type Branch, forest } from "./layout/tree";
 
 const REQUEST_INTERVAL_MS = 1500;
 
-interface Answer {
+interface TreeResponse {
   parents: [number, number, number][];
   reached: number;
   last: number | null;
@@ -47,7 +47,7 @@ export function useTree(model: RunModel, community: string | null, wanted: boole
 async function fetchTree(run: string, community: string | null): Promise<Tree> {
   const query = community === null ? "" : `?community=${encodeURIComponent(community)}`;
   try {
-    const answer = await request<Answer>(`/api/runs/${encodeURIComponent(run)}/tree${query}`);
+    const answer = await request<TreeResponse>(`/api/runs/${encodeURIComponent(run)}/tree${query}`);
     const branches = answer.parents.map(([peer, parent, t]) => ({ peer, parent, t }));
     return { branches: forest(branches), problem: null };
   } catch (error) {

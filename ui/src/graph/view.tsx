@@ -36,7 +36,7 @@ export function GraphView({ model }: { model: RunModel }) {
   const names = graphedCommunities(model);
   const wanted = route.value.at === "run" ? route.value.community : null;
   const one = wanted === null ? -1 : names.indexOf(wanted);
-  const shown = pictures(names.length, one);
+  const shown = shownCommunities(names.length, one);
   const size = model.aggregated ? model.groups.list.length : model.peers.size;
   const now = layoutOf(model, layout.value);
   return (
@@ -103,7 +103,7 @@ function Tile({ model, community, layout: now, first }: TileProps) {
 }
 
 /** Returns the communities that get a graph. Null stands for all peers together. */
-function pictures(count: number, one: number): (number | null)[] {
+function shownCommunities(count: number, one: number): (number | null)[] {
   if (one >= 0) return [one];
   if (count < 2) return [null];
   return Array.from({ length: Math.min(count, TILES_MAX) }, (_, i) => i);

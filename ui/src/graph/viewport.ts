@@ -24,15 +24,15 @@ const REACH_PX = 7;
 const PIXELS_MAX = 6e6;
 
 const NOTHING: Placed = {
-  ...{ units: new Int32Array(0), places: new Float32Array(0), sizes: null },
+  ...{ units: new Int32Array(0), coords: new Float32Array(0), sizes: null },
   ...{ gap: 1, inner: null, isNew: true },
 };
 
 /** Returns two corners of the square around the smallest origin-centred circle that contains all positions. */
-function cornersAround(places: Float32Array): Float32Array {
+function cornersAround(coords: Float32Array): Float32Array {
   let far = 0;
-  for (let i = 0; i < places.length; i += 2)
-    far = Math.max(far, Math.hypot(places[i] ?? 0, places[i + 1] ?? 0));
+  for (let i = 0; i < coords.length; i += 2)
+    far = Math.max(far, Math.hypot(coords[i] ?? 0, coords[i + 1] ?? 0));
   return Float32Array.of(-far, -far, far, far);
 }
 
@@ -139,8 +139,8 @@ export class Viewport {
     const { x, y } = this.margin();
     // Shift the graph down so that the toolbar does not cover the bars.
     const below = this.bars > 0 ? -TOOLS_PX : this.below;
-    const { places } = this.placed;
-    const shown = this.bars > 0 ? cornersAround(places) : places;
+    const { coords } = this.placed;
+    const shown = this.bars > 0 ? cornersAround(coords) : coords;
     const camera = fitAll(shown, this.size, { x, y: y + below / 2 });
     this.camera = { ...camera, y: camera.y + below / 2 / camera.scale };
     this.fitScale = camera.scale;
@@ -190,7 +190,7 @@ export class Viewport {
     // If the peer's group is still being expanded, retry when the new positions arrive.
     this.awaited = at < 0 ? peer : null;
     if (at < 0) return;
-    const [x, y] = [this.placed.places[2 * at] ?? 0, this.placed.places[2 * at + 1] ?? 0];
+    const [x, y] = [this.placed.coords[2 * at] ?? 0, this.placed.coords[2 * at + 1] ?? 0];
     const close = 40 / Math.max(1e-9, this.placed.inner ?? this.placed.gap);
     this.go({ x, y, scale: Math.max(this.camera.scale, Math.min(close, this.fitScale * 40)) });
   }
@@ -218,7 +218,7 @@ export class Viewport {
   drag(index: number, at: [number, number], held: boolean): void {
     const [x, y] = toWorld(this.camera, this.size, ...at);
     this.userMoved = true;
-    this.placed.places.set([x, y], 2 * index);
+    this.placed.coords.set([x, y], 2 * index);
     this.index = new SpatialIndex(this.placed);
     this.post({ type: "drag", unit: this.placed.units[index] ?? 0, x, y, held });
     this.viewer?.moved(this.transform());
@@ -233,8 +233,8 @@ export class Viewport {
 
   /** Returns the screen position of a disc. */
   at(index: number): [number, number] {
-    const { places } = this.placed;
-    return toScreen(this.camera, this.size, places[2 * index] ?? 0, places[2 * index + 1] ?? 0);
+    const { coords } = this.placed;
+    return toScreen(this.camera, this.size, coords[2 * index] ?? 0, coords[2 * index + 1] ?? 0);
   }
 
   /** Returns the radius of a disc, or half the side of a cell, in pixels. */

@@ -74,7 +74,7 @@ export interface GroupSummary {
 export interface Placed {
   units: Int32Array;
   /** x, y, x, y, ... in world coordinates. */
-  places: Float32Array;
+  coords: Float32Array;
   /** The size of each disc relative to a peer's, or null if there are no groups. */
   sizes: Float32Array | null;
   /** Typical spacing between discs. */

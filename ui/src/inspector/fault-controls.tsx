@@ -96,7 +96,7 @@ type PeerForm = "slow" | "clock" | "request" | null;
 export function PeerFaultControls({ peers, model }: { peers: number[]; model: RunModel }) {
   watchRun();
   const [form, setForm] = useState<PeerForm>(null);
-  const these = { numbers: peers };
+  const selector = { numbers: peers };
   const status = new Set(peers.map((peer) => model.statusOf(peer)));
   const one = peers.length === 1;
   const who = one ? "this peer" : "these peers";
@@ -113,7 +113,7 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
             name="kill"
             text="Kill"
             title={`Crash ${who} immediately, without a clean shutdown (k)`}
-            press={() => void applyFaults({ crash: { peers: these } })}
+            press={() => void applyFaults({ crash: { peers: selector } })}
           />
         )}
         {down && (
@@ -122,13 +122,13 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
               name="restart-kept"
               text="Restart"
               title={`Restart ${who} from the state on disk`}
-              press={() => void applyFaults({ restart: { peers: these, disk: "kept" } })}
+              press={() => void applyFaults({ restart: { peers: selector, disk: "kept" } })}
             />
             <ActionButton
               name="restart-lost"
               text="Restart with an empty disk"
               title={`Wipe the disk and restart ${who}`}
-              press={() => void applyFaults({ restart: { peers: these, disk: "lost" } })}
+              press={() => void applyFaults({ restart: { peers: selector, disk: "lost" } })}
             />
           </>
         )}
@@ -137,7 +137,7 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
             name="pause"
             text="Pause"
             title={`Pause ${who}; messages and timers are queued (p)`}
-            press={() => void applyFaults({ pause: { peers: these } })}
+            press={() => void applyFaults({ pause: { peers: selector } })}
           />
         )}
         {status.has(Status.Paused) && (
@@ -145,14 +145,14 @@ export function PeerFaultControls({ peers, model }: { peers: number[]; model: Ru
             name="resume"
             text="Resume"
             title={`Resume ${who} and process queued messages and timers (p)`}
-            press={() => void applyFaults({ resume: { peers: these } })}
+            press={() => void applyFaults({ resume: { peers: selector } })}
           />
         )}
         <ActionButton
           name={one ? "isolate" : "partition"}
           text={one ? "Isolate" : "Partition from the rest"}
           title={`Drop all messages between ${who} and the others`}
-          press={() => void applyFaults({ partition: { groups: [these] } })}
+          press={() => void applyFaults({ partition: { groups: [selector] } })}
         />
         {partitionAt(model.run.plan, model.now) && (
           <ActionButton
@@ -218,11 +218,11 @@ interface PeerActionProps {
 
 function PeerActionForm({ form, numbers, examples, close }: PeerActionProps) {
   const of = (values: Record<string, string>): Parsed => {
-    const these = { numbers };
-    if (form === "slow") return parseSlowdown(these, values["by"] ?? "");
+    const selector = { numbers };
+    if (form === "slow") return parseSlowdown(selector, values["by"] ?? "");
     if (form === "clock")
-      return parseClockSkew(these, values["offset"] ?? "", values["drift"] ?? "");
-    return parseRequest(these, values["text"] ?? "");
+      return parseClockSkew(selector, values["offset"] ?? "", values["drift"] ?? "");
+    return parseRequest(selector, values["text"] ?? "");
   };
   return (
     <ActionForm

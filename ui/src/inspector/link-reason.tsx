@@ -10,7 +10,7 @@ const DEBOUNCE_MS = 200;
 const NOTES_MAX = 500;
 
 export function LinkReason({ model, from, to }: { model: RunModel; from: number; to: number }) {
-  const [words, setWords] = useState<string | null>(null);
+  const [reason, setReason] = useState<string | null>(null);
   const run = model.run.id;
   const moves = (cursor.value?.speed ?? 0) > 0;
   const t = inPast.value && !moves ? cursor.value?.t : undefined;
@@ -24,7 +24,7 @@ export function LinkReason({ model, from, to }: { model: RunModel; from: number;
     const timer = setTimeout(() => {
       recording
         .search(run, wanted, stop.signal)
-        .then(({ events }) => setWords(events.at(-1)?.text.slice(text.length) ?? null))
+        .then(({ events }) => setReason(events.at(-1)?.text.slice(text.length) ?? null))
         // The header reports connection errors. Keep the previous data.
         .catch(() => undefined);
     }, DEBOUNCE_MS);
@@ -33,10 +33,10 @@ export function LinkReason({ model, from, to }: { model: RunModel; from: number;
       clearTimeout(timer);
     };
   }, [run, from, to, isKnown, moves, t]);
-  if (words === null) return null;
+  if (reason === null) return null;
   return (
     <p data-testid="link-why" data-from={from} data-to={to}>
-      <span class="quiet">reason</span> {words}
+      <span class="quiet">reason</span> {reason}
     </p>
   );
 }

@@ -8,7 +8,7 @@ import { cursor, inPast } from "../state/cursor";
 const DEBOUNCE_MS = 120;
 /** Polling interval for a run in progress. It grows if responses are slow. */
 const POLL_INTERVAL_MS = 1500;
-const ANSWER_SHARE = 5;
+const RESPONSE_TIME_FACTOR = 5;
 
 /** Returns the statistics of both directions, or null while loading or if the run is not recorded. */
 export function useLinkStats(
@@ -35,7 +35,10 @@ export function useLinkStats(
       if (stats) setKnown(stats);
       const took = performance.now() - began;
       if (!isStatic)
-        timer = setTimeout(() => void load(), Math.max(POLL_INTERVAL_MS, ANSWER_SHARE * took));
+        timer = setTimeout(
+          () => void load(),
+          Math.max(POLL_INTERVAL_MS, RESPONSE_TIME_FACTOR * took),
+        );
     };
     timer = setTimeout(() => void load(), DEBOUNCE_MS);
     return () => {

@@ -15,9 +15,12 @@ export function LinkConditions({ networkState, from, to }: Ends & { networkState
   const { apart, cut, own } = linkStateOf(networkState, from, to);
   const { everywhere } = networkState;
   const lost = [cut ? "cut" : "", apart ? "partitioned" : ""].filter(Boolean);
-  const holds = own ?? everywhere;
-  const also = holds ? describeConditions(holds) : "good";
-  const words = [...lost, ...(also === "good" ? [] : [own ? also : `${also} (network default)`])];
+  const effective = own ?? everywhere;
+  const quality = effective ? describeConditions(effective) : "good";
+  const parts = [
+    ...lost,
+    ...(quality === "good" ? [] : [own ? quality : `${quality} (network default)`]),
+  ];
   return (
     <p
       class="number"
@@ -29,7 +32,7 @@ export function LinkConditions({ networkState, from, to }: Ends & { networkState
       data-own={own !== null}
     >
       <span class="quiet">now</span>{" "}
-      <span class={lost.length > 0 ? "lost" : ""}>{words.join(", ") || "healthy"}</span>
+      <span class={lost.length > 0 ? "lost" : ""}>{parts.join(", ") || "healthy"}</span>
     </p>
   );
 }

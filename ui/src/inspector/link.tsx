@@ -18,7 +18,7 @@ import { RecentEvents } from "./recent-events";
 export function LinkPanel({ model, link }: { model: RunModel; link: [number, number] }) {
   watchRun();
   const [from, to] = link;
-  const there = model.edges.list.filter((e) => e.from === from && e.to === to);
+  const edges = model.edges.list.filter((e) => e.from === from && e.to === to);
   const back = model.edges.list.filter((e) => e.from === to && e.to === from);
   const times = useLinkStats(model, from, to);
   const history = useMemo(() => new NetworkHistory(), [model]);
@@ -30,7 +30,7 @@ export function LinkPanel({ model, link }: { model: RunModel; link: [number, num
       <p>
         <PeerName model={model} peer={from} /> and <PeerName model={model} peer={to} />
       </p>
-      <Direction model={model} from={from} to={to} edges={there}>
+      <Direction model={model} from={from} to={to} edges={edges}>
         <LinkConditions networkState={networkState} from={from} to={to} />
         <LinkLatency times={times?.there ?? null} from={from} to={to} />
         <LinkReason model={model} from={from} to={to} />

@@ -29,9 +29,10 @@ export function usePeerState(run: string, peer: number, at: CursorRow | null): P
     isLoading: true,
   });
   const moves = at !== null && (at.live || at.speed > 0);
-  const place = at ? queryPosition(at) : null;
+  const position = at ? queryPosition(at) : null;
   // A moving cursor is polled on a timer, not once per frame.
-  const key = place === null ? "" : moves ? "moves" : `${place.event ?? ""} ${place.t ?? ""}`;
+  const key =
+    position === null ? "" : moves ? "moves" : `${position.event ?? ""} ${position.t ?? ""}`;
   const [tick, setTick] = useState(0);
   useEffect(() => {
     setKnown({ state: null, error: null, isLoading: true });
@@ -42,12 +43,12 @@ export function usePeerState(run: string, peer: number, at: CursorRow | null): P
     return () => clearInterval(timer);
   }, [moves]);
   useEffect(() => {
-    if (!place) return;
+    if (!position) return;
     const stop = new AbortController();
     const load = async () => {
       setKnown((before) => ({ ...before, isLoading: true }));
       try {
-        const state = await recording.state(run, { peer, ...place }, stop.signal);
+        const state = await recording.state(run, { peer, ...position }, stop.signal);
         if (!stop.signal.aborted) setKnown({ state, error: null, isLoading: false });
       } catch (error) {
         if (stop.signal.aborted) return;

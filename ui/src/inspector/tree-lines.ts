@@ -70,9 +70,15 @@ function has(changed: ReadonlySet<string>, path: string): boolean {
 }
 
 /** A node is expanded by the user's choice, or by default if it is small or contains a change. */
-function isOpen(of: Tree, path: string, depth: number, choice: boolean | undefined, hot: boolean) {
+function isOpen(
+  of: Tree,
+  path: string,
+  depth: number,
+  choice: boolean | undefined,
+  hasChange: boolean,
+) {
   if (choice !== undefined) return choice;
-  if (hot && path) return true;
+  if (hasChange && path) return true;
   return depth < 2 && !isInline(of) && children(of).length <= 8;
 }
 
@@ -86,7 +92,7 @@ export function treeLines(
   const changed = new Set(changedPaths);
   const lines: TreeLine[] = [];
   let more = 0;
-  const walk = (of: Tree, was: Tree | null, path: string, depth: number) => {
+  const visit = (of: Tree, was: Tree | null, path: string, depth: number) => {
     const then = new Map(was ? children(was) : []);
     for (const [name, item] of children(of)) {
       if (lines.length >= LINES_MAX) {
@@ -95,9 +101,9 @@ export function treeLines(
       }
       const at = join(path, name);
       const old = then.get(name) ?? null;
-      const hot = has(changed, at);
+      const hasChange = has(changed, at);
       const inner = isInner(item);
-      const open = inner && isOpen(item, at, depth, choices.get(at), hot);
+      const open = inner && isOpen(item, at, depth, choices.get(at), hasChange);
       lines.push({
         path: at,
         depth,
@@ -105,20 +111,20 @@ export function treeLines(
         text: open && item.type === "struct" ? item.name : brief(item),
         inner,
         open,
-        changed: hot,
-        before: hot && !inner && old ? brief(old) : null,
+        changed: hasChange,
+        before: hasChange && !inner && old ? brief(old) : null,
       });
-      if (open) walk(item, old, at, depth + 1);
+      if (open) visit(item, old, at, depth + 1);
     }
     more += hidden(of);
   };
   if (state.type === "leaf") {
-    const hot = changed.size > 0;
-    const was = hot && before ? brief(before) : null;
+    const hasChange = changed.size > 0;
+    const was = hasChange && before ? brief(before) : null;
     lines.push({
       ...{ path: "", depth: 0, name: "state", text: state.text, inner: false, open: false },
-      ...{ changed: hot, before: was },
+      ...{ changed: hasChange, before: was },
     });
-  } else walk(state, before, "", 0);
+  } else visit(state, before, "", 0);
   return { lines, more };
 }

@@ -61,12 +61,12 @@ export function useLines(model: RunModel, filter: Filter): Lines {
     setFound({ events: [], more: false });
     setPrepended(0);
     const first = setTimeout(() => void load(), DEBOUNCE_MS);
-    const again =
+    const poller =
       ended || isEmpty(filter) ? undefined : setInterval(() => void load(), POLL_INTERVAL_MS);
     return () => {
       stop.abort();
       clearTimeout(first);
-      clearInterval(again);
+      clearInterval(poller);
     };
   }, [id, filter.kind, filter.text, filter.peer, ended]);
 

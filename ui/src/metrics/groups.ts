@@ -109,19 +109,19 @@ export function plotOf(
   kinds: readonly string[],
   dark: boolean,
 ): PlotData {
-  const places = group.series.map((series, i) => {
+  const slots = group.series.map((series, i) => {
     const kind = kinds.indexOf(kindOf(series) ?? "");
     return kind >= 0 ? kind : i % 7;
   });
   const curves = group.series.map((series, i): Curve => {
-    const place = places[i] ?? 0;
-    const twins = places.slice(0, i).filter((other) => other === place).length;
-    const dash = DASHES[Math.min(twins, DASHES.length - 1)];
+    const slot = slots[i] ?? 0;
+    const repeats = slots.slice(0, i).filter((other) => other === slot).length;
+    const dash = DASHES[Math.min(repeats, DASHES.length - 1)];
     return {
       id: series.id,
       name: series.name,
       values: series.values,
-      color: kindColor(place, dark),
+      color: kindColor(slot, dark),
       ...(dash ? { dash } : {}),
       ...(group.spread ? { band: bandOf(group.spread) } : {}),
     };

@@ -85,9 +85,9 @@ export function connected(edges: Edges, size: number): Grouping {
   const of = new Int32Array(size + 1).fill(-1);
   const names: string[] = [];
   for (let peer = 1; peer <= size; peer++) {
-    const lead = find(peer);
-    if (lead === peer) of[peer] = names.push(`Component of peer ${peer}`) - 1;
-    else of[peer] = of[lead] ?? -1;
+    const representative = find(peer);
+    if (representative === peer) of[peer] = names.push(`Component of peer ${peer}`) - 1;
+    else of[peer] = of[representative] ?? -1;
   }
   return counted(of, names);
 }

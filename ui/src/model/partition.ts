@@ -51,6 +51,6 @@ export function resolve(group: Peers, peers: number): number[] | null {
   if (group === "all") return span(1, peers);
   if ("numbers" in group) return group.numbers.filter((p) => p >= 1 && p <= peers);
   if ("random" in group) return group.random.peers ?? null;
-  const place = (share: number) => Math.round(Math.min(1, Math.max(0, share)) * peers);
-  return span(place(group.share.from) + 1, place(group.share.to));
+  const boundary = (share: number) => Math.round(Math.min(1, Math.max(0, share)) * peers);
+  return span(boundary(group.share.from) + 1, boundary(group.share.to));
 }

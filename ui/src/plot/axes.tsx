@@ -25,9 +25,9 @@ function ticks(scale: Scale, about: number): number[] {
 }
 
 /** Aligns the first and last category labels inward, so that they stay inside the plot. */
-function anchor(place: number, names: number | undefined): "start" | "middle" | "end" {
+function anchor(position: number, names: number | undefined): "start" | "middle" | "end" {
   if (names === undefined || names < 2) return "middle";
-  return place === 1 ? "start" : place === names ? "end" : "middle";
+  return position === 1 ? "start" : position === names ? "end" : "middle";
 }
 
 export function Axes({ frame, x, y, xUnit, yUnit, xName, xNames, yName }: Props) {

@@ -45,14 +45,14 @@ export function Bars({ of, color, width, height, svgRef }: Props) {
     ["p90", of.p90],
     ["p99", of.p99],
   ];
-  const words = marks.map(([name, value]) => `${name} ${inUnit(value, of.unit)}`).join(", ");
+  const percentiles = marks.map(([name, value]) => `${name} ${inUnit(value, of.unit)}`).join(", ");
   return (
     <svg
       ref={svgRef}
       class="plot"
       viewBox={`0 0 ${width} ${height}`}
       role="img"
-      aria-label={`${of.name}: ${words}, max ${inUnit(of.max, of.unit)}`}
+      aria-label={`${of.name}: ${percentiles}, max ${inUnit(of.max, of.unit)}`}
     >
       <Axes frame={frame} x={x} y={y} xUnit={of.unit} yUnit="" xName="" yName="" />
       {of.buckets.map(([from, to, count]) => (

@@ -124,7 +124,7 @@ function CurvePath({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Sca
       .x(([at]) => x(at))
       .y0(([, pair]) => y(pair?.[0] ?? 0))
       .y1(([, pair]) => y(pair?.[1] ?? 0))(bands);
-  const alone = data.x.length <= 40;
+  const isSparse = data.x.length <= 40;
   return (
     <g data-curve={curve.id} stroke-linejoin="round">
       {band && <path d={band} fill={curve.color} fill-opacity="0.16" />}
@@ -147,7 +147,7 @@ function CurvePath({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Sca
           fill-opacity="0.45"
         />
       ))}
-      {alone &&
+      {isSparse &&
         !data.steps &&
         placed.map(([at, value]) =>
           value === null ? null : (

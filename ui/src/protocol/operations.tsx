@@ -23,27 +23,27 @@ export function Operations({ model }: { model: RunModel }) {
   const selected = model.published.operationOf(route.value.at === "run" ? route.value.event : null);
   const longest = Math.max(1e-9, ...operations.map(latency));
   const row = (index: number) => {
-    const it = operations[index];
-    if (!it) return null;
+    const operation = operations[index];
+    if (!operation) return null;
     return (
-      <li key={it.position}>
+      <li key={operation.position}>
         <button
           type="button"
-          class={`operation ${it.failed ? "failed" : ""}`}
+          class={`operation ${operation.failed ? "failed" : ""}`}
           data-testid="operation"
-          data-event={(it.completed ?? it.invoked)[0]}
-          aria-current={it === selected}
-          title={`${formatDebugText(it.text)} → ${resultText(it)}`}
-          onClick={() => updateRoute({ event: (it.completed ?? it.invoked)[0] })}
+          data-event={(operation.completed ?? operation.invoked)[0]}
+          aria-current={operation === selected}
+          title={`${formatDebugText(operation.text)} → ${resultText(operation)}`}
+          onClick={() => updateRoute({ event: (operation.completed ?? operation.invoked)[0] })}
         >
           <span class="operation-text">
-            {formatDebugText(it.text)} <span class="quiet">→</span> {resultText(it)}
+            {formatDebugText(operation.text)} <span class="quiet">→</span> {resultText(operation)}
           </span>
           <span class="quiet number">
-            peer {model.peers.label(it.peer)} at {span(it.invoked[1])}
-            {it.completed && `, took ${span(latency(it))}`}
+            peer {model.peers.label(operation.peer)} at {span(operation.invoked[1])}
+            {operation.completed && `, took ${span(latency(operation))}`}
           </span>
-          <i style={{ width: `${(100 * latency(it)) / longest}%` }} />
+          <i style={{ width: `${(100 * latency(operation)) / longest}%` }} />
         </button>
       </li>
     );

@@ -122,7 +122,7 @@ export function Matrix({ model, table }: Props) {
         <p key={value} data-testid={`matrix-${value}`} data-count={group.length}>
           <i class="swatch" style={{ background: color(value), opacity: rank === 0 ? 0.3 : 1 }} />{" "}
           <strong>{value}</strong> <span class="quiet">{exact(group.length)}</span>
-          {rank > 0 && `: ${who(group)}`}
+          {rank > 0 && `: ${describeCells(group)}`}
         </p>
       ))}
       <Cut model={model} />
@@ -131,11 +131,11 @@ export function Matrix({ model, table }: Props) {
 }
 
 /** Lists the peers that the cells refer to, with their reporters: "peer 7 (by 2, 3), peer 9 (by 12 peers)". */
-function who(cells: { peer: number; of: number }[]): string {
+function describeCells(cells: { peer: number; of: number }[]): string {
   const subjects = [...Map.groupBy(cells, (cell) => cell.of)].sort(([a], [b]) => a - b);
-  const words = subjects.slice(0, 4).map(([of, by]) => {
+  const parts = subjects.slice(0, 4).map(([of, by]) => {
     const peers = by.map((cell) => cell.peer).sort((a, b) => a - b);
     return `peer ${of} (by ${peers.length > 4 ? `${peers.length} peers` : peers.join(", ")})`;
   });
-  return words.join(", ") + (subjects.length > 4 ? ` and ${subjects.length - 4} more` : "");
+  return parts.join(", ") + (subjects.length > 4 ? ` and ${subjects.length - 4} more` : "");
 }

@@ -15,10 +15,10 @@ export function SearchBox() {
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => setText(query ?? ""), [query]);
   const now = search.value;
-  const submit = (words: string) => {
-    setText(words);
+  const submit = (queryText: string) => {
+    setText(queryText);
     setOpen(false);
-    find(words);
+    find(queryText);
   };
   return (
     <search class="search">
@@ -75,19 +75,19 @@ function Examples({ submit }: { submit: (text: string) => void }) {
     <div class="search-examples" data-testid="search-examples">
       <p class="quiet">Examples</p>
       <ul>
-        {EXAMPLES.map(([words, finds]) => (
-          <li key={words}>
+        {EXAMPLES.map(([queryText, description]) => (
+          <li key={queryText}>
             <button
               type="button"
               // Act on pointer down, because the examples disappear when the box loses focus.
               onPointerDown={(event) => {
                 event.preventDefault();
-                submit(words);
+                submit(queryText);
               }}
-              onClick={() => submit(words)}
+              onClick={() => submit(queryText)}
             >
-              <code>{words}</code>
-              <span class="quiet">{finds}</span>
+              <code>{queryText}</code>
+              <span class="quiet">{description}</span>
             </button>
           </li>
         ))}

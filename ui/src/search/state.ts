@@ -88,13 +88,13 @@ export async function findMore(): Promise<void> {
 
 async function fetchPage(run: string, text: string, after: string | undefined): Promise<void> {
   inFlight?.abort();
-  const mine = new AbortController();
-  inFlight = mine;
+  const controller = new AbortController();
+  inFlight = controller;
   try {
     const query = { ...parseQuery(text), limit: PAGE, ...(after ? { after } : {}) };
-    const found = await trace.search(run, query, mine.signal);
+    const found = await trace.search(run, query, controller.signal);
     const now = search.peek();
-    if (mine.signal.aborted || !now) return;
+    if (controller.signal.aborted || !now) return;
     const pairs = isPattern(text);
     const fresh: readonly Result[] = pairs
       ? found.matches.map(([first, second]) => [first, second] as const)
@@ -105,7 +105,7 @@ async function fetchPage(run: string, text: string, after: string | undefined): 
     search.value = { ...now, busy: false, error: null, results, pairs, more, next, scanned };
   } catch (error) {
     const now = search.peek();
-    if (mine.signal.aborted || !now) return;
+    if (controller.signal.aborted || !now) return;
     const refused = error instanceof LabError;
     const sentence = refused ? error.sentence : String(error);
     const column = refused ? error.column : null;

@@ -7,7 +7,7 @@ import { errorSentence } from "../text/sentences";
 
 export function Field({ param }: { param: Param }) {
   const { name } = param;
-  const mine = errors.value.filter((e) => e.field === name);
+  const fieldErrors = errors.value.filter((e) => e.field === name);
   const warnings = check.value?.warnings?.filter((w) => w.field === name) ?? [];
   const total = check.value?.totals?.[name];
   const id = `param-${name}`;
@@ -27,18 +27,18 @@ export function Field({ param }: { param: Param }) {
           </button>
         )}
       </label>
-      <Input param={param} id={id} bad={mine.length > 0} />
+      <Input param={param} id={id} bad={fieldErrors.length > 0} />
       {param.help && (
         <p class={param.kind === "expression" ? "field-help" : "unseen"} id={`help-${name}`}>
           {param.help}
         </p>
       )}
-      {total !== undefined && mine.length === 0 && (
+      {total !== undefined && fieldErrors.length === 0 && (
         <p class="field-total number" data-testid={`total-${name}`}>
           = {exact(total)} in total
         </p>
       )}
-      {mine.map((error) => (
+      {fieldErrors.map((error) => (
         <p class="field-error" key={error.message} data-testid={`error-${name}`} role="alert">
           {errorSentence(error)}
         </p>

@@ -151,8 +151,8 @@ interface SettingProps {
 
 function Setting({ name, label, value, onInput }: SettingProps) {
   const own = settingErrors.value[name];
-  const said = errors.value.filter((e) => e.field === name).map(errorSentence);
-  const problem = own ? [own, ...said] : said;
+  const messages = errors.value.filter((e) => e.field === name).map(errorSentence);
+  const problem = own ? [own, ...messages] : messages;
   return (
     <div class="field">
       <label for={name}>{label}</label>

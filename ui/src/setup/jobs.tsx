@@ -92,7 +92,7 @@ function TextField({ name, label, value, set, problem }: FieldProps) {
   );
 }
 
-function Refusal({ why }: { why: string | null }) {
+function JobError({ why }: { why: string | null }) {
   if (!why) return null;
   return (
     <p class="field-error" role="alert" data-testid="job-error">
@@ -151,7 +151,7 @@ function Explore({ close }: { close: () => void }) {
         set={setLimit}
         problem={null}
       />
-      <Refusal why={refused} />
+      <JobError why={refused} />
       <div class="dialog-buttons">
         <button type="button" class="plain" onClick={close}>
           Cancel
@@ -223,7 +223,7 @@ function SweepForm({ close }: { close: () => void }) {
         set={setSeeds}
         problem={"problem" in range ? range.problem : null}
       />
-      <Refusal why={refused ?? null} />
+      <JobError why={refused ?? null} />
       <div class="dialog-buttons">
         <button type="button" class="plain" onClick={close}>
           Cancel

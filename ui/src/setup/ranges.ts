@@ -23,18 +23,18 @@ export function listedPoints(
   const parts = text.split(",").map((part) => part.trim());
   if (parts.includes("")) return { problem: "values: expected a list, for example 10, 20, 50" };
   if (param.kind === "flag") {
-    const odd = parts.find((part) => part !== "true" && part !== "false");
-    if (odd) return { problem: `values: "${odd}" is neither true nor false` };
+    const invalid = parts.find((part) => part !== "true" && part !== "false");
+    if (invalid) return { problem: `values: "${invalid}" is neither true nor false` };
     return { points: parts.map((part) => part === "true") };
   }
   if (param.kind === "choice") {
-    const odd = parts.find((part) => !(param.choices ?? []).includes(part));
-    if (odd)
-      return { problem: `values: "${odd}" is not one of ${(param.choices ?? []).join(", ")}` };
+    const invalid = parts.find((part) => !(param.choices ?? []).includes(part));
+    if (invalid)
+      return { problem: `values: "${invalid}" is not one of ${(param.choices ?? []).join(", ")}` };
     return { points: parts };
   }
   if (param.kind !== "count" && param.kind !== "number") return { points: parts };
-  const odd = parts.find((part) => !Number.isFinite(Number(part)));
-  if (odd !== undefined) return { problem: `values: "${odd}" is not a number` };
+  const invalid = parts.find((part) => !Number.isFinite(Number(part)));
+  if (invalid !== undefined) return { problem: `values: "${invalid}" is not a number` };
   return { points: parts.map(Number) };
 }

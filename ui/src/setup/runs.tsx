@@ -44,7 +44,7 @@ export function Runs() {
         </p>
       )}
       <JobList />
-      <Comparing />
+      <CompareBar />
       <ul class="gallery" aria-label="Runs" data-testid="runs">
         {all.slice(0, shown).map((run) => (
           <li key={run.id}>
@@ -61,7 +61,7 @@ export function Runs() {
   );
 }
 
-function Comparing() {
+function CompareBar() {
   const many = chosen.value.length;
   if (many === 0) return null;
   return (
@@ -90,10 +90,10 @@ function Comparing() {
 }
 
 function Row({ run, refused }: { run: Run; refused: (why: string | null) => void }) {
-  const [sure, setSure] = useState(false);
+  const [confirming, setConfirming] = useState(false);
   const here = route.value.at === "run" && route.value.run === run.id;
   const remove = async () => {
-    if (!sure) return setSure(true);
+    if (!confirming) return setConfirming(true);
     try {
       await lab.remove(run.id);
       refused(null);
@@ -139,13 +139,13 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
       {run.state === "ended" && (
         <button
           type="button"
-          class={`plain remove ${sure ? "sure" : ""}`}
-          aria-label={sure ? `Permanently delete run ${run.id}` : `Delete run ${run.id}`}
-          title={sure ? "Also deletes the run's folder" : "Delete"}
-          onBlur={() => setSure(false)}
+          class={`plain remove ${confirming ? "sure" : ""}`}
+          aria-label={confirming ? `Permanently delete run ${run.id}` : `Delete run ${run.id}`}
+          title={confirming ? "Also deletes the run's folder" : "Delete"}
+          onBlur={() => setConfirming(false)}
           onClick={() => void remove()}
         >
-          {sure ? "Delete" : "×"}
+          {confirming ? "Delete" : "×"}
         </button>
       )}
     </div>

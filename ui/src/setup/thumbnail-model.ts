@@ -60,7 +60,7 @@ function pairs(of: Topology, peers: number): [number, number][] {
   return all.filter(([a, b]) => apart(a, b) === 1 || random() < share);
 }
 
-function place(of: Topology, peers: number, i: number): [number, number] {
+function positionOf(of: Topology, peers: number, i: number): [number, number] {
   if (of.name === "grid") {
     const wide = Math.ceil(Math.sqrt(peers));
     const high = Math.ceil(peers / wide);
@@ -88,7 +88,7 @@ export function thumbnailOf(of: Experiment): Thumbnail {
   const loss = lossOf(of.network);
   return {
     peers: Array.from({ length: peers }, (_, i) => {
-      const [x, y] = place(topology, peers, i);
+      const [x, y] = positionOf(topology, peers, i);
       // Mark every third peer, so that crashed peers are not adjacent.
       return { x, y, down: i % 3 === 1 && Math.floor(i / 3) < downs };
     }),

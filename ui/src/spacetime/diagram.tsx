@@ -57,13 +57,13 @@ export function Diagram(props: Props) {
     const { scene: now, model: of, hovered } = latest.current;
     viewport.current?.setOverlay({ hover: hit });
     hovered(eventOf(hit));
-    const words = hit && now && at ? tooltipOf(of, now, hit) : null;
-    setTip(words && at ? { ...words, at } : null);
+    const tooltip = hit && now && at ? tooltipOf(of, now, hit) : null;
+    setTip(tooltip && at ? { ...tooltip, at } : null);
   };
 
   useEffect(() => {
     if (!host.current || !base.current || !over.current) return;
-    const mine = new Viewport(
+    const created = new Viewport(
       base.current,
       over.current,
       {
@@ -77,14 +77,14 @@ export function Diagram(props: Props) {
       (span) => latest.current.moved(span),
       setReport,
     );
-    viewport.current = mine;
+    viewport.current = created;
     const watch = new ResizeObserver(([entry]) => {
       if (!entry) return;
-      mine.resize(entry.contentRect.width, entry.contentRect.height);
-      latest.current.resized(mine.width, entry.contentRect.height);
+      created.resize(entry.contentRect.width, entry.contentRect.height);
+      latest.current.resized(created.width, entry.contentRect.height);
     });
     watch.observe(host.current);
-    const release = attachPointer(host.current, mine, {
+    const release = attachPointer(host.current, created, {
       hovered: (hit, at) => point(hit, at),
       clicked: (hit) => click(hit),
       named: (peer) =>
@@ -94,7 +94,7 @@ export function Diagram(props: Props) {
     return () => {
       watch.disconnect();
       release();
-      mine.close();
+      created.close();
       viewport.current = null;
     };
   }, [model]);

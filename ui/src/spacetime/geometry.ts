@@ -7,7 +7,7 @@ export type Span = readonly [from: number, to: number];
 export const GUTTER_PX = 64;
 /** Height of the time axis, and of the fault labels below it. */
 export const AXIS_PX = 22;
-export const WORDS_PX = 16;
+export const LABELS_PX = 16;
 /** Right margin after the end of the range. */
 export const MARGIN_PX = 14;
 
@@ -27,7 +27,7 @@ export interface Frame {
   scroll: number;
 }
 
-export const top = AXIS_PX + WORDS_PX;
+export const top = AXIS_PX + LABELS_PX;
 
 const inner = (frame: Frame) => Math.max(1, frame.width - GUTTER_PX - MARGIN_PX);
 

@@ -113,7 +113,7 @@ export function lineOf(frame: Frame, arrow: Arrow): Line | null {
   if (fromRow < 0) return [x1 - 6, yOf(frame, toRow - STUB_ROWS), x1, yOf(frame, toRow)];
   const y0 = yOf(frame, fromRow);
   const y1 = yOf(frame, toRow);
-  if (arrow.fate === "delivered") return [x0, y0, x1, y1];
+  if (arrow.outcome === "delivered") return [x0, y0, x1, y1];
   return [x0, y0, (x0 + x1) / 2, (y0 + y1) / 2];
 }
 

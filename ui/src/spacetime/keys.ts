@@ -9,7 +9,7 @@ import type { Mark, Scene } from "./scene";
 import type { EventCones } from "./selection";
 import type { Viewport } from "./viewport";
 
-interface Pointed {
+interface KeyContext {
   scene: Scene | null;
   span: Span;
   selected: EventCones | null;
@@ -22,7 +22,7 @@ export type Point = (hit: Hit | null, at: [number, number] | null) => void;
 /** Handles a key press. Returns whether it was consumed. */
 export function press(
   event: KeyboardEvent,
-  props: Pointed,
+  props: KeyContext,
   viewport: Viewport | null,
   point: Point,
 ): boolean {
@@ -62,7 +62,7 @@ export function press(
 }
 
 /** Selects the highlighted event. If it is already selected, seeks to it. */
-function select(props: Pointed, viewport: Viewport): boolean {
+function select(props: KeyContext, viewport: Viewport): boolean {
   const { hover } = viewport.overlay;
   const event = eventOf(hover) ?? props.selected?.event.id ?? null;
   if (!event) return false;
@@ -72,7 +72,7 @@ function select(props: Pointed, viewport: Viewport): boolean {
 }
 
 /** Moves along a peer's events, or to the nearest event in the row above or below. */
-function moveHighlight(key: string, props: Pointed, viewport: Viewport, point: Point): boolean {
+function moveHighlight(key: string, props: KeyContext, viewport: Viewport, point: Point): boolean {
   const { scene } = props;
   if (!scene || scene.density) return false;
   const from = pointed(props, viewport);
@@ -89,7 +89,7 @@ function moveHighlight(key: string, props: Pointed, viewport: Viewport, point: P
   return true;
 }
 
-function pointed(props: Pointed, viewport: Viewport): Mark | undefined {
+function pointed(props: KeyContext, viewport: Viewport): Mark | undefined {
   const { hover } = viewport.overlay;
   if (hover?.at === "event") return hover.mark;
   return props.scene?.byId.get(props.selected?.event.id ?? "");

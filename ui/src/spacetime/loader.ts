@@ -25,7 +25,7 @@ export interface SceneRequest {
 }
 
 export interface LoaderListener {
-  got(scene: Scene, of: SceneRequest): void;
+  loaded(scene: Scene, of: SceneRequest): void;
   failed(sentence: string): void;
   busy(is: boolean): void;
 }
@@ -49,10 +49,10 @@ export class SceneLoader {
     this.inFlight?.abort();
   }
 
-  /** Requests data, unless the loaded data is already adequate and `again` is false. */
-  request(wanted: SceneRequest, again = false): void {
+  /** Requests data, unless the loaded data is already adequate and `force` is false. */
+  request(wanted: SceneRequest, force = false): void {
     this.latest = wanted;
-    if (!again && this.shows(wanted)) return;
+    if (!force && this.shows(wanted)) return;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => void this.load(wanted), this.scene ? DEBOUNCE_MS : 0);
   }
@@ -81,7 +81,7 @@ export class SceneLoader {
       const answer = await trace.spacetime(this.run, this.queryOf(wanted), flight.signal);
       if (flight.signal.aborted) return;
       this.scene = sceneOf(answer, this.kinds());
-      this.listener.got(this.scene, wanted);
+      this.listener.loaded(this.scene, wanted);
       // Now that the event count is known, a request without the margin might return individual events.
       this.request(this.latest);
     } catch (error) {

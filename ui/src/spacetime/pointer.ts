@@ -38,7 +38,7 @@ export function attachPointer(
   listener: PointerListener,
 ): () => void {
   let press: Press | null = null;
-  const place = (event: MouseEvent): [number, number] => {
+  const positionOf = (event: MouseEvent): [number, number] => {
     const box = on.getBoundingClientRect();
     return [event.clientX - box.left, event.clientY - box.top];
   };
@@ -51,14 +51,14 @@ export function attachPointer(
 
   const down = (event: PointerEvent) => {
     if (event.button !== 0) return;
-    const at = place(event);
+    const at = positionOf(event);
     on.setPointerCapture(event.pointerId);
     press = { start: at, last: at, far: false, axis: at[1] < AXIS_PX };
     if (press.axis) scrub(at);
   };
 
   const move = (event: PointerEvent) => {
-    const at = place(event);
+    const at = positionOf(event);
     if (!press) {
       const inside = at[0] >= GUTTER_PX && at[1] >= AXIS_PX;
       const hit = inside ? viewport.hit(...at) : null;
@@ -82,7 +82,7 @@ export function attachPointer(
     const was = press;
     press = null;
     if (!was || was.axis || was.far) return;
-    const at = place(event);
+    const at = positionOf(event);
     const peer = peerNamed(at);
     const hit = viewport.hit(...at);
     if (peer !== undefined) listener.named(peer);
@@ -95,7 +95,7 @@ export function attachPointer(
 
   const wheel = (event: WheelEvent) => {
     event.preventDefault();
-    const [x, y] = place(event);
+    const [x, y] = positionOf(event);
     // Browsers report the wheel as horizontal while Shift is held.
     const delta = event.deltaY || event.deltaX;
     const sideways = event.deltaX !== 0 && !event.shiftKey;

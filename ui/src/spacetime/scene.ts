@@ -19,7 +19,7 @@ export interface Arrow {
   name: string;
   kind: number;
   /** The outcome, which is unknown if only the sender has a row. */
-  fate: "delivered" | "lost" | "under way" | "unknown";
+  outcome: "delivered" | "lost" | "under way" | "unknown";
   bytes: number;
 }
 
@@ -117,11 +117,11 @@ function arrowsOf(
   const numbers = new Map(kinds.map((name, number) => [name, number]));
   const typical = medianLatency(answer);
   return answer.messages.map(([sent, end, from, to, t0, t1, name, lost, bytes]) => {
-    const fate = lost ? "lost" : t1 === null ? "under way" : "delivered";
+    const outcome = lost ? "lost" : t1 === null ? "under way" : "delivered";
     // A loss is recorded at send time, so give its arrow the slope of a typical delivery.
-    const ended = fate === "lost" ? Math.max(t1 ?? t0, t0 + typical) : (t1 ?? answer.to);
+    const ended = outcome === "lost" ? Math.max(t1 ?? t0, t0 + typical) : (t1 ?? answer.to);
     return {
-      ...{ sent, end, from, to, t0, name, fate, bytes },
+      ...{ sent, end, from, to, t0, name, outcome, bytes },
       fromRow: rowOf.get(from) ?? -1,
       toRow: rowOf.get(to) ?? -1,
       t1: ended,
@@ -151,7 +151,7 @@ function stubsOf(
       fromRow: leaves ? (rowOf.get(peer) ?? -1) : -1,
       toRow: leaves ? -1 : (rowOf.get(peer) ?? -1),
       kind: kinds.indexOf(name) < 0 ? kinds.length : kinds.indexOf(name),
-      fate: lost.has(id) ? "lost" : leaves ? "unknown" : "delivered",
+      outcome: lost.has(id) ? "lost" : leaves ? "unknown" : "delivered",
     });
   }
   return stubs;

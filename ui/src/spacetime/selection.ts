@@ -33,7 +33,7 @@ export function useCones(
   const { id: runId } = run;
   const ended = run.state === "ended";
   const cache = useRef(new Map<string, EventCones>());
-  const [, again] = useState(0);
+  const [, rerender] = useState(0);
   const [error, setError] = useState<string | null>(null);
   useEffect(() => {
     cache.current.clear();
@@ -46,7 +46,7 @@ export function useCones(
         .then((answer) => {
           keep(cache.current, id, { event: answer.event, cones: conesOf(answer) });
           setError(null);
-          again((n) => n + 1);
+          rerender((n) => n + 1);
         })
         .catch((why: unknown) => {
           if (!stop.signal.aborted) setError(why instanceof LabError ? why.sentence : String(why));

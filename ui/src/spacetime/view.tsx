@@ -36,8 +36,8 @@ export function SpacetimeView({ model }: { model: RunModel }) {
   const [hover, setHover] = useState<string | null>(null);
   const range = useVisibleRange(model);
   const landmarks = useLandmarks(model);
-  const lit = useCones(model.run, at.event, hover);
-  const shown = lit.selected ?? lit.hovered;
+  const highlights = useCones(model.run, at.event, hover);
+  const shown = highlights.selected ?? highlights.hovered;
   const cones = useFrontierTimes(model.run.id, shown?.cones ?? null, range.scene);
   useEffect(followSearch, []);
   useSearchKey();
@@ -45,14 +45,14 @@ export function SpacetimeView({ model }: { model: RunModel }) {
 
   // Give the selected event's peer a row, and bring the event into view.
   useEffect(() => {
-    const event = lit.selected?.event;
+    const event = highlights.selected?.event;
     if (!event || !range.scene) return;
     if (event.peer > 0 && !range.scene.rowOf.has(event.peer)) range.addRows([event.peer]);
     const [from, to] = range.span;
     if (event.t < from || event.t > to) range.setRange(around(event.t, to - from, range.end));
     const row = range.scene.rowOf.get(event.peer);
     if (row !== undefined) viewport.current?.reveal(row);
-  }, [lit.selected?.event.id, range.scene === null]);
+  }, [highlights.selected?.event.id, range.scene === null]);
   useFollow(range);
   // Give both ends of a selected link a row.
   const link = route.value.at === "run" ? route.value.link : null;
@@ -61,7 +61,7 @@ export function SpacetimeView({ model }: { model: RunModel }) {
     if (missing.length > 0) range.addRows(missing);
   }, [link?.join(), range.scene === null]);
 
-  const path = lit.selected?.cones.path ?? [];
+  const path = highlights.selected?.cones.path ?? [];
   const showPath = () => {
     const [first, last] = [path[0], path.at(-1)];
     if (!first || !last) return;
@@ -86,7 +86,7 @@ export function SpacetimeView({ model }: { model: RunModel }) {
         <Diagram
           {...{ model, landmarks, cones, pinned, viewport }}
           {...{ scene: range.scene, span: range.span, end: range.end }}
-          selected={lit.selected}
+          selected={highlights.selected}
           moved={range.moved}
           resized={range.resized}
           hovered={setHover}
@@ -103,8 +103,8 @@ export function SpacetimeView({ model }: { model: RunModel }) {
         {drawer.value === "why" && (
           <CausalChain
             {...{ model, showPath, onlyPath }}
-            chosen={lit.selected}
-            error={at.event ? lit.error : null}
+            chosen={highlights.selected}
+            error={at.event ? highlights.error : null}
           />
         )}
         {drawer.value === "found" && <SearchResultList model={model} />}

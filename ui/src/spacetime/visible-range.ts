@@ -53,7 +53,7 @@ export function useVisibleRange(model: RunModel): VisibleRange {
     setScene(null);
     setOrder(null);
     source.current = new SceneLoader(model.run.id, () => model.kinds, {
-      got: (fresh, of) => {
+      loaded: (fresh, of) => {
         setScene(fresh);
         setError(null);
         if (!of.span) setEnd(fresh.to);
@@ -138,10 +138,10 @@ export function useLandmarks(model: RunModel): Landmarks {
   const stop = useRef<AbortController | undefined>(undefined);
   const load = () => {
     stop.current?.abort();
-    const mine = new AbortController();
-    stop.current = mine;
+    const controller = new AbortController();
+    stop.current = controller;
     // The diagram reports connection errors itself, and is still correct without landmarks.
-    loadLandmarks(model.run.id, mine.signal)
+    loadLandmarks(model.run.id, controller.signal)
       .then(setLandmarks)
       .catch(() => undefined);
   };

@@ -78,7 +78,7 @@ export function goLive(): void {
 }
 
 /** Returns the cursor time for the URL, or null at the latest event. */
-function placeOf(at: CursorRow): number | null {
+function urlTimeOf(at: CursorRow): number | null {
   return at.live || at.n >= at.of ? null : at.t;
 }
 
@@ -97,7 +97,7 @@ export function followCursor(): void {
     timer = setTimeout(() => {
       const here = route.peek();
       if (here.at !== "run" || here.run !== run || seekTarget.peek() !== null) return;
-      written = { run, t: placeOf(at) };
+      written = { run, t: urlTimeOf(at) };
       if (at.speed === 0 || at.live) updateRoute({ t: written.t });
     }, URL_DEBOUNCE_MS);
   });

@@ -27,15 +27,15 @@ export const faultMode = computed<FaultMode>(() => {
 
 /** Returns how faults can be applied to a run, given whether the cursor is in its past. */
 export function faultModeOf(run: Run, past: boolean): FaultMode {
-  const going = run.live && run.state !== "ended";
-  if (going && !past) return { can: "inject" };
+  const isRunning = run.live && run.state !== "ended";
+  if (isRunning && !past) return { can: "inject" };
   if (run.mode === "sim")
     return run.folder || run.live
       ? { can: "branch" }
       : { can: "nothing", why: "This run was not recorded, so it cannot be branched." };
   return {
     can: "nothing",
-    why: going
+    why: isRunning
       ? "Real processes cannot be rewound. Go live to inject faults."
       : "This run has ended, and only simulations can be branched.",
   };

@@ -55,10 +55,10 @@ export async function openRun(id: string): Promise<void> {
   if (openModel.peek()?.run.id === id && live) return;
   closeRun();
   opening += 1;
-  const mine = opening;
+  const attempt = opening;
   try {
     const run = await lab.run(id);
-    if (mine !== opening) return;
+    if (attempt !== opening) return;
     const opened = new RunModel(run);
     batch(() => {
       openModel.value = opened;
@@ -67,7 +67,7 @@ export async function openRun(id: string): Promise<void> {
     listenTo(opened);
     if (run.id !== id) updateRoute({ run: run.id });
   } catch (error) {
-    if (mine === opening) runError.value = openErrorText(id, error);
+    if (attempt === opening) runError.value = openErrorText(id, error);
   }
 }
 

@@ -48,8 +48,8 @@ export const experiment = computed<Experiment | null>(
 export const values = computed<Record<string, Value>>(() => {
   const of = experiment.value;
   if (!of) return {};
-  const mine = typed.value[of.name] ?? {};
-  return Object.fromEntries(of.parameters.map((p) => [p.name, mine[p.name] ?? p.default]));
+  const entered = typed.value[of.name] ?? {};
+  return Object.fromEntries(of.parameters.map((p) => [p.name, entered[p.name] ?? p.default]));
 });
 
 /** The effective mode: the selected one if the experiment supports it. */
@@ -116,9 +116,9 @@ export function choose(name: string): void {
 export function setValue(name: string, value: Value): void {
   const of = experiment.peek();
   if (!of) return;
-  const mine = { ...typed.peek()[of.name], [name]: value };
+  const entered = { ...typed.peek()[of.name], [name]: value };
   batch(() => {
-    typed.value = { ...typed.peek(), [of.name]: mine };
+    typed.value = { ...typed.peek(), [of.name]: entered };
     refusal.value = null;
   });
 }
@@ -132,10 +132,10 @@ export function set<K extends keyof Settings>(key: K, value: Settings[K]): void 
 
 /** Returns whether a parameter differs from its default. */
 export function isModified(name: string): boolean {
-  const mine = typed.value[chosen.value ?? ""]?.[name];
+  const entered = typed.value[chosen.value ?? ""]?.[name];
   return (
-    mine !== undefined &&
-    mine !== experiment.value?.parameters.find((p) => p.name === name)?.default
+    entered !== undefined &&
+    entered !== experiment.value?.parameters.find((p) => p.name === name)?.default
   );
 }
 
@@ -249,13 +249,13 @@ export function followDraft(): void {
     const fresh = !last.startsWith(`{"experiment":${JSON.stringify(of.name)},`);
     last = text;
     stop?.abort();
-    const mine = new AbortController();
-    stop = mine;
+    const controller = new AbortController();
+    stop = controller;
     batch(() => {
       checking.value = true;
       if (fresh) check.value = null;
     });
-    setTimeout(() => void validate(body, mine.signal), fresh ? 0 : CHECK_AFTER_MS);
+    setTimeout(() => void validate(body, controller.signal), fresh ? 0 : CHECK_AFTER_MS);
   });
 }
 

@@ -33,9 +33,9 @@ export function refreshTimeline(): void {
 
 /** Returns the first marker after `t`, or the last one before it if `back` is set, or null. */
 export function nextMark(marks: readonly Mark[], t: number, back: boolean): Mark | null {
-  const ahead = marks.filter((mark) => (back ? mark.t < t - 1e-9 : mark.t > t + 1e-9));
+  const candidates = marks.filter((mark) => (back ? mark.t < t - 1e-9 : mark.t > t + 1e-9));
   const better = (a: Mark, b: Mark) => (back ? b.t > a.t : b.t < a.t);
-  return ahead.reduce<Mark | null>(
+  return candidates.reduce<Mark | null>(
     (best, mark) => (!best || better(best, mark) ? mark : best),
     null,
   );
@@ -63,7 +63,7 @@ export function followTimeline(): void {
     const load = async () => {
       clearTimeout(timer);
       // Read this before the request, so that a run that ends meanwhile is polled once more.
-      const going = of.present.state !== "ended" || of.loading !== null;
+      const isRunning = of.present.state !== "ended" || of.loading !== null;
       if (document.hidden) {
         timer = setTimeout(() => void load(), POLL_INTERVAL_MS);
         return;
@@ -79,7 +79,7 @@ export function followTimeline(): void {
         if (stop.signal.aborted) return;
         timelineError.value = error instanceof LabError ? error.sentence : String(error);
       }
-      if (going) timer = setTimeout(() => void load(), POLL_INTERVAL_MS);
+      if (isRunning) timer = setTimeout(() => void load(), POLL_INTERVAL_MS);
     };
     reload = () => void load();
     void load();

@@ -89,7 +89,7 @@ function read(graph: Graph, chart: Chart, { parents, arrows, loops }: Parts): La
   const paths = arrows.map(({ from, to }) => {
     if (from === to) return loopOf(from, boxes.get(from));
     const edge = graph.edges().find((e) => e.name === `${from} ${to}`);
-    return pathOf(graph.edge(edge as never) as Routed, from, to, boxes);
+    return pathOf(graph.edge(edge as never) as RoutedEdge, from, to, boxes);
   });
   if (graph.hasNode(INITIAL)) {
     const { x, y } = graph.node(INITIAL) as Placed;
@@ -98,7 +98,7 @@ function read(graph: Graph, chart: Chart, { parents, arrows, loops }: Parts): La
     boxes.set(INITIAL, { name: INITIAL, ...begin, parent: false, depth: 0 });
     const edge = graph.edges().find((e) => e.v === INITIAL);
     const to = chart.initial ?? "";
-    paths.push(pathOf(graph.edge(edge as never) as Routed, INITIAL, to, boxes));
+    paths.push(pathOf(graph.edge(edge as never) as RoutedEdge, INITIAL, to, boxes));
   }
   // Parents first, so that substates are drawn on top.
   const all = [...boxes.values()].sort((a, b) => a.depth - b.depth);
@@ -106,13 +106,13 @@ function read(graph: Graph, chart: Chart, { parents, arrows, loops }: Parts): La
   return moved({ width, height, boxes: all, paths }, -top);
 }
 
-interface Routed {
+interface RoutedEdge {
   points: { x: number; y: number }[];
   x?: number;
   y?: number;
 }
 
-function pathOf(edge: Routed, from: string, to: string, boxes: ReadonlyMap<string, Box>): Path {
+function pathOf(edge: RoutedEdge, from: string, to: string, boxes: ReadonlyMap<string, Box>): Path {
   let points = edge.points.map(({ x, y }): [number, number] => [x, y]);
   points = attached(points, boxes.get(from));
   points = attached(points.reverse(), boxes.get(to)).reverse();

@@ -13,11 +13,11 @@ import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./l
 /** Maximum number of peers shown individually in a box. */
 const CHIPS_MAX = 12;
 const CHIP_PX = 22;
-const CHIPS_A_ROW = 6;
+const CHIPS_PER_ROW = 6;
 /** The corresponding limits for peers with names, which are truncated. */
 const DIGITS_MAX = 4;
 const NAMES_MAX = 4;
-const NAMES_A_ROW = 2;
+const NAMES_PER_ROW = 2;
 const NAME_PX = 68;
 const NAME_CHARS_MAX = 11;
 
@@ -149,7 +149,7 @@ function Chips({ model, box, peers, count, peer }: Omit<StateProps, "active">) {
       </text>
     );
   const size = { width: named ? NAME_PX : CHIP_PX - 3, height: CHIP_PX - 3 };
-  const inRow = named ? NAMES_A_ROW : CHIPS_A_ROW;
+  const inRow = named ? NAMES_PER_ROW : CHIPS_PER_ROW;
   return (
     <>
       {peers.map((id, i) => {

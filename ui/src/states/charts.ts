@@ -53,11 +53,11 @@ export function useCharts(model: RunModel): ChartsAt {
     };
     const wait = Math.max(0, requestedAt.current + REQUEST_INTERVAL_MS - performance.now());
     const first = setTimeout(refresh, wait);
-    const again = running ? setInterval(refresh, POLL_INTERVAL_MS) : undefined;
+    const poller = running ? setInterval(refresh, POLL_INTERVAL_MS) : undefined;
     return () => {
       stop.abort();
       clearTimeout(first);
-      clearInterval(again);
+      clearInterval(poller);
     };
   }, [model, t, running]);
   return now;
@@ -88,6 +88,6 @@ export function merged(whole: Charts, at: Charts): Charts {
 /** Returns a peer's active states in one chart. */
 export function statesOf(charts: Charts, chart: string, peer: number): readonly string[] {
   // A peer in several communities reports states for each of them.
-  const mine = (charts.peers[String(peer)] ?? []).filter(([of]) => of === chart);
-  return mine.map(([, state]) => state);
+  const active = (charts.peers[String(peer)] ?? []).filter(([of]) => of === chart);
+  return active.map(([, state]) => state);
 }

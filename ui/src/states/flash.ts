@@ -20,11 +20,11 @@ export function transitionKey(chart: string, from: string | null, to: string): s
 export function transitionsIn(lines: readonly LogLine[]): string[] {
   const left = new Map<string, string>();
   const found = new Set<string>();
-  const place = (line: LogLine) => `${line.peer} ${line.community} ${line.t}`;
+  const keyOf = (line: LogLine) => `${line.peer} ${line.community} ${line.t}`;
   for (const line of lines) {
-    if (line.kind === "exited") left.set(place(line), line.name);
+    if (line.kind === "exited") left.set(keyOf(line), line.name);
     if (line.kind === "entered")
-      found.add(transitionKey(line.community, left.get(place(line)) ?? null, line.name));
+      found.add(transitionKey(line.community, left.get(keyOf(line)) ?? null, line.name));
   }
   return [...found];
 }

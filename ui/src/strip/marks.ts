@@ -36,33 +36,33 @@ export function moreMarks(count: number, kind: MarkKind): string {
 export interface MarkGroup {
   kind: MarkKind;
   /** Position on the timeline, from 0 to 1. */
-  place: number;
+  position: number;
   /** Offset in pixels that avoids overlap with other groups. */
   aside: number;
   marks: Mark[];
 }
 
 /** Width of a marker in pixels. */
-const MARK_WIDE = 13;
+const MARK_WIDTH = 13;
 
 /** Merges markers of the same kind that are less than `apart` pixels from each other. */
 export function groupMarks(
   marks: readonly Mark[],
   end: number,
   wide: number,
-  apart = MARK_WIDE,
+  apart = MARK_WIDTH,
 ): MarkGroup[] {
   if (!(end > 0) || wide <= 0) return [];
   const groups: MarkGroup[] = [];
   const latest = new Map<MarkKind, MarkGroup>();
   for (const mark of [...marks].sort((a, b) => a.t - b.t)) {
-    const place = Math.min(1, Math.max(0, mark.t / end));
+    const position = Math.min(1, Math.max(0, mark.t / end));
     const before = latest.get(mark.kind);
-    if (before && (place - before.place) * wide < apart) {
+    if (before && (position - before.position) * wide < apart) {
       before.marks.push(mark);
       continue;
     }
-    const group = { kind: mark.kind, place, aside: 0, marks: [mark] };
+    const group = { kind: mark.kind, position, aside: 0, marks: [mark] };
     latest.set(mark.kind, group);
     groups.push(group);
   }
@@ -72,19 +72,19 @@ export function groupMarks(
 /** Moves overlapping groups side by side, with the highest priority first. */
 function beside(groups: MarkGroup[], wide: number): MarkGroup[] {
   const rank = (of: MarkGroup) => MARK_KINDS.indexOf(of.kind);
-  const sorted = groups.sort((a, b) => a.place - b.place || rank(a) - rank(b));
-  let end = -MARK_WIDE;
+  const sorted = groups.sort((a, b) => a.position - b.position || rank(a) - rank(b));
+  let end = -MARK_WIDTH;
   for (const group of sorted) {
-    const at = group.place * wide;
-    const to = Math.max(at, end + MARK_WIDE);
+    const at = group.position * wide;
+    const to = Math.max(at, end + MARK_WIDTH);
     group.aside = to - at;
     end = to;
   }
   // Push back the groups that went past the right edge.
-  let least = wide + MARK_WIDE;
+  let least = wide + MARK_WIDTH;
   for (const group of sorted.reverse()) {
-    const to = Math.min(group.place * wide + group.aside, least - MARK_WIDE);
-    group.aside = to - group.place * wide;
+    const to = Math.min(group.position * wide + group.aside, least - MARK_WIDTH);
+    group.aside = to - group.position * wide;
     least = to;
   }
   return sorted.reverse();

@@ -11,8 +11,8 @@ import { Glyph } from "./glyph";
 import { area, columns, ticks, WIDE } from "./lanes";
 import { groupMarks, type MarkGroup, markSentence, moreMarks } from "./marks";
 
-const DONE_HIGH = 16;
-const SENT_HIGH = 20;
+const DONE_HEIGHT = 16;
+const SENT_HEIGHT = 20;
 
 export function Scrubber({ of }: { of: RunModel }) {
   watchRun();
@@ -25,7 +25,7 @@ export function Scrubber({ of }: { of: RunModel }) {
   const groups = useMemo(() => groupMarks(data?.marks ?? [], end, wide), [data, end, wide]);
   const t = seekTarget.value ?? (at && !at.live ? at.t : end);
   const share = end > 0 ? Math.min(1, t / end) : 1;
-  const able = at !== null && data?.recorded !== false;
+  const enabled = at !== null && data?.recorded !== false;
 
   const placeOf = (event: PointerEvent): number => {
     const box = host.current?.getBoundingClientRect();
@@ -33,14 +33,14 @@ export function Scrubber({ of }: { of: RunModel }) {
     return Math.min(1, Math.max(0, (event.clientX - box.left) / box.width)) * end;
   };
   const down = (event: PointerEvent) => {
-    if (!able || event.button !== 0) return;
+    if (!enabled || event.button !== 0) return;
     (event.currentTarget as HTMLElement).setPointerCapture(event.pointerId);
     seek(placeOf(event));
   };
   const move = (event: PointerEvent) => {
     setHover(placeOf(event));
     const held = (event.currentTarget as HTMLElement).hasPointerCapture(event.pointerId);
-    if (able && held) seek(placeOf(event));
+    if (enabled && held) seek(placeOf(event));
   };
 
   return (
@@ -61,7 +61,7 @@ export function Scrubber({ of }: { of: RunModel }) {
         aria-valuemax={end}
         aria-valuenow={t}
         aria-valuetext={`${span(t)} of ${span(end)}`}
-        aria-disabled={!able}
+        aria-disabled={!enabled}
         onPointerDown={down}
         onPointerMove={move}
         onPointerLeave={() => setHover(null)}
@@ -94,14 +94,14 @@ function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number })
   const reach = end > 0 ? ((data.dt * data.sent.length) / end) * 100 : 100;
   const targets = Object.values(of.run.targets);
   const goals = targets.reduce((sum, target) => sum + target.peers, 0);
-  const [course, whole] = goals > 0 ? [data.met, goals] : [data.done, of.run.peers];
+  const [progress, whole] = goals > 0 ? [data.met, goals] : [data.done, of.run.peers];
   // The strip re-renders on every frame, but its columns change only once per second.
   const [done, sent, dropped] = useMemo(() => {
     const most = Math.max(1, ...data.sent, ...data.dropped);
     return [
-      area(course, Math.max(whole, ...course), DONE_HIGH),
-      columns(data.sent, most, SENT_HIGH),
-      columns(data.dropped, most, SENT_HIGH),
+      area(progress, Math.max(whole, ...progress), DONE_HEIGHT),
+      columns(data.sent, most, SENT_HEIGHT),
+      columns(data.dropped, most, SENT_HEIGHT),
     ] as const;
   }, [data, whole]);
   return (
@@ -109,18 +109,18 @@ function Lanes({ data, of, end }: { data: Timeline; of: RunModel; end: number })
       <svg
         class="lane-done"
         aria-hidden="true"
-        viewBox={`0 0 ${WIDE} ${DONE_HIGH}`}
+        viewBox={`0 0 ${WIDE} ${DONE_HEIGHT}`}
         preserveAspectRatio="none"
-        style={{ width: `${reach}%`, height: `${DONE_HIGH}px` }}
+        style={{ width: `${reach}%`, height: `${DONE_HEIGHT}px` }}
       >
         <path d={done} />
       </svg>
       <svg
         class="lane-sent"
         aria-hidden="true"
-        viewBox={`0 0 ${WIDE} ${SENT_HIGH}`}
+        viewBox={`0 0 ${WIDE} ${SENT_HEIGHT}`}
         preserveAspectRatio="none"
-        style={{ width: `${reach}%`, height: `${SENT_HIGH}px` }}
+        style={{ width: `${reach}%`, height: `${SENT_HEIGHT}px` }}
       >
         <path class="sent" d={sent} />
         <path class="dropped" d={dropped} />
@@ -144,7 +144,7 @@ function Marks({ groups }: { groups: MarkGroup[] }) {
             type="button"
             key={`${group.kind} ${first.t} ${first.event ?? ""}`}
             class={`mark ${group.kind}`}
-            style={{ left: `calc(${group.place * 100}% + ${group.aside}px)` }}
+            style={{ left: `calc(${group.position * 100}% + ${group.aside}px)` }}
             data-testid={`mark-${group.kind}`}
             data-t={first.t}
             data-count={group.marks.length}

@@ -15,8 +15,8 @@ export function Transport() {
   if (!of) return null;
   const ended = of.present.state === "ended";
   const moves = cursor.value !== null && timeline.value?.recorded !== false;
-  const going = playing.value || (!inPast.value && !ended);
-  const verb = going ? "Pause" : inPast.value ? "Play" : "Play from the start";
+  const isAdvancing = playing.value || (!inPast.value && !ended);
+  const verb = isAdvancing ? "Pause" : inPast.value ? "Play" : "Play from the start";
   return (
     <fieldset class="transport" aria-label="Playback" disabled={!moves}>
       <div class="transport-row">
@@ -31,7 +31,7 @@ export function Transport() {
           name="play"
           label={verb}
           keys="Space"
-          path={going ? "M4.5 3v10M11.5 3v10" : "M4 2.5 13 8l-9 5.5Z"}
+          path={isAdvancing ? "M4.5 3v10M11.5 3v10" : "M4 2.5 13 8l-9 5.5Z"}
           press={togglePlay}
         />
         <Button

@@ -23,7 +23,7 @@ export function measureName(name: string): string {
 }
 
 /** Returns the points' x values. If any is not numeric, all are numbered in order. */
-export function places(of: Sweep): { x: number[]; named: boolean } {
+export function xValues(of: Sweep): { x: number[]; named: boolean } {
   const numbers = of.points.map((point) => Number(point.value));
   const named = of.points.some(
     (point, i) => typeof point.value === "boolean" || !Number.isFinite(numbers[i]),
@@ -33,7 +33,7 @@ export function places(of: Sweep): { x: number[]; named: boolean } {
 
 /** Plots one metric over the points of a sweep, with its range over the seeds. */
 export function sweepPlot(of: Sweep, name: string, color: string): PlotData {
-  const { x, named } = places(of);
+  const { x, named } = xValues(of);
   const order = x.map((_, i) => i).sort((a, b) => (x[a] ?? 0) - (x[b] ?? 0));
   const at = (i: number): MetricStats | undefined => of.points[i]?.measures[name];
   const curve: Curve = {

@@ -73,7 +73,7 @@ function formatBitRate(bits: number): string {
 
 /** Describes link conditions: "30 % loss, 5 ms slower". */
 export function describeConditions(of: Conditions): string {
-  const words = [
+  const parts = [
     of.loss > 0 ? `${trimmed(of.loss * 100)} % loss` : "",
     of.duplication > 0 ? `${trimmed(of.duplication * 100)} % duplicated` : "",
     of.reordering > 0
@@ -83,7 +83,7 @@ export function describeConditions(of: Conditions): string {
     of.bandwidth === null ? "" : formatBitRate(of.bandwidth),
     of.upload == null ? "" : `${formatBitRate(of.upload)} upload per peer`,
   ].filter(Boolean);
-  return words.join(", ") || "good";
+  return parts.join(", ") || "good";
 }
 
 /** Formats the value of a resolved parameter. */

@@ -68,14 +68,14 @@ export function stateLabel(run: Run): string {
 
 /** Formats an error: "line 1, column 14: expected ...". The position is omitted if the lab gives none. */
 export function errorSentence(error: FieldError): string {
-  const place = [
+  const position = [
     error.line != null ? `line ${error.line}` : "",
     error.column != null ? `column ${error.column}` : "",
   ].filter(Boolean);
   const message = error.next ? `${error.message}; ${error.next}` : error.message;
   // The message may already contain the position.
-  if (place.length === 0 || message.includes(place.join(", "))) return message;
-  return `${place.join(", ")}: ${message}`;
+  if (position.length === 0 || message.includes(position.join(", "))) return message;
+  return `${position.join(", ")}: ${message}`;
 }
 
 /** Returns a run's title: "flood · seed 42 · 10 processes". */

@@ -34,8 +34,8 @@ export function nextStep(): void {
 export function followTour(): void {
   const off = new URL(location.href).searchParams.get("tour") === "off";
   // Do not interrupt a user who followed a link to a run.
-  const model = route.peek().at === "bench";
-  if (!off && model && loadPreference(KEY) === null) tourStep.value = 0;
+  const isOnGallery = route.peek().at === "bench";
+  if (!off && isOnGallery && loadPreference(KEY) === null) tourStep.value = 0;
   effect(() => {
     const at = tourStep.value;
     // The last step stays open until the user closes it.

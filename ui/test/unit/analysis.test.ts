@@ -6,7 +6,7 @@ import { measures, overlay, valueAt } from "../../src/compare/overlay";
 import { tally } from "../../src/explore/outcome-grid";
 import { columns, type Direction, groupsOf, plotOf } from "../../src/metrics/groups";
 import { csv } from "../../src/plot/model";
-import { measureName, places, sweepPlot } from "../../src/sweep/points";
+import { measureName, sweepPlot, xValues } from "../../src/sweep/points";
 
 function series(id: string, group: string, values: (number | null)[]): Series {
   return { id, name: id, unit: "messages/s", group, kind: "rate", values, peak: null, mean: null };
@@ -65,10 +65,10 @@ describe("metrics", () => {
   it("colour a message kind independently of the series order", () => {
     const kinds = group("messages-kinds");
     if (!kinds) throw new Error("no kinds");
-    const turned = { ...kinds, series: kinds.series.toReversed() };
+    const reversed = { ...kinds, series: kinds.series.toReversed() };
     const color = (id: string, from = kinds) =>
       plotOf(from, columns(of), ["ack", "push"], false).curves.find((c) => c.id === id)?.color;
-    expect(color("sent:push")).toBe(color("sent:push", turned));
+    expect(color("sent:push")).toBe(color("sent:push", reversed));
     expect(color("sent:push")).not.toBe(color("sent:ack"));
   });
 
@@ -148,15 +148,15 @@ describe("sweeps", () => {
 
   it("keep non-numeric points in their given order", () => {
     const named = { ...sweep, points: [point("on", [1]), point("off", [2])] };
-    expect(places(named)).toEqual({ x: [1, 2], named: true });
+    expect(xValues(named)).toEqual({ x: [1, 2], named: true });
     const plot = sweepPlot(named, "sent", "#000");
     expect(plot.xNames).toEqual(["on", "off"]);
     expect(csv(plot).split("\r\n")[1]).toMatch(/^on,1,/);
   });
 });
 
-it("formats metric names with their units", () => {
+it("format metric names with their units", () => {
   const names = ["messages_sent", "cost_us", "efficiency_per_min", "min", "width_kbit"];
-  const words = ["messages sent", "cost, µs", "efficiency, per minute", "min", "width, kbit/s"];
-  expect(names.map(measureName)).toEqual(words);
+  const labels = ["messages sent", "cost, µs", "efficiency, per minute", "min", "width, kbit/s"];
+  expect(names.map(measureName)).toEqual(labels);
 });

@@ -75,7 +75,7 @@ export class Socket {
 }
 
 /** Stubs the browser globals and returns the body element. Import components only after calling it. */
-export function stubBrowser(answers: Record<string, unknown>): Element {
+export function stubBrowser(responses: Record<string, unknown>): Element {
   vi.stubGlobal("document", {
     createElement: (name: string) => new Element(name),
     createElementNS: (_: string, name: string) => new Element(name),
@@ -86,6 +86,6 @@ export function stubBrowser(answers: Record<string, unknown>): Element {
   vi.stubGlobal("requestAnimationFrame", (draw: () => void) => setTimeout(draw, 0));
   vi.stubGlobal("cancelAnimationFrame", clearTimeout);
   vi.stubGlobal("WebSocket", Socket);
-  vi.stubGlobal("fetch", async (path: string) => Response.json(answers[path]));
+  vi.stubGlobal("fetch", async (path: string) => Response.json(responses[path]));
   return new Element("body");
 }

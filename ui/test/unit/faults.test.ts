@@ -46,7 +46,7 @@ describe("durations", () => {
     expect(secondsOf(spanOf(3.000000001))).toBeCloseTo(3.000000001, 9);
   });
 
-  it("are formatted like the lab's", () => {
+  it("are formatted as the lab formats them", () => {
     expect([0, 5e-5, 0.005, 1.5, 300].map(formatDuration)).toEqual([
       "0 s",
       "50 µs",
@@ -58,7 +58,7 @@ describe("durations", () => {
 });
 
 describe("faults", () => {
-  it("are described in the same words as by the lab", () => {
+  it("have the same descriptions as in the lab", () => {
     const numbers = Array.from({ length: 19 }, (_, i) => i + 1);
     expect(describeFault({ crash: { peers: { numbers } } })).toBe(
       "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more crash",
@@ -169,7 +169,7 @@ describe("the state tree", () => {
     expect(lines.map((l) => l.path).slice(0, 4)).toEqual(["round", "known", "far", "far.0"]);
   });
 
-  it("does not match a changed path by a prefix of a field name", () => {
+  it("does not mark a field as changed when only a prefix of its name matches", () => {
     const { lines } = treeLines(state("b"), null, ["rou"], new Map());
     expect(lines.some((l) => l.changed)).toBe(false);
   });

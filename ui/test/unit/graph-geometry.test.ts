@@ -99,10 +99,10 @@ describe("links", () => {
 
   it("halve in opacity with each second of run time, down to a minimum", () => {
     const [now, one, two] = [opacity(0), opacity(1), opacity(2)];
-    const floor = opacity(100);
-    expect((now - floor) / (one - floor)).toBeCloseTo(2);
-    expect((one - floor) / (two - floor)).toBeCloseTo(2);
-    expect(floor).toBeGreaterThan(0);
+    const minimum = opacity(100);
+    expect((now - minimum) / (one - minimum)).toBeCloseTo(2);
+    expect((one - minimum) / (two - minimum)).toBeCloseTo(2);
+    expect(minimum).toBeGreaterThan(0);
   });
 
   it("widen logarithmically with the message count", () => {

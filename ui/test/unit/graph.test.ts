@@ -253,9 +253,9 @@ describe("shortest paths", () => {
 });
 
 describe("hit testing", () => {
-  function placed(units: number[], places: number[]) {
+  function placed(units: number[], coords: number[]) {
     return {
-      ...{ units: Int32Array.from(units), places: Float32Array.from(places), sizes: null },
+      ...{ units: Int32Array.from(units), coords: Float32Array.from(coords), sizes: null },
       ...{ gap: 1, inner: null, isNew: false },
     };
   }
@@ -292,15 +292,15 @@ describe("hit testing", () => {
   it("finds a link near its line or curve", () => {
     const model = modelOf(2, [[1, 2, 0, 1]]);
     const scene = new Scene(model, unitsOf(model, null, null, []), null);
-    scene.places = Float32Array.from([-1, 0, 1, 0]);
+    scene.coords = Float32Array.from([-1, 0, 1, 0]);
     const links = new Links();
     links.gather(model, scene, null, new Set());
-    const look = [
+    const view = [
       { x: 0, y: 0, scale: 100 },
       { width: 400, height: 200 },
     ] as const;
     const hit = (at: [number, number], curved: boolean) =>
-      hitLink(links.list, scene, ...look, at, curved) !== null;
+      hitLink(links.list, scene, ...view, at, curved) !== null;
     expect(hit([200, 103], false)).toBe(true);
     expect(hit([200, 110], false)).toBe(false);
     // At its midpoint, the curve deviates by 0.09 / 2 of its length.
@@ -309,17 +309,17 @@ describe("hit testing", () => {
   });
 
   it("detects points inside a concave lasso", () => {
-    const bay: [number, number][] = [
+    const concave: [number, number][] = [
       [0, 0],
       [10, 0],
       [10, 10],
       [5, 2],
       [0, 10],
     ];
-    expect(inPolygon([2, 2], bay)).toBe(true);
-    expect(inPolygon([8, 3], bay)).toBe(true);
-    expect(inPolygon([5, 8], bay)).toBe(false);
-    expect(inPolygon([11, 1], bay)).toBe(false);
+    expect(inPolygon([2, 2], concave)).toBe(true);
+    expect(inPolygon([8, 3], concave)).toBe(true);
+    expect(inPolygon([5, 8], concave)).toBe(false);
+    expect(inPolygon([11, 1], concave)).toBe(false);
     expect(inPolygon([1, 1], [])).toBe(false);
   });
 });
@@ -335,8 +335,8 @@ describe("an arrangement", () => {
     arrangement.drag(3, 0.2, 0.3, false);
     const after = sceneOf(model);
     expect(arrangement.place(after, "ring")).toBe(false);
-    expect([...after.places]).toEqual([...before.places]);
-    expect(after.places[4]).toBeCloseTo(0.2);
+    expect([...after.coords]).toEqual([...before.coords]);
+    expect(after.coords[4]).toBeCloseTo(0.2);
   });
 
   it("uses the positions reported by the protocol", () => {
@@ -351,7 +351,7 @@ describe("an arrangement", () => {
     });
     const scene = sceneOf(model);
     new Arrangement(() => {}).place(scene, "own");
-    expect([...scene.places]).toEqual([0, -0.5, 1, 1]);
+    expect([...scene.coords]).toEqual([0, -0.5, 1, 1]);
   });
 });
 

@@ -9,36 +9,36 @@ import { restore, snapshot } from "../../src/model/snapshot";
 import { modelOf } from "./run-model";
 
 /** Returns the position that a protocol reports for a peer at this angle, in turns. */
-function placeOf(turn: number): [number, number] {
+function positionOf(turn: number): [number, number] {
   const [x, y] = pointAt(turn);
   return [(x + 1) / 2, (y + 1) / 2];
 }
 
 describe("the key ring", () => {
   it("is detected only when all peers lie on the circle", () => {
-    const on = new Map([0.1, 0.4, 0.9].map((turn, i) => [i + 1, placeOf(turn)]));
+    const on = new Map([0.1, 0.4, 0.9].map((turn, i) => [i + 1, positionOf(turn)]));
     expect(areOnCircle(on)).toBe(true);
     expect(areOnCircle(new Map(on).set(4, [0.5, 0.5]))).toBe(false);
     expect(areOnCircle(new Map())).toBe(false);
   });
 
   it.each([0, 0.125, 0.5, 0.99])("converts %f turns to a position and back", (turn) => {
-    expect(turnOf(placeOf(turn))).toBeCloseTo(turn);
+    expect(turnOf(positionOf(turn))).toBeCloseTo(turn);
   });
 
   it.each([2, 24, 1000])("separates %i peers without changing their angles", (count) => {
     const turns = Array.from({ length: count }, (_, i) => (i * 0.6180339 * (i + 3)) % 1);
-    const places = beeswarm(turns);
-    const at = (i: number): [number, number] => [places[2 * i] ?? 0, places[2 * i + 1] ?? 0];
-    let [astray, closest] = [0, Infinity];
+    const coords = beeswarm(turns);
+    const at = (i: number): [number, number] => [coords[2 * i] ?? 0, coords[2 * i + 1] ?? 0];
+    let [angleError, closest] = [0, Infinity];
     for (const [i, turn] of turns.entries()) {
       const [x, y] = at(i);
-      astray = Math.max(astray, Math.abs(turnOf([(x + 1) / 2, (y + 1) / 2]) - turn));
+      angleError = Math.max(angleError, Math.abs(turnOf([(x + 1) / 2, (y + 1) / 2]) - turn));
       expect(Math.hypot(x, y)).toBeGreaterThan(0.999);
       for (let other = 0; other < i; other++)
         closest = Math.min(closest, Math.hypot(x - at(other)[0], y - at(other)[1]));
     }
-    expect(astray).toBeLessThan(1e-5);
+    expect(angleError).toBeLessThan(1e-5);
     expect(closest).toBeGreaterThan(spaceFor(count) * 0.7);
   });
 });
@@ -61,7 +61,7 @@ describe("neighbor relations", () => {
         ranges: [[2, [[0.25, 0.5]]]],
         gauges: [[2, 0, 7]],
       },
-      positions: [0.1, 0.5, 0.9].map((turn, i) => [i + 1, ...placeOf(turn)]),
+      positions: [0.1, 0.5, 0.9].map((turn, i) => [i + 1, ...positionOf(turn)]),
     });
     return model;
   }
@@ -86,11 +86,11 @@ describe("neighbor relations", () => {
   });
 
   it("survive a snapshot for the render worker", () => {
-    const again = restore(snapshot(ring()));
-    expect(again.relations.names).toEqual(["successor", "finger"]);
-    expect([again.relations.of(1, 0), again.relations.links]).toEqual([[2, 3], 4]);
-    expect([again.relations.rangesOf(2), again.isCircle]).toEqual([[[0.25, 0.5]], true]);
-    expect(again.gauges.of(2).get("keys")).toBe(7);
+    const restored = restore(snapshot(ring()));
+    expect(restored.relations.names).toEqual(["successor", "finger"]);
+    expect([restored.relations.of(1, 0), restored.relations.links]).toEqual([[2, 3], 4]);
+    expect([restored.relations.rangesOf(2), restored.isCircle]).toEqual([[[0.25, 0.5]], true]);
+    expect(restored.gauges.of(2).get("keys")).toBe(7);
   });
 });
 

@@ -38,7 +38,7 @@ describe("network faults", () => {
   };
   const on = (t: number, from: number, to: number) => linkStateOf(stateAt(t), from, to);
 
-  it("apply up to the given time, with the last one for a link winning", () => {
+  it("apply up to the given time, and a link's latest fault takes precedence", () => {
     expect(on(0.9, 1, 2)).toEqual({ apart: false, cut: false, own: null });
     expect([on(1, 1, 2).cut, on(1, 2, 1).cut]).toEqual([true, false]);
     expect([on(2, 1, 3).own, on(2, 3, 1).own]).toEqual([lossy, null]);

@@ -6,10 +6,10 @@ import { line } from "./log-line";
 import { modelOf } from "./run-model";
 
 /** Returns the problem shown for a network with `charts` charts after the given notes. */
-function trouble(charts: number, ...remarks: string[]): string | null {
+function problemAfter(charts: number, ...notes: string[]): string | null {
   const model = modelOf(charts, []);
   Object.assign(model.run, { mode: "reporter", experiment: "snoop" });
-  const lines = remarks.map((name, i) => line({ id: String(i), peer: 0, name, text: `${name}!` }));
+  const lines = notes.map((name, i) => line({ id: String(i), peer: 0, name, text: `${name}!` }));
   model.logBuffer.append(lines, 0);
   return networkProblem(model);
 }
@@ -29,11 +29,11 @@ it("adds peers for charts that join later", () => {
 });
 
 it("reports a network problem until it is resolved", () => {
-  expect(trouble(0)).toBeNull();
-  expect(trouble(0, "refused", "here")).toBe("refused!");
-  expect(trouble(2, "here", "refused")).toBeNull();
-  expect(trouble(2, "here", "away")).toBe("away!");
-  expect(trouble(2, "away", "here")).toBeNull();
+  expect(problemAfter(0)).toBeNull();
+  expect(problemAfter(0, "refused", "here")).toBe("refused!");
+  expect(problemAfter(2, "here", "refused")).toBeNull();
+  expect(problemAfter(2, "here", "away")).toBe("away!");
+  expect(problemAfter(2, "away", "here")).toBeNull();
 });
 
 it("draws all charts of a network in one graph", () => {

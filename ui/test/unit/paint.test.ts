@@ -75,13 +75,13 @@ describe("the link density map", () => {
 });
 
 it("draws fewer links when frames are slow and more when they are fast", () => {
-  const pace = new LinkBudget(12);
-  const start = pace.links(false);
-  for (let i = 0; i < 20; i++) pace.record(100);
-  expect(pace.links(false)).toBe(400);
-  for (let i = 0; i < 100; i++) pace.record(1);
-  expect(pace.links(false)).toBeGreaterThan(start);
-  expect(pace.links(true)).toBeLessThan(1000);
+  const budget = new LinkBudget(12);
+  const start = budget.links(false);
+  for (let i = 0; i < 20; i++) budget.record(100);
+  expect(budget.links(false)).toBe(400);
+  for (let i = 0; i < 100; i++) budget.record(1);
+  expect(budget.links(false)).toBeGreaterThan(start);
+  expect(budget.links(true)).toBeLessThan(1000);
 });
 
 describe("cells", () => {

@@ -29,7 +29,7 @@ describe("logs side by side", () => {
     return { first, committed, runs: runs.map(([count, text]) => ({ count, text })) };
   };
 
-  it("share a column while none changes, and mark where they diverge", () => {
+  it("collapse runs of equal entries into one column and mark divergence", () => {
     const logs = [log(1, 50, [52, "1"]), log(1, 60, [50, "1"], [10, "2"])];
     const columns = columnsOf(logs).map((it) => [it.first, it.last, it.diverges, ...it.texts]);
     expect(columns).toEqual([
@@ -41,7 +41,7 @@ describe("logs side by side", () => {
     expect(logs.map(lastIndex)).toEqual([52, 60]);
   });
 
-  it("do not diverge where one has been compacted", () => {
+  it("do not treat compacted entries as divergent", () => {
     const columns = columnsOf([log(11, 20, [10, "2"]), log(1, 20, [10, "1"], [10, "2"])]);
     expect(columns.map((it) => it.texts)).toEqual([
       [undefined, "1"],
@@ -51,7 +51,7 @@ describe("logs side by side", () => {
   });
 });
 
-it("forgets what a peer published before it restarted", () => {
+it("clears a peer's published data when it restarts", () => {
   const published = new Published();
   const take = (...rows: [number, string, string][]) =>
     published.apply({ published: rows } as unknown as Frame);

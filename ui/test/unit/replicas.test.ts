@@ -38,7 +38,7 @@ describe("replicas", () => {
   });
 
   it("show received and executed counts against the maximum of any replica", () => {
-    const { lines, rows } = replicasOf(
+    const { streams, rows } = replicasOf(
       gauges(
         [2, 0, 3],
         [2, 1, 2],
@@ -51,7 +51,7 @@ describe("replicas", () => {
         [3, 7, 0],
       ),
     );
-    expect(lines.map(({ slot, most }) => [slot, most])).toEqual([
+    expect(streams.map(({ slot, most }) => [slot, most])).toEqual([
       ["1", 4],
       ["2", 3],
     ]);
@@ -87,9 +87,9 @@ describe("replicas", () => {
   });
 
   it("have one stream per incarnation, with forced updates last", () => {
-    const { lines } = replicasOf(gauges([1, 5, 1], [1, 4, 1], [1, 0, 1], [1, 2, 1]));
-    expect(lines.map(({ slot }) => slot)).toEqual(["1", "1.3fa", "2", "F"]);
-    expect(lines.map(streamTitle)).toEqual([
+    const { streams } = replicasOf(gauges([1, 5, 1], [1, 4, 1], [1, 0, 1], [1, 2, 1]));
+    expect(streams.map(({ slot }) => slot)).toEqual(["1", "1.3fa", "2", "F"]);
+    expect(streams.map(streamTitle)).toEqual([
       "updates from replica 1",
       "updates from replica 1, incarnation 3fa",
       "updates from replica 2",
@@ -98,19 +98,21 @@ describe("replicas", () => {
   });
 
   it("have short stream names", () => {
-    const { lines } = replicasOf(gauges([1, 12, 1], [1, 5, 1], [1, 2, 1]));
-    expect(lines.map(streamName)).toEqual(["1", "3.ab12", "forced"]);
+    const { streams } = replicasOf(gauges([1, 12, 1], [1, 5, 1], [1, 2, 1]));
+    expect(streams.map(streamName)).toEqual(["1", "3.ab12", "forced"]);
   });
 
   it("do not treat the retired-stream counter as a stream", () => {
-    expect(replicasOf(gauges([1, 2, 1], [1, 11, 3])).lines.map(({ slot }) => slot)).toEqual(["1"]);
+    expect(replicasOf(gauges([1, 2, 1], [1, 11, 3])).streams.map(({ slot }) => slot)).toEqual([
+      "1",
+    ]);
   });
 
   it("omit a retired stream even if a stale replica still reports it", () => {
     const of = gauges([1, 2, 5], [1, 0, 3], [2, 2, 5], [2, 0, 4]);
-    expect(replicasOf(of).lines.map(({ slot }) => slot)).toEqual(["1", "2"]);
+    expect(replicasOf(of).streams.map(({ slot }) => slot)).toEqual(["1", "2"]);
     of.apply([[1, 0, 0]], NAMES);
-    expect(replicasOf(of).lines.map(({ slot }) => slot)).toEqual(["1"]);
+    expect(replicasOf(of).streams.map(({ slot }) => slot)).toEqual(["1"]);
     expect(lagOf(replicasOf(of)).missing).toEqual([]);
   });
 
@@ -131,14 +133,14 @@ describe("replicas", () => {
       ],
       NAMES,
     );
-    const { lines, rows } = replicasOf(of);
+    const { streams, rows } = replicasOf(of);
     expect(rows[1]).toMatchObject({
       peer: 2,
       cells: [{ held: 0, executed: 0 }],
       silent: true,
       service: "online",
     });
-    expect(lines[0]?.most).toBe(4);
+    expect(streams[0]?.most).toBe(4);
     of.clear();
     expect(replicasOf(of).rows.map(({ silent }) => silent)).toEqual([true, true]);
     expect(hasReplicas(of)).toBe(true);

@@ -11,8 +11,8 @@ describe("searches", () => {
     ["peer 12", { pattern: "peer 12" }],
     ["rumor 17", { text: "rumor 17" }],
     ["  ", { text: "" }],
-  ])("parse the query '%s'", (words, query) => {
-    expect(parseQuery(words)).toEqual(query);
+  ])("parse the query '%s'", (text, query) => {
+    expect(parseQuery(text)).toEqual(query);
   });
 
   it("pass patterns to the lab unparsed", () => {
@@ -23,6 +23,6 @@ describe("searches", () => {
   });
 
   it("treat every example as a pattern", () => {
-    for (const [words] of EXAMPLES) expect(parseQuery(words)).toEqual({ pattern: words });
+    for (const [text] of EXAMPLES) expect(parseQuery(text)).toEqual({ pattern: text });
   });
 });

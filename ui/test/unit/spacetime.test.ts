@@ -93,7 +93,7 @@ describe("event ids", () => {
 describe("scenes", () => {
   it("give each peer its row and each message its ends", () => {
     expect(scene.rowOf.get(1)).toBe(1);
-    expect(scene.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.fate])).toEqual([
+    expect(scene.arrows.map((a) => [a.fromRow, a.toRow, a.kind, a.outcome])).toEqual([
       [0, 1, 1, "delivered"],
       [1, 0, 0, "lost"],
       [1, -1, 1, "delivered"],
@@ -108,10 +108,10 @@ describe("scenes", () => {
     expect(x1).toBeGreaterThan(x0 ?? 0);
   });
 
-  it("show one end of a message whose other end has no row", () => {
+  it("draw a stub for a message to or from a peer without a row", () => {
     const alone = sceneOf({ ...answer, peers: [1], messages: [] }, ["pull", "push"]);
     expect([alone.of, alone.stubs]).toEqual([0, 2]);
-    expect(alone.arrows.map((a) => [a.sent, a.fromRow, a.toRow, a.fate])).toEqual([
+    expect(alone.arrows.map((a) => [a.sent, a.fromRow, a.toRow, a.outcome])).toEqual([
       [eventAt(2, 2), -1, 0, "delivered"],
       [eventAt(1, 5), 0, -1, "lost"],
     ]);
@@ -185,7 +185,7 @@ describe("causal cones", () => {
     expect(sides).toEqual(["past", "future", "beside"]);
   });
 
-  it("take precedence over a selected link, which is highlighted without them", () => {
+  it("take precedence over the highlight of a selected link", () => {
     const sides = scene.arrows.map((arrow) => sideOf({ cones: null, link: [1, 2] }, arrow));
     expect(sides).toEqual(["link", "link", "beside"]);
   });
@@ -203,13 +203,13 @@ describe("causal cones", () => {
 
 describe("landmarks", () => {
   it("include the intervals in which peers were down", () => {
-    const lives = [
+    const lifecycle = [
       line({ id: "3", t: 2, peer: 4, kind: "restarted" }),
       line({ id: "1", t: 1, peer: 4, kind: "crashed" }),
       line({ id: "5", t: 3, peer: 4, kind: "crashed" }),
       line({ id: "6", t: 3.5, peer: 4, kind: "stopped" }),
     ];
-    expect(downSpans(lives).get(4)).toEqual([
+    expect(downSpans(lifecycle).get(4)).toEqual([
       [1, 2],
       [3, Number.POSITIVE_INFINITY],
     ]);
@@ -227,7 +227,7 @@ describe("landmarks", () => {
     expect(spans.get(3)).toEqual([[1, 2]]);
   });
 
-  it("do not take the count that ends a long list for a peer", () => {
+  it("do not parse the count in 'and N more' as a peer number", () => {
     const text = "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more pause";
     const spans = pausedSpans([line({ peer: 0, kind: "fault", name: "pause", text })]);
     expect([...spans.keys()]).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);

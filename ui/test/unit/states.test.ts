@@ -124,13 +124,15 @@ describe("a live chart", () => {
       ["up 1", "follower 1"],
       ["up", "follower"],
     ]);
-    const led = [of("exited", 1, "follower"), of("entered", 1, "leader")];
-    expect(now(...led, of("entered", 2, "follower"))).toEqual([
+    const elected = [of("exited", 1, "follower"), of("entered", 1, "leader")];
+    expect(now(...elected, of("entered", 2, "follower"))).toEqual([
       ["up 2", "follower 1", "leader 1"],
       ["up", "leader"],
     ]);
     // Entering a state outside a composite state also exits the composite state.
-    expect(now(...led, of("exited", 1, "leader"), of("entered", 1, "down"))[1]).toEqual(["down"]);
+    expect(now(...elected, of("exited", 1, "leader"), of("entered", 1, "down"))[1]).toEqual([
+      "down",
+    ]);
   });
 
   it("ignores events before a gap in the log", () => {

@@ -63,7 +63,7 @@ describe("a store's status", () => {
       // Includes a removed replica's stream, and the retired-stream counter, which holds no updates.
       replica(2, { lines: [line(2, 7), line(null, 9, 8, 0xb), line(3, 0), line(null, 2, 2, 1)] }),
     ]);
-    expect(now(history).lines.map(({ slot, most }) => [slot, most])).toEqual([
+    expect(now(history).streams.map(({ slot, most }) => [slot, most])).toEqual([
       ["1", 1],
       ["1.3fa", 5],
       ["2", 7],
@@ -99,8 +99,8 @@ describe("a store's status", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), replica(2, { lines: [line(1, 6, 5)], log: 3 })]);
     history.record(1000, [replica(1), lost(2)]);
-    const { standing, cells, log, seen, silent } = row(history, 2);
-    expect([standing, cells, log, seen, silent]).toEqual([
+    const { state, cells, log, seen, silent } = row(history, 2);
+    expect([state, cells, log, seen, silent]).toEqual([
       ...["not reached", [{ held: 6, executed: 5 }], 3, 0, false],
     ]);
     expect(detailText(row(history, 2), 13_000, null)).toBe("last seen 13 s ago");
@@ -114,7 +114,7 @@ describe("a store's status", () => {
     expect(detailText(row(history, 2), 1000, null)).toBe("never seen");
   });
 
-  it("shows a returning replica as catching up to the others' position at its return", () => {
+  it("shows a returning replica as catching up until it reaches its catch-up target", () => {
     const history = new StoreHistory();
     const at = (executed: number) => replica(2, { lines: [line(1, executed)] });
     history.record(0, [replica(1), at(10)]);
@@ -145,7 +145,7 @@ describe("a store's status", () => {
     history.record(0, [replica(1, { queries: 0 })]);
     history.record(1000, [replica(1, { queries: 10 })]);
     history.record(1050, [replica(1, { queries: 12, service: "offline" })]);
-    expect([row(history, 1).now?.queries, row(history, 1).standing]).toEqual([10, "offline"]);
+    expect([row(history, 1).now?.queries, row(history, 1).state]).toEqual([10, "offline"]);
     history.record(2000, [replica(1, { queries: 30 })]);
     expect(row(history, 1).now?.queries).toBe(20);
   });
@@ -169,7 +169,7 @@ describe("a store's status", () => {
   it("excludes spares from the lag", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), spare(2), spare(3, { reached: false, fenced: false })]);
-    expect(row(history, 2)).toMatchObject({ member: false, standing: "spare", reached: true });
+    expect(row(history, 2)).toMatchObject({ member: false, state: "spare", reached: true });
     expect(lagOf(now(history)).missing).toEqual([]);
     expect(spareText(row(history, 2))).toBe("has no data until it is added");
     expect(spareText(row(history, 3))).toBe("not responding");
@@ -181,20 +181,20 @@ describe("a store's status", () => {
       replica(2, { lines: [line(1, executed)], ...more });
     history.record(0, [replica(1), spare(2)]);
     history.record(1000, [replica(1), has(4, { fenced: true })]);
-    expect(row(history, 2).standing).toBe("catching up");
+    expect(row(history, 2).state).toBe("catching up");
     expect(detailText(row(history, 2), 1000, null)).toBe("6 updates behind");
     history.record(2000, [replica(1), has(10)]);
-    expect(row(history, 2).standing).toBe("online");
+    expect(row(history, 2).state).toBe("online");
     // Counters from before its removal are discarded, so their drop is not taken for a restart.
     history.record(3000, [replica(1, { lines: [line(1, 20)] }), spare(2)]);
     history.record(4000, [replica(1, { lines: [line(1, 20)] }), has(20, { executed: 1 })]);
-    expect([row(history, 2).standing, row(history, 2).again]).toEqual(["online", null]);
+    expect([row(history, 2).state, row(history, 2).restartedAt]).toEqual(["online", null]);
   });
 
   it("ignores the streams of a removed replica that is unaware of its removal", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), spare(2, { fenced: false, lines: [line(2, 99)] })]);
-    expect(now(history).lines.map(({ slot }) => slot)).toEqual(["1"]);
+    expect(now(history).streams.map(({ slot }) => slot)).toEqual(["1"]);
     expect(spareText(row(history, 2))).toBe("removed, but not yet aware of it");
   });
 
@@ -202,10 +202,10 @@ describe("a store's status", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), spare(2)]);
     history.record(1000, [lost(1), { ...lost(2), member: null }]);
-    expect(row(history, 2).standing).toBe("spare");
+    expect(row(history, 2).state).toBe("spare");
   });
 
-  it("shows fenced, isolated and blocked replicas as such", () => {
+  it("labels fenced, isolated and blocked replicas", () => {
     const history = new StoreHistory();
     history.record(0, [replica(1), replica(2)]);
     history.record(1000, [replica(1, { fenced: true }), replica(2, { stopped: true })]);
@@ -219,7 +219,7 @@ describe("a store's status", () => {
     expect(statusText(row(history, 2))).toBe("blocked");
     expect(detailText(row(history, 2), 2000, 2)).toBe("primary · waiting at a barrier");
     history.record(3000, [replica(1), replica(2)]);
-    expect(now(history).rows.map(({ standing }) => standing)).toEqual(["online", "online"]);
+    expect(now(history).rows.map(({ state }) => state)).toEqual(["online", "online"]);
   });
 
   it("bounds the number of samples", () => {

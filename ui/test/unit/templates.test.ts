@@ -60,7 +60,7 @@ describe("protocol-supplied names", () => {
     expect(["leader", "", " "].map(quoted)).toEqual(['"leader"', "(unnamed)", "(unnamed)"]);
   });
 
-  it("of targets are not used as plural nouns", () => {
+  it("are not used as plural nouns when they name a target", () => {
     const of = (targets: Run["targets"]) => targetsSentence({ targets, peers: 5 });
     expect(of({ leader: { met: 5, peers: 5 } })).toBe('5 of 5 peers met target "leader"');
     expect(of({ "": { met: 1, peers: 1 } })).toBe("1 of 1 peer met target (unnamed)");
@@ -72,12 +72,12 @@ describe("protocol-supplied names", () => {
     );
   });
 
-  it("of properties are not used as subjects", () => {
+  it("are not used as subjects when they name a property", () => {
     const violated = mark({ kind: "violated", name: "reads are fresh", peer: 2, text: "stale" });
     expect(markSentence(violated)).toBe('property "reads are fresh" violated at peer 2: stale');
   });
 
-  it("of states are quoted", () => {
+  it("are quoted when they name a state", () => {
     const states = [
       { name: "waiting", parent: null, peers_now: 1 },
       { name: "in", parent: null, peers_now: 2 },
@@ -89,7 +89,7 @@ describe("protocol-supplied names", () => {
     );
   });
 
-  it("of parameters are not used as units", () => {
+  it("are not used as units when they name a parameter", () => {
     const param = { name: "is_leader", kind: "expression" as const, default: "1" };
     for (const total of [1, 5]) {
       check.value = { ok: true, errors: [], totals: { is_leader: total } };
@@ -121,7 +121,7 @@ describe("protocol-supplied names", () => {
     expect(describeEvent(line({ kind: "related" }))).toBe("none");
   });
 
-  it("and event kinds are not used as verbs", () => {
+  it("appear as labels, not verbs, in event descriptions", () => {
     expect(eventTitle(line({ kind: "timer", name: "Again" }), "n1")).toBe(
       'Peer n1: timer "Again".',
     );
@@ -164,7 +164,7 @@ describe("counts", () => {
     expect(attributesOf(wall, "aria-label").join("")).toMatch(/^Outcomes of 1 seed: /);
   });
 
-  it("are never 0 of 0", () => {
+  it("are never shown as '0 of 0'", () => {
     expect(outOf(0, 0, "link")).toBe("no links");
     expect(describeCone(0, 1)).toBe("empty");
     expect(noPeerSentence("n1", 0)).toBe("There is no peer n1: this run has no peers yet.");
@@ -177,7 +177,7 @@ describe("counts", () => {
     expect(textOf(draw(h(Totals, { model })))).toMatch(/no peers met it.*1 of 3 peers met it/);
   });
 
-  it("need no ordinal suffix", () => {
+  it("are phrased without ordinal suffixes", () => {
     expect(sampleSentence(2, 100)).toBe("Showing 1 row in 2; the CSV file has all 100.");
     expect(sampleSentence(1, 10)).toBe("");
   });
@@ -191,7 +191,7 @@ describe("optional values", () => {
     ]);
   });
 
-  it("end an error with one full stop, and replace an empty one", () => {
+  it("end an error with exactly one full stop, with a fallback for an empty error", () => {
     const failed = (error: string) =>
       outcomeSentence({ ...modelOf(1, []).run, outcome: "failed", error });
     expect(failed("Disk full.")).toBe("Failed after 0 s: Disk full.");

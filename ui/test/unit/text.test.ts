@@ -82,11 +82,11 @@ describe("sentences", () => {
     expect(runTitle({ ...run, mode: "reporter", experiment: "snoop" })).toBe("10 charts");
   });
 
-  it("put the position once before an error and the remedy after it", () => {
+  it("give an error's position once, followed by its message and remedy", () => {
     const error = { field: "messages", message: "expected a number", line: 1, column: 14 };
     expect(errorSentence(error)).toBe("line 1, column 14: expected a number");
-    const told = { ...error, message: "line 1, column 14: expected a number", next: "type one" };
-    expect(errorSentence(told)).toBe("line 1, column 14: expected a number; type one");
+    const located = { ...error, message: "line 1, column 14: expected a number", next: "type one" };
+    expect(errorSentence(located)).toBe("line 1, column 14: expected a number; type one");
   });
 
   it("describe an event", () => {

@@ -19,49 +19,49 @@ describe("the seek throttle", () => {
   it("sends one request at a time, ending with the newest", () => {
     const sent: number[] = [];
     let settled = 0;
-    const pace = new RequestThrottle<number>(
+    const throttle = new RequestThrottle<number>(
       (t) => sent.push(t),
       () => {
         settled += 1;
       },
     );
-    for (const t of [1, 2, 3, 4]) pace.request(t);
+    for (const t of [1, 2, 3, 4]) throttle.request(t);
     expect(sent).toEqual([1]);
-    pace.onResponse();
+    throttle.onResponse();
     expect(sent).toEqual([1, 4]);
     expect(settled).toBe(0);
-    pace.onResponse();
+    throttle.onResponse();
     expect(settled).toBe(1);
-    pace.onResponse();
+    throttle.onResponse();
     expect(settled).toBe(1);
   });
 
   it("does not repeat the request that was just answered", () => {
     const sent: number[] = [];
-    const pace = new RequestThrottle<number>(
+    const throttle = new RequestThrottle<number>(
       (t) => sent.push(t),
       () => undefined,
     );
-    pace.request(1);
-    pace.request(2);
-    pace.request(1);
-    pace.onResponse();
+    throttle.request(1);
+    throttle.request(2);
+    throttle.request(1);
+    throttle.onResponse();
     expect(sent).toEqual([1]);
   });
 
   it("sends the queued request after a timeout", () => {
     const sent: number[] = [];
-    const pace = new RequestThrottle<number>(
+    const throttle = new RequestThrottle<number>(
       (t) => sent.push(t),
       () => undefined,
     );
-    pace.request(1);
-    pace.request(2);
+    throttle.request(1);
+    throttle.request(2);
     vi.advanceTimersByTime(1000);
     expect(sent).toEqual([1, 2]);
-    pace.request(3);
-    pace.request(4);
-    pace.cancel();
+    throttle.request(3);
+    throttle.request(4);
+    throttle.cancel();
     vi.advanceTimersByTime(1000);
     expect(sent).toEqual([1, 2, 3]);
   });
@@ -113,7 +113,7 @@ describe("timeline markers", () => {
       mark({ t: 1.006, kind: "crash" }),
     ];
     const groups = groupMarks(marks, 10, 1000);
-    expect(groups.map((g) => [g.kind, g.place, Math.round(g.aside), g.marks.length])).toEqual([
+    expect(groups.map((g) => [g.kind, g.position, Math.round(g.aside), g.marks.length])).toEqual([
       ["fault", 0.1, 0, 2],
       ["crash", 0.1006, 12, 1],
       ["crash", 0.5, 0, 1],
@@ -128,11 +128,11 @@ describe("timeline markers", () => {
       10,
       1000,
     );
-    const places = groups.map((g) => g.place * 1000 + g.aside);
+    const positions = groups.map((g) => g.position * 1000 + g.aside);
     expect(groups.map((g) => g.kind)).toEqual(kinds);
-    expect(places.at(-1)).toBe(1000);
-    places.slice(1).forEach((at, i) => {
-      expect(at - (places[i] ?? 0)).toBeGreaterThanOrEqual(13);
+    expect(positions.at(-1)).toBe(1000);
+    positions.slice(1).forEach((at, i) => {
+      expect(at - (positions[i] ?? 0)).toBeGreaterThanOrEqual(13);
     });
   });
 

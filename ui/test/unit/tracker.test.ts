@@ -64,11 +64,11 @@ describe("an overlay", () => {
     ];
     const far = pathCosts(5, links);
     expect([far[2], far[3], far[3 * 5], far[4]]).toEqual([20, 120, 120, 180]);
-    const places = overlayLayout(4, links);
+    const coords = overlayLayout(4, links);
     const apart = (a: number, b: number) =>
       Math.hypot(
-        (places[2 * a] ?? 0) - (places[2 * b] ?? 0),
-        (places[2 * a + 1] ?? 0) - (places[2 * b + 1] ?? 0),
+        (coords[2 * a] ?? 0) - (coords[2 * b] ?? 0),
+        (coords[2 * a + 1] ?? 0) - (coords[2 * b + 1] ?? 0),
       );
     expect(apart(0, 3)).toBeGreaterThan(2 * apart(0, 1));
     for (const count of [1, 2, 3, 400])
@@ -95,8 +95,8 @@ describe("an overlay", () => {
     );
     expect([model.peers.label(2), model.peers.progress[2]]).toEqual(["2", 0.5]);
     expect(model.peers.status[3]).toBe(Status.Crashed);
-    const [cheap, dear] = model.edges.list;
-    expect(cheap?.count).toBeGreaterThan(2 * (dear?.count ?? 0));
+    const [cheap, costly] = model.edges.list;
+    expect(cheap?.count).toBeGreaterThan(2 * (costly?.count ?? 0));
     drawing.update(arranged(overlay([a, b], [[1, 0, 10]])));
     expect([model.peers.size, model.edges.list.length, model.edges.list[0]?.from]).toEqual([
       2, 1, 2,

@@ -37,11 +37,11 @@ function distance(points: Float32Array, a: number, b: number): number {
 }
 
 /** Number of separation passes. Few points overlap initially. */
-const ROUNDS = 60;
+const PASSES = 60;
 
 /** Pushes apart points that are closer than `least`. */
 export function separate(points: Float32Array, least: number): Float32Array {
-  for (let round = 0; round < ROUNDS; round++)
+  for (let pass = 0; pass < PASSES; pass++)
     for (let a = 0; a < points.length; a += 2)
       for (let b = a + 2; b < points.length; b += 2) push(points, a, b, least);
   return points;

@@ -43,7 +43,7 @@ function settings(count: number) {
   };
 }
 
-function place(points: Float32Array): void {
+function setPositions(points: Float32Array): void {
   const count = points.length / 2;
   nodes = new Float32Array(count * PER_NODE);
   for (let i = 0; i < count; i++) {
@@ -102,7 +102,7 @@ function schedule(more: number): void {
 
 addEventListener("message", (event: MessageEvent<ToForce>) => {
   const message = event.data;
-  if (message.points) place(message.points);
+  if (message.points) setPositions(message.points);
   if (message.links) link(message.links);
   if (message.pin) {
     const at = message.pin.index * PER_NODE;

@@ -2,7 +2,7 @@
 // "Multidimensional scaling: I. Theory and method", Psychometrika 17, 1952).
 
 /** Number of power iterations. The two largest eigenvalues of a latency matrix are well separated. */
-const ROUNDS = 200;
+const ITERATIONS = 200;
 
 /** Returns positions (x, y, ...) within the unit circle for an `n` by `n` row-major distance matrix. */
 export function scale(distances: Float64Array, n: number): Float32Array {
@@ -45,7 +45,7 @@ function dominantEigenvector(b: Float64Array, n: number, axis: number) {
     Math.sin((i + 1) * (axis + 1.3)),
   );
   let value = 0;
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let iteration = 0; iteration < ITERATIONS; iteration++) {
     const next = new Float64Array(n);
     for (let i = 0; i < n; i++)
       for (let j = 0; j < n; j++) next[i] = (next[i] ?? 0) + (b[i * n + j] ?? 0) * (vector[j] ?? 0);

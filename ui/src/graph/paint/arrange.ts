@@ -39,12 +39,12 @@ export class Arrangement {
     this.scene = scene;
     this.force?.end();
     this.force = null;
-    scene.places = this.start(scene, layout);
+    scene.coords = this.start(scene, layout);
     scene.gap = scene.isCircle(layout) ? spaceFor(scene.count) * DENSE : null;
     if (layout === "force") this.startForce(scene, other ? null : before);
     for (const [unit, [x, y]] of this.dragged) {
       const index = scene.indexOfUnit(unit);
-      if (index >= 0) scene.places.set([x, y], 2 * index);
+      if (index >= 0) scene.coords.set([x, y], 2 * index);
     }
     placeMembers(scene);
     return other;
@@ -118,17 +118,17 @@ export class Arrangement {
       scene.units.forEach((unit, i) => {
         const was = known.get(unit);
         if (was === undefined) return;
-        scene.places.set(before.places.subarray(2 * was, 2 * was + 2), 2 * i);
+        scene.coords.set(before.coords.subarray(2 * was, 2 * was + 2), 2 * i);
       });
     }
     const outer = scene.model.aggregated ? scene.model.groups.count : scene.count;
-    const mine = new Force(scene.places.slice(0, 2 * outer), (points) => {
-      if (this.force !== mine || points.length > scene.places.length) return;
-      scene.places.set(points);
+    const force = new Force(scene.coords.slice(0, 2 * outer), (points) => {
+      if (this.force !== force || points.length > scene.coords.length) return;
+      scene.coords.set(points);
       placeMembers(scene);
       this.moved();
     });
-    this.force = mine;
+    this.force = force;
     this.linksSent = 0;
     this.updateForceLinks();
   }
@@ -153,7 +153,7 @@ export class Arrangement {
     const index = this.scene?.indexOfUnit(unit) ?? -1;
     if (index < 0) return;
     this.dragged.set(unit, [x, y]);
-    this.scene?.places.set([x, y], 2 * index);
+    this.scene?.coords.set([x, y], 2 * index);
     this.force?.pin(index, x, y, held);
   }
 
@@ -202,7 +202,7 @@ function groupedLayout(scene: Scene, layout: Layout): Float32Array {
 
 /** Places the peers of zoomed-in groups inside their cells. */
 function placeMembers(scene: Scene): void {
-  const { model, units, places } = scene;
+  const { model, units, coords } = scene;
   if (!model.aggregated) return;
   const { groups } = model;
   const side = innerGap(scene) ?? 0;
@@ -212,8 +212,8 @@ function placeMembers(scene: Scene): void {
     const group = groups.of(peer);
     const n = peer - groups.range(group)[0];
     const middle = (columns - 1) / 2;
-    places[2 * i] = (places[2 * group] ?? 0) + ((n % columns) - middle) * side;
-    places[2 * i + 1] = (places[2 * group + 1] ?? 0) + (Math.floor(n / columns) - middle) * side;
+    coords[2 * i] = (coords[2 * group] ?? 0) + ((n % columns) - middle) * side;
+    coords[2 * i + 1] = (coords[2 * group + 1] ?? 0) + (Math.floor(n / columns) - middle) * side;
   }
 }
 
@@ -228,9 +228,9 @@ export function innerGap(scene: Scene): number | null {
 
 /** Returns the typical spacing between discs, reduced if some discs are enlarged. */
 export function outerGap(scene: Scene): number {
-  const { model, sizes, places } = scene;
-  if (model.aggregated) return spacing(places.subarray(0, 2 * model.groups.count));
-  const gap = scene.gap ?? spacing(places);
+  const { model, sizes, coords } = scene;
+  if (model.aggregated) return spacing(coords.subarray(0, 2 * model.groups.count));
+  const gap = scene.gap ?? spacing(coords);
   if (!sizes || sizes.length === 0) return gap;
   return gap / Math.sqrt(sizes.reduce((sum, size) => sum + size * size, 0) / sizes.length);
 }

@@ -25,7 +25,7 @@ export function drawCells(
 ): void {
   const [rim, empty] = [pack(palette.line), pack(palette.surface)];
   for (let i = 0; i < scene.model.groups.count; i++) {
-    const [x, y] = toScreen(camera, size, scene.places[2 * i] ?? 0, scene.places[2 * i + 1] ?? 0);
+    const [x, y] = toScreen(camera, size, scene.coords[2 * i] ?? 0, scene.coords[2 * i + 1] ?? 0);
     const [left, top] = [(x - side / 2) * ratio, (y - side / 2) * ratio];
     const long = side * ratio;
     if (left > size.width * ratio || top > size.height * ratio) continue;

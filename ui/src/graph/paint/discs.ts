@@ -53,12 +53,12 @@ export class Discs {
   private of(appearance: Appearance): CachedDisc {
     const step = appearance.progress < 0 ? -1 : Math.floor(appearance.progress * STEPS);
     const key = (step + 1) * 16 + appearance.status * 2 + (appearance.done ? 1 : 0);
-    let made = this.cache.get(key);
-    if (!made) {
-      made = this.make({ ...appearance, progress: step < 0 ? -1 : step / STEPS });
-      this.cache.set(key, made);
+    let cached = this.cache.get(key);
+    if (!cached) {
+      cached = this.make({ ...appearance, progress: step < 0 ? -1 : step / STEPS });
+      this.cache.set(key, cached);
     }
-    return made;
+    return cached;
   }
 
   private make(appearance: Appearance): CachedDisc {
@@ -108,8 +108,8 @@ export class Discs {
       ring(g, rim, 0, appearance.progress, progressColor(appearance.progress, palette));
     const color = progressColor(Math.max(0, appearance.progress), palette);
     // A light fill in the same hue keeps progress readable when zoomed out.
-    const wash = appearance.done && radius < TICK_RADIUS ? 0.4 : 0.16;
-    if (appearance.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, wash);
+    const tint = appearance.done && radius < TICK_RADIUS ? 0.4 : 0.16;
+    if (appearance.progress >= 0 && !crashed && !waiting) disc(g, radius - thick, color, tint);
     if (appearance.status === Status.Paused) bars(g, radius);
     if (appearance.done) tick(g, radius, palette);
   }

@@ -44,7 +44,7 @@ export function linkFaultsOf(
       });
   if (!isBroken) return out;
   const seen = new Set<number>();
-  const ways = new Set<string>();
+  const distinct = new Set<string>();
   for (const { from, to, edges } of links) {
     const key = from * count + to;
     if (seen.has(key)) continue;
@@ -55,22 +55,22 @@ export function linkFaultsOf(
     if (!isCut && !own) continue;
     if (isCut) out.report.cut += 1;
     else out.report.worse += 1;
-    if (own && !isCut) note(out, ways, own);
+    if (own && !isCut) note(out, distinct, own);
     if (out.marks.length < MARKERS_MAX) out.marks.push({ from, to, isCut });
   }
   return out;
 }
 
-function note({ report }: LinkFaults, ways: Set<string>, own: Conditions): void {
-  ways.add(JSON.stringify(own));
-  report.conditions = ways.size === 1 ? own : null;
+function note({ report }: LinkFaults, distinct: Set<string>, own: Conditions): void {
+  distinct.add(JSON.stringify(own));
+  report.conditions = distinct.size === 1 ? own : null;
 }
 
 interface MarkerContext {
   at: (index: number) => [number, number];
   radius: (index: number) => number;
   /** Whether links are drawn as curves. */
-  bowed: boolean;
+  isCurved: boolean;
   palette: Palette;
 }
 
@@ -85,7 +85,7 @@ export function drawFaultMarkers(
     const length = Math.hypot(b[0] - a[0], b[1] - a[1]);
     if (length - context.radius(from) - context.radius(to) < ROOM_PX) continue;
     const along: [number, number] = [(b[0] - a[0]) / length, (b[1] - a[1]) / length];
-    const middle = context.bowed ? onCurve(a, b) : beside(a, b, along);
+    const middle = context.isCurved ? onCurve(a, b) : beside(a, b, along);
     if (isCut) cut(g, middle, along, palette);
     else diamond(g, middle, palette);
   }

@@ -20,12 +20,13 @@ export function hitLink(
   at: Point,
   curved: boolean,
 ): Link | null {
-  const { places } = scene;
-  const place = (i: number) => toScreen(camera, size, places[2 * i] ?? 0, places[2 * i + 1] ?? 0);
+  const { coords } = scene;
+  const positionOf = (i: number) =>
+    toScreen(camera, size, coords[2 * i] ?? 0, coords[2 * i + 1] ?? 0);
   let best = REACH_PX;
   let found: Link | null = null;
   for (const link of links) {
-    const [a, b] = [place(link.from), place(link.to)];
+    const [a, b] = [positionOf(link.from), positionOf(link.to)];
     if (outsideBounds(a, b, at)) continue;
     const d = curved ? fromCurve(a, b, at) : fromLine(a, b, at);
     if (d <= best) {

@@ -10,7 +10,7 @@ import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
 /** The relation in which a peer lists the replicas of its owned range. */
-export const COPIES = "copy";
+export const REPLICA_RELATION = "copy";
 /** Line width of an owned range. */
 const BAND_PX = 7;
 /** Maximum number of discs for drawing stems (lines to the ring). More discs would cover them. */
@@ -39,11 +39,11 @@ export function drawCircle(g: Context2D, ring: Ring): void {
   stems(g, ring);
   if (ring.highlighted === null) return;
   const { relations } = ring.scene.model;
-  const copies = relations.of(ring.highlighted, relations.named(COPIES));
+  const replicas = relations.of(ring.highlighted, relations.named(REPLICA_RELATION));
   g.lineWidth = BAND_PX;
   g.globalAlpha = 0.55;
   g.strokeStyle = palette.middle;
-  for (const peer of copies) for (const range of relations.rangesOf(peer)) arc(g, ring, range);
+  for (const peer of replicas) for (const range of relations.rangesOf(peer)) arc(g, ring, range);
   g.globalAlpha = 1;
   g.strokeStyle = palette.accent;
   for (const range of relations.rangesOf(ring.highlighted)) {
@@ -58,7 +58,7 @@ function stems(g: Context2D, { scene, camera, size }: Ring): void {
   g.lineWidth = 1;
   g.beginPath();
   for (let i = 0; i < scene.count; i++) {
-    const [x, y] = [scene.places[2 * i] ?? 0, scene.places[2 * i + 1] ?? 0];
+    const [x, y] = [scene.coords[2 * i] ?? 0, scene.coords[2 * i + 1] ?? 0];
     const far = Math.hypot(x, y);
     if (far < 1.001) continue;
     g.moveTo(...toScreen(camera, size, x / far, y / far));
@@ -93,11 +93,11 @@ const angle = (turn: number) => (turn - 0.25) * 2 * Math.PI;
 /** Draws each peer's gauge as a bar outside the discs. Returns the value of the longest bar. */
 export function drawBars(g: Context2D, ring: Ring): number {
   const { scene, camera, size, style, radius, highlighted } = ring;
-  const { model, places } = scene;
+  const { model, coords } = scene;
   if (style.bar === null) return 0;
   let [most, far] = [0, 1];
   for (let i = 0; i < scene.count; i++) {
-    far = Math.max(far, Math.hypot(places[2 * i] ?? 0, places[2 * i + 1] ?? 0));
+    far = Math.max(far, Math.hypot(coords[2 * i] ?? 0, coords[2 * i + 1] ?? 0));
     most = Math.max(most, model.gauges.of(scene.units[i] ?? 0).get(style.bar) ?? 0);
   }
   const start = far * camera.scale + radius + GAP_PX;

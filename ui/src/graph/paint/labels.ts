@@ -112,11 +112,11 @@ function overlap(a: Caption["box"], b: Caption["box"]): boolean {
 }
 
 /** Returns the centroid of the points and their maximum distance from it. */
-function centroidOf(places: readonly Point[]): [number, number, number] {
-  const count = Math.max(1, places.length);
-  const cx = places.reduce((sum, [x]) => sum + x, 0) / count;
-  const cy = places.reduce((sum, [, y]) => sum + y, 0) / count;
-  const reach = places.reduce((most, [x, y]) => Math.max(most, Math.hypot(x - cx, y - cy)), 1);
+function centroidOf(coords: readonly Point[]): [number, number, number] {
+  const count = Math.max(1, coords.length);
+  const cx = coords.reduce((sum, [x]) => sum + x, 0) / count;
+  const cy = coords.reduce((sum, [, y]) => sum + y, 0) / count;
+  const reach = coords.reduce((most, [x, y]) => Math.max(most, Math.hypot(x - cx, y - cy)), 1);
   return [cx, cy, reach];
 }
 

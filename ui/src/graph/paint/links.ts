@@ -128,9 +128,9 @@ export function opacity(age_s: number): number {
 }
 
 /** Number of bytes that widen a link as much as one message does. */
-const BYTES_A_MESSAGE = 128;
+const BYTES_PER_MESSAGE = 128;
 
 /** Returns the width at the sender's end in pixels, logarithmic in the message or byte count. */
 export function width(link: { count: number; bytes: number }, by: Measure): number {
-  return 0.8 + 0.55 * Math.log2(1 + (by === "count" ? link.count : link.bytes / BYTES_A_MESSAGE));
+  return 0.8 + 0.55 * Math.log2(1 + (by === "count" ? link.count : link.bytes / BYTES_PER_MESSAGE));
 }

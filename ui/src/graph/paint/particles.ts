@@ -45,7 +45,7 @@ export interface ParticleContext {
   /** Index of the only disc whose messages are drawn, or -1 to draw all messages. */
   focus: number;
   /** Whether links are curved, in which case particles follow the curve. */
-  bowed: boolean;
+  isCurved: boolean;
   /** Returns the screen position of a disc. */
   at: (index: number) => Point;
 }
@@ -70,13 +70,13 @@ export class Particles {
   launch(
     rows: readonly EdgeRow[],
     now: number,
-    place: (row: EdgeRow) => { from: number; to: number; color: string } | null,
+    endsOf: (row: EdgeRow) => { from: number; to: number; color: string } | null,
   ): void {
     let room = Math.round(this.max) - this.flying.length;
     const stride = Math.max(1, Math.ceil(rows.length / Math.max(1, room)));
     for (let r = 0; r < rows.length && room > 0; r += stride) {
       const row = rows[r];
-      const at = row && place(row);
+      const at = row && endsOf(row);
       if (!row || !at) continue;
       const [, , , , count, , lost] = row;
       const many = Math.min(PER_ROW_MAX, Math.max(count, lost), room);
@@ -128,7 +128,9 @@ function drawOne(
   const end = Math.min(0.45, context.reach(particle.to) / length);
   const done = particle.lost ? 0.5 * (1 - (1 - share) ** 2) : share;
   const at = rim + done * (1 - rim - end);
-  const middle: Point = context.bowed ? controlPoint(a, b) : [(a[0] + b[0]) / 2, (a[1] + b[1]) / 2];
+  const middle: Point = context.isCurved
+    ? controlPoint(a, b)
+    : [(a[0] + b[0]) / 2, (a[1] + b[1]) / 2];
   const alpha = particle.lost && share > 0.6 ? (1 - share) / 0.4 : 1;
   const color = particle.lost && share > 0.35 ? context.red : particle.color;
   const [x, y] = along(a, middle, b, at);
@@ -144,18 +146,18 @@ function headRadius(radius: number): number {
 
 /** Cache of head sprites: a coloured dot, outlined in the background colour to stand out from its link. */
 class Heads {
-  private readonly made = new Map<string, Sprite>();
+  private readonly cache = new Map<string, Sprite>();
 
   constructor(private readonly paper: string) {}
 
   of(color: string, radius: number, ratio: number): Sprite {
     const size = headRadius(radius);
     const key = `${color} ${size.toFixed(1)} ${ratio}`;
-    let head = this.made.get(key);
+    let head = this.cache.get(key);
     if (!head) {
-      if (this.made.size >= HEADS_MAX) this.made.clear();
+      if (this.cache.size >= HEADS_MAX) this.cache.clear();
       head = dotSprite(size, color, ratio, this.paper);
-      this.made.set(key, head);
+      this.cache.set(key, head);
     }
     return head;
   }

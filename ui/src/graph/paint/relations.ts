@@ -4,7 +4,7 @@
 import { type Camera, type Size, toScreen } from "../camera";
 import { relationColor } from "../colors";
 import type { RelationReport, Style } from "../worker-messages";
-import { COPIES } from "./key-ring";
+import { REPLICA_RELATION } from "./key-ring";
 import type { Scene } from "./scene";
 import type { Context2D } from "./strokes";
 
@@ -37,7 +37,7 @@ export function drawRelations(g: Context2D, context: RelationContext): RelationR
   const { relations } = scene.model;
   const hidden = new Set(style.hiddenRelations);
   // On a key ring, replicas are shown as arcs of the ring instead.
-  if (context.isCircle) hidden.add(relations.named(COPIES));
+  if (context.isCircle) hidden.add(relations.named(REPLICA_RELATION));
   const shown = relations.totals.reduce(
     (sum, [, links], name) => sum + (hidden.has(name) ? 0 : links),
     0,

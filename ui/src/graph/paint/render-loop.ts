@@ -141,10 +141,11 @@ export class RenderLoop {
   /** Updates the scene for new peers, changed groups, and partitions that start or end. */
   private refresh(): void {
     const { collapse } = this.style;
-    const parted = this.updateNetworkState();
+    const networkChanged = this.updateNetworkState();
     const wait = this.groupedAt + REGROUP_EVERY_MS - performance.now();
     clearTimeout(this.grouping_timer);
-    if (collapse !== "none" && (wait <= 0 || (parted && collapse === "side"))) this.regroup();
+    if (collapse !== "none" && (wait <= 0 || (networkChanged && collapse === "side")))
+      this.regroup();
     else this.scene.tally();
     if (collapse !== "none" && wait > 0)
       this.grouping_timer = setTimeout(() => {
@@ -202,12 +203,12 @@ export class RenderLoop {
   private placed(isNew: boolean): void {
     const { scene } = this;
     this.gaps = { gap: outerGap(scene), inner: innerGap(scene) };
-    const [units, places] = [scene.units.slice(), scene.places.slice()];
+    const [units, coords] = [scene.units.slice(), scene.coords.slice()];
     const placed = {
-      ...{ units, places, sizes: scene.sizes, isNew },
+      ...{ units, coords, sizes: scene.sizes, isNew },
       ...this.gaps,
     };
-    this.post({ type: "placed", graphId: this.id, placed }, [units.buffer, places.buffer]);
+    this.post({ type: "placed", graphId: this.id, placed }, [units.buffer, coords.buffer]);
     this.requestFrame(false);
   }
 
@@ -242,7 +243,7 @@ export class RenderLoop {
     const { scene, style } = this;
     // The force layout has its own animation.
     const animates = !style.still && style.layout !== "force";
-    this.transition = animates ? LayoutTransition.from(scene.places, performance.now()) : null;
+    this.transition = animates ? LayoutTransition.from(scene.coords, performance.now()) : null;
     this.placed(this.arrangement.place(scene, style.layout));
   }
 
@@ -311,10 +312,10 @@ export class RenderLoop {
     const chosen = this.choose(budget.links(this.model.aggregated));
     this.drawn = chosen.links;
     this.scene.before = this.before;
-    const resting = this.scene.places;
-    if (this.transition) this.scene.places = this.transition.at(resting, began);
+    const resting = this.scene.coords;
+    if (this.transition) this.scene.coords = this.transition.at(resting, began);
     this.renderer.paint(this.view(chosen), chosen.links);
-    this.scene.places = resting;
+    this.scene.coords = resting;
     if (this.transition?.isOver(began)) this.transition = null;
     this.frameRequested ||= this.transition !== null;
     this.moving ||= this.transition !== null;

@@ -236,18 +236,18 @@ export class Renderer {
     }
   }
 
-  private faultMarkers({ broken, context }: View, bowed: boolean): void {
+  private faultMarkers({ broken, context }: View, isCurved: boolean): void {
     const at = (index: number) => this.at(index);
     const radius = (index: number) => this.radius(index);
-    drawFaultMarkers(this.ctx, broken, { at, radius, bowed, palette: context.palette });
+    drawFaultMarkers(this.ctx, broken, { at, radius, isCurved, palette: context.palette });
   }
 
   /** Returns the screen position of a disc. */
   private at(index: number): [number, number] {
     const { view } = this;
     if (!view) return [0, 0];
-    const { places } = view.scene;
-    const [x, y] = [places[2 * index] ?? 0, places[2 * index + 1] ?? 0];
+    const { coords } = view.scene;
+    const [x, y] = [coords[2 * index] ?? 0, coords[2 * index + 1] ?? 0];
     return toScreen(view.camera, view.size, x, y);
   }
 
@@ -315,17 +315,17 @@ export class Renderer {
 
   /** Returns the last frame again, with the messages in flight advanced to `now`. */
   animate(now: number): ImageBitmap {
-    const { view, animated: sky } = this;
-    sky.copy(this.still);
+    const { view, animated } = this;
+    animated.copy(this.still);
     if (view)
-      this.particles.draw(sky, now, {
+      this.particles.draw(animated, now, {
         ...{ red: view.context.palette.low, paper: view.context.palette.paper },
         ...{ radius: view.context.radius, ratio: view.ratio },
-        ...{ focus: view.context.focus, bowed: view.scene.count <= CANVAS_DISCS_MAX },
+        ...{ focus: view.context.focus, isCurved: view.scene.count <= CANVAS_DISCS_MAX },
         ...{ at: (index) => this.at(index), reach: (index) => this.radius(index) },
       });
     this.ctx.setTransform(1, 0, 0, 1, 0, 0);
-    sky.put(this.ctx);
+    animated.put(this.ctx);
     return this.canvas.transferToImageBitmap();
   }
 }

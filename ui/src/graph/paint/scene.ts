@@ -31,7 +31,7 @@ export class Scene {
   /** The size of each disc relative to a peer's, or null if there are no groups. */
   readonly sizes: Float32Array | null;
   /** Disc positions: x, y, x, y, ... */
-  places: Float32Array;
+  coords: Float32Array;
   /** The disc spacing if the layout defines it. Otherwise it is estimated from the positions. */
   gap: number | null = null;
   /** The peers' state before a seek that is still loading. */
@@ -47,7 +47,7 @@ export class Scene {
     readonly grouping: Grouping | null,
   ) {
     this.units = units;
-    this.places = new Float32Array(2 * units.length);
+    this.coords = new Float32Array(2 * units.length);
     this.indexByPeer = this.index();
     this.sizes = grouping && !model.aggregated ? this.measure() : null;
     this.tally();
@@ -223,8 +223,8 @@ export function unitsOf(
   for (let id = 1; id <= model.peers.size; id++) {
     if (community !== null && !model.peers.communities(id).includes(community)) continue;
     const group = grouping?.of[id] ?? -1;
-    const gathers = group >= 0 && (grouping?.counts[group] ?? 0) > 1 && !open.has(group);
-    if (gathers) closed.add(group);
+    const isCollapsed = group >= 0 && (grouping?.counts[group] ?? 0) > 1 && !open.has(group);
+    if (isCollapsed) closed.add(group);
     else peers.push(id);
   }
   return Int32Array.from([...[...closed].sort((a, b) => a - b).map(unitOfGroup), ...peers]);

@@ -66,10 +66,10 @@ export class Strokes {
   /** Returns a link's stroke, or null if the link is off screen or too short to see. */
   of(link: Link): Stroke | null {
     const { scene, camera, size, palette, radius } = this.context;
-    const { places, sizes } = scene;
+    const { coords, sizes } = scene;
     const { stroke } = this;
-    const a = toScreen(camera, size, places[2 * link.from] ?? 0, places[2 * link.from + 1] ?? 0);
-    const b = toScreen(camera, size, places[2 * link.to] ?? 0, places[2 * link.to + 1] ?? 0);
+    const a = toScreen(camera, size, coords[2 * link.from] ?? 0, coords[2 * link.from + 1] ?? 0);
+    const b = toScreen(camera, size, coords[2 * link.to] ?? 0, coords[2 * link.to + 1] ?? 0);
     if (outside(a, b, size)) return null;
     const length = Math.hypot(b[0] - a[0], b[1] - a[1]);
     const ra = radius * (sizes?.[link.from] ?? 1);

@@ -7,13 +7,16 @@ import { pack, type Raster, type Rgb } from "./raster";
 import { type Stroke, type StrokeContext, Strokes } from "./stroke-style";
 
 /** How far a link curves to its right, as a fraction of its length. This separates the two directions. */
-const BOW = 0.09;
+const CURVATURE = 0.09;
 
 export type Context2D = OffscreenCanvasRenderingContext2D;
 
 /** Returns the control point of a link's curve. */
 export function controlPoint(a: [number, number], b: [number, number]): [number, number] {
-  return [(a[0] + b[0]) / 2 - (b[1] - a[1]) * BOW, (a[1] + b[1]) / 2 + (b[0] - a[0]) * BOW];
+  return [
+    (a[0] + b[0]) / 2 - (b[1] - a[1]) * CURVATURE,
+    (a[1] + b[1]) / 2 + (b[0] - a[0]) * CURVATURE,
+  ];
 }
 
 /** Draws links as curves, which is only fast enough for small graphs. */
@@ -69,8 +72,8 @@ export class LineRaster {
 
   draw(link: Link): void {
     const { focus, selected, chosen } = this.context;
-    const standsOut = touches(link, focus) || touches(link, selected) || chosen.has(link);
-    if (this.density && standsOut) this.above.push(link);
+    const isHighlighted = touches(link, focus) || touches(link, selected) || chosen.has(link);
+    if (this.density && isHighlighted) this.above.push(link);
     else this.line(link, this.density);
   }
 

@@ -11,8 +11,8 @@ export class LayoutTransition {
   ) {}
 
   /** Starts a transition from the given positions. Returns null if there are too many discs. */
-  static from(places: Float32Array, now: number): LayoutTransition | null {
-    return places.length / 2 > DISCS_MAX ? null : new LayoutTransition(places.slice(), now);
+  static from(coords: Float32Array, now: number): LayoutTransition | null {
+    return coords.length / 2 > DISCS_MAX ? null : new LayoutTransition(coords.slice(), now);
   }
 
   isOver(now: number): boolean {

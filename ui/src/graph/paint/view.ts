@@ -49,8 +49,8 @@ export function selectLinks(
     wanted.size === 0 ? [] : links.list.filter((l) => wanted.has(l.from * scene.count + l.to)),
   );
   const drawn = links.latest(now, max, hover >= 0 ? hover : selected);
-  const there = new Set(chosen.size > 0 ? drawn : []);
-  const more = [...chosen].filter((link) => !there.has(link));
+  const included = new Set(chosen.size > 0 ? drawn : []);
+  const more = [...chosen].filter((link) => !included.has(link));
   return { links: [...drawn, ...more], chosen, hover };
 }
 
@@ -195,7 +195,7 @@ function siteNames({ scene, camera, size, gap }: Parts): [string, [number, numbe
   scene.units.forEach((unit, i) => {
     const top = unit > 0 ? tops[siteOf(sites, unit)] : undefined;
     if (!top) return;
-    const [x, y] = toScreen(camera, size, scene.places[2 * i] ?? 0, scene.places[2 * i + 1] ?? 0);
+    const [x, y] = toScreen(camera, size, scene.coords[2 * i] ?? 0, scene.coords[2 * i + 1] ?? 0);
     top[0] += x;
     top[1] = Math.min(top[1], y);
     top[2] += 1;

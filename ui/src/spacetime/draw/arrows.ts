@@ -21,7 +21,7 @@ export function sideOf({ cones, link }: Pick<DrawOptions, "cones" | "link">, arr
     return link.includes(arrow.from) && link.includes(arrow.to) ? "link" : "beside";
   if (!cones) return "none";
   // Only a delivered message can be part of the causal past.
-  if (arrow.fate === "delivered" && inPast(cones, arrow.end ?? arrow.sent)) return "past";
+  if (arrow.outcome === "delivered" && inPast(cones, arrow.end ?? arrow.sent)) return "past";
   return inFuture(cones, arrow.sent) ? "future" : "beside";
 }
 
@@ -70,7 +70,7 @@ function gather(arrows: readonly [Arrow, Line][], options: DrawOptions, seen: nu
   const base = seen < 150 ? 0.85 : seen < 600 ? 0.6 : seen < 1500 ? 0.4 : seen < 5000 ? 0.25 : 0.16;
   for (const [arrow, line] of arrows) {
     const side = sideOf(options, arrow);
-    const key = `${arrow.kind} ${arrow.fate} ${side}`;
+    const key = `${arrow.kind} ${arrow.outcome} ${side}`;
     let stroke = strokes.get(key);
     if (!stroke) {
       stroke = strokeOf(arrow, side, options, base, seen);
@@ -89,17 +89,17 @@ function strokeOf(
   base: number,
   seen: number,
 ): Stroke {
-  const lost = arrow.fate === "lost";
+  const lost = arrow.outcome === "lost";
   const color = lost ? options.theme.low : arrowColor(options, arrow.kind);
   const alpha = side === "none" ? base * (lost ? 0.7 : 1) : side === "beside" ? base * 0.22 : 0.95;
   return {
     color: faded(color, alpha),
     width: side === "none" || side === "beside" ? 1 : 1.6,
     lines: [],
-    heads: arrow.fate === "delivered" && seen <= HEADS_MAX,
+    heads: arrow.outcome === "delivered" && seen <= HEADS_MAX,
     crossed: lost && seen <= HEADS_MAX * 2,
     // The message's outcome is not known yet.
-    dashed: arrow.fate === "under way",
+    dashed: arrow.outcome === "under way",
   };
 }
 

@@ -10,7 +10,7 @@ import { hexagon } from "./shapes";
 
 /** Half the width of a flag, and the gap before its label. */
 const FLAG_PX = 6;
-const WORDS_PX = 8;
+const LABEL_GAP_PX = 8;
 /** A violation with less room than this to its right is labelled on its left. */
 const ROOM_PX_MIN = 90;
 const REACH_PX = 7;
@@ -19,7 +19,7 @@ const REACH_PX = 7;
 interface Placed {
   event: LogLine;
   x: number;
-  words: string;
+  label: string;
   left: boolean;
 }
 
@@ -29,7 +29,7 @@ export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, options: Dr
   g.font = SMALL_FONT;
   g.textBaseline = "middle";
   g.lineWidth = 1;
-  for (const { event, x, words, left } of placed(g, frame, options)) {
+  for (const { event, x, label, left } of placed(g, frame, options)) {
     const color = event.kind === "violated" ? theme.violation : theme.low;
     g.strokeStyle = faded(color, 0.75);
     g.setLineDash([5, 4]);
@@ -38,12 +38,12 @@ export function drawFlags(g: CanvasRenderingContext2D, frame: Frame, options: Dr
     g.lineTo(Math.round(x) + 0.5, frame.height);
     g.stroke();
     g.setLineDash([]);
-    const y = AXIS_PX + WORDS_PX;
+    const y = AXIS_PX + LABEL_GAP_PX;
     if (event.kind === "violated") hexagon(g, x, y, FLAG_PX, theme.violation, theme.surface);
     else triangle(g, x, y, color);
     g.fillStyle = color;
     g.textAlign = left ? "right" : "left";
-    if (words) g.fillText(words, left ? x - WORDS_PX : x + WORDS_PX, y);
+    if (label) g.fillText(label, left ? x - LABEL_GAP_PX : x + LABEL_GAP_PX, y);
   }
 }
 
@@ -54,24 +54,24 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
   const out = seen.map((event): Placed => {
     const x = xOf(frame, event.t);
     const left = event.kind === "violated" && frame.width - x < ROOM_PX_MIN;
-    return { event, x, words: "", left };
+    return { event, x, label: "", left };
   });
   for (const [i, flag] of out.entries()) {
-    const words = wordsOf(flag.event);
+    const label = labelOf(flag.event);
     const before = out[i - 1]?.x ?? 0;
     const after = out.slice(i + 1).find((next) => next.x > flag.x);
-    if (flag.left) flag.words = truncate(g, words, flag.x - before - 2 * WORDS_PX);
+    if (flag.left) flag.label = truncate(g, label, flag.x - before - 2 * LABEL_GAP_PX);
     else {
       // Leave room for the next flag's label if that is on its left.
-      const taken = after?.left ? g.measureText(wordsOf(after.event)).width + WORDS_PX : 0;
+      const taken = after?.left ? g.measureText(labelOf(after.event)).width + LABEL_GAP_PX : 0;
       const room = (after?.x ?? frame.width) - taken - flag.x - 14;
-      flag.words = truncate(g, words, room);
+      flag.label = truncate(g, label, room);
     }
   }
   return out;
 }
 
-function wordsOf({ kind, name, text }: LogLine): string {
+function labelOf({ kind, name, text }: LogLine): string {
   if (kind !== "violated") return text || name;
   return nameAndText(propertyLabel(name), text, ": ");
 }

@@ -140,7 +140,7 @@ function drawHover(
     g.moveTo(line[0], line[1]);
     g.lineTo(line[2], line[3]);
     g.stroke();
-    if (hover.arrow.fate !== "delivered") return;
+    if (hover.arrow.outcome !== "delivered") return;
     g.beginPath();
     head(g, line, 8);
     g.fill();

@@ -10,7 +10,7 @@ import { joinNetwork, type Subscription } from "./api";
 
 const isOpen = signal(false);
 /** The last address is remembered, because charts are often restarted. */
-const place = signal("");
+const address = signal("");
 
 const SUBSCRIPTIONS: [Subscription, string, string][] = [
   ["both", "both", "Trace and spy output, interleaved"],
@@ -54,13 +54,13 @@ export function JoinDialog() {
 }
 
 function Join({ close }: { close: () => void }) {
-  const [hears, setSubscription] = useState<Subscription>("both");
+  const [subscription, setSubscription] = useState<Subscription>("both");
   const [key, setKey] = useState("");
   const [refused, setRefused] = useState<LabError | null>(null);
   const submit = async (event: Event) => {
     event.preventDefault();
     try {
-      const run = await joinNetwork({ place: place.value, hears, key });
+      const run = await joinNetwork({ place: address.value, hears: subscription, key });
       close();
       go(runRoute(run, { view: "states" }));
       void loadRuns();
@@ -86,9 +86,9 @@ function Join({ close }: { close: () => void }) {
           title="A broker URL, or the KEY@HOST:PORT join address that a program prints"
           data-testid="join-place"
           aria-invalid={refused?.field === "place"}
-          value={place.value}
+          value={address.value}
           onInput={(event) => {
-            place.value = event.currentTarget.value;
+            address.value = event.currentTarget.value;
             setRefused(null);
           }}
         />
@@ -118,7 +118,7 @@ function Join({ close }: { close: () => void }) {
               key={value}
               title={hint}
               data-testid={`join-${value}`}
-              aria-pressed={hears === value}
+              aria-pressed={subscription === value}
               onClick={() => setSubscription(value)}
             >
               {text}

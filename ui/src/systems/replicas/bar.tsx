@@ -5,7 +5,7 @@ import { exact } from "../../text/format";
 import type { Cell } from "./model";
 
 /** Maximum number of updates drawn as separate segments. More would look like hatching in a short bar. */
-const FIELDS_MAX = 12;
+const SEGMENTS_MAX = 12;
 
 interface Props {
   cell: Cell;
@@ -17,15 +17,15 @@ interface Props {
 
 export function ReplicaBar({ cell, most, label, name }: Props) {
   const share = (count: number) => (most > 0 ? `${(100 * count) / most}%` : "0%");
-  const lacks = most - cell.held;
-  const lacking = lacks > 0 ? `−${exact(lacks)}` : "";
+  const missing = most - cell.held;
+  const missingText = missing > 0 ? `−${exact(missing)}` : "";
   return (
     <div class="replica-cell" title={label}>
       {name && (
         <span class="replica-short" aria-hidden="true">
           <span class="quiet">{name}</span>
-          {lacking ? (
-            <span class="replica-lack number">{lacking}</span>
+          {missingText ? (
+            <span class="replica-lack number">{missingText}</span>
           ) : (
             <span class="number">{exact(most)}</span>
           )}
@@ -35,7 +35,7 @@ export function ReplicaBar({ cell, most, label, name }: Props) {
         class="replica-bar"
         role="img"
         aria-label={label}
-        data-fields={most > 0 && most <= FIELDS_MAX}
+        data-fields={most > 0 && most <= SEGMENTS_MAX}
         style={{ "--fields": most }}
       >
         <i class="held" style={{ width: share(cell.held) }} />
@@ -45,7 +45,7 @@ export function ReplicaBar({ cell, most, label, name }: Props) {
         <span class="replica-counts number" aria-hidden="true">
           {exact(cell.held)}
           <span class="quiet">/{exact(most)}</span>
-          <span class="replica-lack">{lacking}</span>
+          <span class="replica-lack">{missingText}</span>
         </span>
       )}
     </div>

@@ -38,7 +38,7 @@ export interface Row {
 }
 
 export interface Replicas {
-  lines: UpdateStream[];
+  streams: UpdateStream[];
   rows: Row[];
 }
 
@@ -72,13 +72,13 @@ export function replicasOf(gauges: Gauges): Replicas {
   const members = peers.map(([peer]) => peer).filter((peer) => isMember(gauges.of(peer)));
   for (const slot of slots)
     if (members.some((peer) => isRetired(gauges.of(peer), slot))) slots.delete(slot);
-  const mosts = [...slots].map((slot) => ({
+  const candidates = [...slots].map((slot) => ({
     ...streamOf(slot),
     most: Math.max(0, ...members.map((peer) => cellOf(gauges.of(peer), slot).held)),
   }));
   // A stream that no member holds either starts after the cursor or has been retired.
-  const lines = mosts.filter(({ most }) => most > 0).sort(compareStreams);
-  return { lines, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), lines)) };
+  const streams = candidates.filter(({ most }) => most > 0).sort(compareStreams);
+  return { streams, rows: peers.map(([peer]) => rowOf(peer, gauges.of(peer), streams)) };
 }
 
 /** Counts only grow, so a reported zero marks a retired stream. A replica that is down may still list it. */
@@ -116,9 +116,9 @@ function cellOf(values: ReadonlyMap<string, number>, slot: string): Cell {
 function rowOf(
   peer: number,
   values: ReadonlyMap<string, number>,
-  lines: readonly UpdateStream[],
+  streams: readonly UpdateStream[],
 ): Row {
-  const cells = lines.map(({ slot }) => cellOf(values, slot));
+  const cells = streams.map(({ slot }) => cellOf(values, slot));
   const service = values.get("offline")
     ? "offline"
     : values.get("overloaded")
@@ -142,8 +142,8 @@ export interface Lag {
 }
 
 /** Computes the replication lag, ignoring replicas that are not members. */
-export function lagOf({ lines, rows }: Replicas): Lag {
-  const all = lines.reduce((sum, { most }) => sum + most, 0);
+export function lagOf({ streams, rows }: Replicas): Lag {
+  const all = streams.reduce((sum, { most }) => sum + most, 0);
   const missing: Lag["missing"] = [];
   const pending: Lag["pending"] = [];
   for (const { peer, cells } of rows.filter(({ member }) => member)) {

@@ -101,11 +101,11 @@ export function RequestForm({ model, replicas }: Props) {
 
 /** The most recent requests and responses, newest first. */
 function Responses({ model }: { model: RunModel }) {
-  const answers = useResponses(model);
-  if (answers.length === 0) return null;
+  const responses = useResponses(model);
+  if (responses.length === 0) return null;
   return (
     <ul class="answers" aria-label="Recent requests and responses" data-testid="answers">
-      {answers.map((line) => (
+      {responses.map((line) => (
         <li key={line.id} class={line.kind === "fault" ? "quiet" : ""}>
           <button
             type="button"

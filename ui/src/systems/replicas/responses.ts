@@ -64,7 +64,8 @@ const WRAPPED = /^(?:Ok|Some|Kv|Ratings)\((.*)\)$/;
 
 /** Extracts the result from a response. The ticket and token remain visible in the event itself. */
 export function responseText({ text, name }: Pick<LogLine, "text" | "name">): string {
-  let words = /\bresult: (.*?)(?:, token: .*| \}\]\))?$/.exec(text)?.[1] ?? (text || name);
-  for (let inner = WRAPPED.exec(words); inner?.[1]; inner = WRAPPED.exec(words)) words = inner[1];
-  return words;
+  let result = /\bresult: (.*?)(?:, token: .*| \}\]\))?$/.exec(text)?.[1] ?? (text || name);
+  for (let inner = WRAPPED.exec(result); inner?.[1]; inner = WRAPPED.exec(result))
+    result = inner[1];
+  return result;
 }

@@ -11,23 +11,23 @@ import { cellSentence, streamName, streamTitle } from "./text";
 const COLUMNS_MAX = 5;
 
 /** Returns the number of table columns that the streams occupy. */
-export function columnsOf(lines: readonly UpdateStream[]): number {
-  return lines.length > COLUMNS_MAX ? 1 : Math.max(1, lines.length);
+export function columnsOf(streams: readonly UpdateStream[]): number {
+  return streams.length > COLUMNS_MAX ? 1 : Math.max(1, streams.length);
 }
 
 const NOTHING: Cell = { held: 0, executed: 0 };
 
-export function StreamHeaders({ lines }: { lines: readonly UpdateStream[] }) {
-  if (lines.length === 0) return <th scope="col">updates</th>;
-  if (lines.length > COLUMNS_MAX)
+export function StreamHeaders({ streams }: { streams: readonly UpdateStream[] }) {
+  if (streams.length === 0) return <th scope="col">updates</th>;
+  if (streams.length > COLUMNS_MAX)
     return (
       <th scope="col">
-        {plural(lines.length, "update stream")}, by origin replica and incarnation
+        {plural(streams.length, "update stream")}, by origin replica and incarnation
       </th>
     );
-  return lines.map((line) => (
-    <th scope="col" key={line.slot}>
-      {streamTitle(line)}
+  return streams.map((stream) => (
+    <th scope="col" key={stream.slot}>
+      {streamTitle(stream)}
     </th>
   ));
 }
@@ -35,43 +35,43 @@ export function StreamHeaders({ lines }: { lines: readonly UpdateStream[] }) {
 /** Returns the text to show instead of bars, or null if there are bars. */
 function insteadOfBars(
   { member, silent, cells }: Row,
-  lines: readonly UpdateStream[],
+  streams: readonly UpdateStream[],
 ): string | null {
   if (!member) return cells.some(({ held }) => held > 0) ? "removed from the store" : "spare";
   if (silent) return "no report yet";
-  return lines.length === 0 ? "none yet" : null;
+  return streams.length === 0 ? "none yet" : null;
 }
 
 interface Props {
   /** The replica's label. */
   of: string;
   row: Row;
-  lines: readonly UpdateStream[];
+  streams: readonly UpdateStream[];
 }
 
 /** A replica's progress in each stream. */
-export function StreamCells({ of, row, lines }: Props) {
-  const instead = insteadOfBars(row, lines);
+export function StreamCells({ of, row, streams }: Props) {
+  const instead = insteadOfBars(row, streams);
   if (instead)
     return (
-      <td class="quiet" colSpan={columnsOf(lines)}>
+      <td class="quiet" colSpan={columnsOf(streams)}>
         {instead}
       </td>
     );
-  const isMany = lines.length > COLUMNS_MAX;
-  const bars = lines.map((line, i) => {
+  const isMany = streams.length > COLUMNS_MAX;
+  const bars = streams.map((stream, i) => {
     const cell = row.cells[i] ?? NOTHING;
     const bar = (
       <ReplicaBar
         cell={cell}
-        most={line.most}
-        label={`Replica ${of}, ${streamTitle(line)}: ${cellSentence(cell, line.most)}`}
-        name={isMany ? streamName(line) : undefined}
+        most={stream.most}
+        label={`Replica ${of}, ${streamTitle(stream)}: ${cellSentence(cell, stream.most)}`}
+        name={isMany ? streamName(stream) : undefined}
       />
     );
-    if (isMany) return <li key={line.slot}>{bar}</li>;
+    if (isMany) return <li key={stream.slot}>{bar}</li>;
     return (
-      <td key={line.slot} data-head={streamTitle(line)}>
+      <td key={stream.slot} data-head={streamTitle(stream)}>
         {bar}
       </td>
     );

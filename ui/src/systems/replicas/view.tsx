@@ -72,7 +72,7 @@ export function Legend() {
 }
 
 function Table({ model, replicas }: { model: RunModel; replicas: Replicas }) {
-  const { lines, rows } = replicas;
+  const { streams, rows } = replicas;
   return (
     <table class="replicas-table measured" aria-label="Replica progress">
       <colgroup>
@@ -88,12 +88,12 @@ function Table({ model, replicas }: { model: RunModel; replicas: Replicas }) {
           <th scope="col" class="number" title="Sessions in the call deduplication table">
             calls
           </th>
-          <StreamHeaders lines={lines} />
+          <StreamHeaders streams={streams} />
         </tr>
       </thead>
       <tbody>
         {rows.map((row) => (
-          <ReplicaRow key={row.peer} model={model} row={row} lines={lines} />
+          <ReplicaRow key={row.peer} model={model} row={row} streams={streams} />
         ))}
       </tbody>
     </table>
@@ -103,11 +103,11 @@ function Table({ model, replicas }: { model: RunModel; replicas: Replicas }) {
 function ReplicaRow({
   model,
   row,
-  lines,
+  streams,
 }: {
   model: RunModel;
   row: Row;
-  lines: readonly UpdateStream[];
+  streams: readonly UpdateStream[];
 }) {
   const { peer } = row;
   const here = selectedPeer.value === peer;
@@ -153,7 +153,7 @@ function ReplicaRow({
       <td class="number" data-head="calls">
         {row.calls === null ? "" : exact(row.calls)}
       </td>
-      <StreamCells of={name} row={row} lines={lines} />
+      <StreamCells of={name} row={row} streams={streams} />
     </tr>
   );
 }

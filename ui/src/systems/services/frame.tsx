@@ -91,7 +91,7 @@ function UnreachableNotice<Now>({
 }) {
   const { now, why, since } = of;
   const known = now !== null;
-  const lasts =
+  const duration =
     since === null || performance.now() - since < 1000
       ? ""
       : ` for ${formatSeconds(performance.now() - since)}`;
@@ -101,7 +101,7 @@ function UnreachableNotice<Now>({
         <strong>
           {known ? `The ${kind} has not responded` : `No ${kind} is responding at ${address}`}
         </strong>
-        {known && <span class="number">{lasts}</span>}
+        {known && <span class="number">{duration}</span>}
       </p>
       <p class="quiet">
         {why && `${why.charAt(0).toUpperCase()}${why.slice(1)}. `}
@@ -125,18 +125,20 @@ function Changes<Now>({
 }: Pick<Props<Now>, "kind" | "of" | "describeChange">) {
   const { now, answers } = of;
   const before = useRef<{ now: Now | null; answers: boolean | null }>({ now: null, answers: null });
-  const [words, setWords] = useState("");
+  const [announcement, setAnnouncement] = useState("");
   useEffect(() => {
     const was = before.current;
     const changed = now === null ? null : describeChange(was.now, now);
     if (was.answers !== null && answers !== was.answers)
-      setWords(answers ? `The ${kind} is responding again.` : `The ${kind} is not responding.`);
-    else if (changed) setWords(changed);
+      setAnnouncement(
+        answers ? `The ${kind} is responding again.` : `The ${kind} is not responding.`,
+      );
+    else if (changed) setAnnouncement(changed);
     before.current = { now, answers };
   }, [now, answers]);
   return (
     <p class="unseen" role="status" data-testid={`${kind}-changes`}>
-      {words}
+      {announcement}
     </p>
   );
 }

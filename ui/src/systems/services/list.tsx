@@ -17,14 +17,14 @@ export function Services() {
   return (
     <div class="runs">
       {KINDS.map((kind) => (
-        <OfKind key={kind[0]} of={kind} />
+        <ServiceGroup key={kind[0]} of={kind} />
       ))}
       <WatchService />
     </div>
   );
 }
 
-function OfKind({ of: [kind, title, none, start] }: { of: (typeof KINDS)[number] }) {
+function ServiceGroup({ of: [kind, title, none, start] }: { of: (typeof KINDS)[number] }) {
   const all = (services.value ?? []).filter((service) => service.kind === kind);
   return (
     <>
@@ -70,12 +70,12 @@ function Entry({ service }: { service: ServiceInfo }) {
           {about ?? "added manually"}
         </span>
       </button>
-      {pid === null && <Forget address={address} />}
+      {pid === null && <RemoveButton address={address} />}
     </div>
   );
 }
 
-function Forget({ address }: { address: string }) {
+function RemoveButton({ address }: { address: string }) {
   const forget = async () => {
     try {
       await api.forget(address);

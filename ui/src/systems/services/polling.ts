@@ -9,7 +9,7 @@ const EVERY_MS = 1000;
 /** Builds the displayed state from a service's successive status reports. */
 export interface StatusHistory<Report, Now> {
   /** Adds a report that was requested at the given `performance.now()` time. */
-  record(sentAt: number, told: Report): void;
+  record(sentAt: number, report: Report): void;
   /** Called when the service does not respond. */
   pause(): void;
   now(): Now | null;
@@ -82,10 +82,10 @@ function startPolling<Report, Now>(
   /** Polls once. Returns whether polling should stop. */
   const pollOnce = async (began: number): Promise<boolean> => {
     try {
-      const { answers, told, why } = await source.status(address, stop.signal);
+      const { answers, told: report, why } = await source.status(address, stop.signal);
       if (stop.signal.aborted) return true;
-      if (answers && told) {
-        history.record(began, told);
+      if (answers && report) {
+        history.record(began, report);
         update({ now: history.now(), answers: true, why: null, since: null });
       } else {
         // Do not compute rates across an outage.

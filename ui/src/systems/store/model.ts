@@ -39,7 +39,7 @@ export type DisplayStatus =
 
 export interface StoreRow extends Row {
   reached: boolean;
-  standing: DisplayStatus;
+  state: DisplayStatus;
   /** Whether the replica rejects calls because it lacks a member's state. */
   fenced: boolean;
   /** Number of updates that the replica must still execute to reach its catch-up target. */
@@ -47,7 +47,7 @@ export interface StoreRow extends Row {
   waiting: number;
   /** The times of the last successful poll and of a recently detected restart, or null. */
   seen: number | null;
-  again: number | null;
+  restartedAt: number | null;
   /** The latest rates, and the samples in the window, oldest first. */
   now: RateSample["rates"] | null;
   samples: readonly RateSample[];
@@ -56,7 +56,7 @@ export interface StoreRow extends Row {
 /** The state of a store at the latest poll. */
 export interface StoreState {
   at: number;
-  lines: UpdateStream[];
+  streams: UpdateStream[];
   rows: StoreRow[];
   /** The primary for forced updates according to most replicas, or null if none reports one. */
   primary: number | null;
@@ -77,7 +77,7 @@ interface ReplicaHistory {
   stops: number;
   /** The baseline status for the next rates, and its time. */
   counted: { status: ReplicaStatus; at: number } | null;
-  again: number | null;
+  restartedAt: number | null;
   /** The catch-up target per stream: the position of the other replicas when this one came back. */
   goal: Map<string, number> | null;
   samples: RateSample[];
@@ -94,7 +94,7 @@ export class StoreHistory {
     this.order = [...new Set(replicas.map(({ replica }) => replica))].sort((a, b) => a - b);
     for (const replica of this.histories.keys())
       if (!this.order.includes(replica)) this.histories.delete(replica);
-    const most = mostOf(replicas.flatMap((one) => (isIn(one) ? one.lines : [])));
+    const most = maxReceived(replicas.flatMap((one) => (isActiveMember(one) ? one.lines : [])));
     for (const status of replicas) this.remember(sentAt, status, most);
   }
 
@@ -120,12 +120,12 @@ export class StoreHistory {
     const before = history.status;
     history.stops = status.stopped ? history.stops + 1 : 0;
     const restarted = before !== null && COUNTERS.some((key) => status[key] < before[key]);
-    if (restarted) history.again = at;
+    if (restarted) history.restartedAt = at;
     if (restarted) history.counted = null;
     // A replica that restarts, returns or first appears fenced must catch up with the others.
     const isBack = before === null ? status.fenced : !history.reached;
     if (restarted || isBack) history.goal = most;
-    if (history.goal && lacking(status, history.goal) === 0) history.goal = null;
+    if (history.goal && remainingUpdates(status, history.goal) === 0) history.goal = null;
     count(history, status, at);
     Object.assign(history, { status, at, reached: true });
   }
@@ -135,11 +135,11 @@ export class StoreHistory {
     if (this.order.length === 0) return null;
     const histories = this.order.map((replica) => [replica, this.histories.get(replica)] as const);
     const status = histories.flatMap(([, history]) => (history?.member && history.status) || []);
-    const lines = streamsOf(status.flatMap((one) => one.lines));
+    const streams = streamsOf(status.flatMap((one) => one.lines));
     const rows = histories.map(([replica, history]) =>
-      rowOf(replica, history ?? newHistory(), lines, this.at),
+      rowOf(replica, history ?? newHistory(), streams, this.at),
     );
-    return { at: this.at, lines, rows, primary: primaryOf(status) };
+    return { at: this.at, streams, rows, primary: primaryOf(status) };
   }
 }
 
@@ -150,12 +150,12 @@ export function spanOf({ at, rows }: StoreState): number {
 }
 
 function newHistory(): ReplicaHistory {
-  const nothing = { status: null, at: null, counted: null, again: null, goal: null };
+  const nothing = { status: null, at: null, counted: null, restartedAt: null, goal: null };
   return { ...nothing, reached: false, member: true, stops: 0, samples: [] };
 }
 
 /** Returns whether a replica's status counts toward the store's progress. */
-const isIn = ({ reached, member }: ReplicaStatus) => reached && member !== false;
+const isActiveMember = ({ reached, member }: ReplicaStatus) => reached && member !== false;
 
 /** Adds a rate sample for the interval since the previous one. */
 function count(history: ReplicaHistory, status: ReplicaStatus, at: number): void {
@@ -183,30 +183,30 @@ function streamKey({ replica, forced, incarnation }: StreamStatus): string {
 const isRetiredCounter = ({ replica, forced, incarnation }: StreamStatus) =>
   replica === null && !forced && incarnation === 1;
 
-function mostOf(lines: readonly StreamStatus[]): Map<string, number> {
+function maxReceived(streams: readonly StreamStatus[]): Map<string, number> {
   const most = new Map<string, number>();
-  for (const line of lines) {
-    if (isRetiredCounter(line)) continue;
-    const slot = streamKey(line);
-    most.set(slot, Math.max(most.get(slot) ?? 0, line.held));
+  for (const stream of streams) {
+    if (isRetiredCounter(stream)) continue;
+    const slot = streamKey(stream);
+    most.set(slot, Math.max(most.get(slot) ?? 0, stream.held));
   }
   return most;
 }
 
 function streamsOf(status: readonly StreamStatus[]): UpdateStream[] {
-  const lines = new Map<string, UpdateStream>();
-  for (const [slot, most] of mostOf(status)) {
-    const of = status.find((line) => streamKey(line) === slot);
+  const streams = new Map<string, UpdateStream>();
+  for (const [slot, most] of maxReceived(status)) {
+    const of = status.find((stream) => streamKey(stream) === slot);
     const replica = slot === "F" ? null : String(of?.replica ?? "a removed replica");
     const incarnation = of?.incarnation ? of.incarnation.toString(16) : null;
-    if (most > 0) lines.set(slot, { slot, replica, incarnation, most });
+    if (most > 0) streams.set(slot, { slot, replica, incarnation, most });
   }
-  return [...lines.values()].sort(compareStreams);
+  return [...streams.values()].sort(compareStreams);
 }
 
 /** Returns the number of updates of a catch-up target that a replica has not executed. */
-function lacking(status: ReplicaStatus, goal: ReadonlyMap<string, number>): number {
-  const executed = new Map(status.lines.map((line) => [streamKey(line), line.executed]));
+function remainingUpdates(status: ReplicaStatus, goal: ReadonlyMap<string, number>): number {
+  const executed = new Map(status.lines.map((stream) => [streamKey(stream), stream.executed]));
   let sum = 0;
   for (const [slot, most] of goal) sum += Math.max(0, most - (executed.get(slot) ?? 0));
   return sum;
@@ -223,23 +223,23 @@ function ratesOf(a: ReplicaStatus, b: ReplicaStatus, seconds: number): RateSampl
 function rowOf(
   peer: number,
   history: ReplicaHistory,
-  lines: readonly UpdateStream[],
+  streams: readonly UpdateStream[],
   now: number,
 ): StoreRow {
   const { status, reached, samples } = history;
-  const cells: Cell[] = lines.map(({ slot }) => {
-    const line = status?.lines.find((one) => streamKey(one) === slot);
-    return { held: line?.held ?? 0, executed: line?.executed ?? 0 };
+  const cells: Cell[] = streams.map(({ slot }) => {
+    const stream = status?.lines.find((one) => streamKey(one) === slot);
+    return { held: stream?.held ?? 0, executed: stream?.executed ?? 0 };
   });
   const service: Availability = status?.service ?? "online";
-  const behind = history.goal && status ? lacking(status, history.goal) : 0;
+  const behind = history.goal && status ? remainingUpdates(status, history.goal) : 0;
   const fenced = status?.fenced ?? false;
-  const isFresh = history.again !== null && now - history.again < FRESH_MS;
+  const isFresh = history.restartedAt !== null && now - history.restartedAt < FRESH_MS;
   return {
     ...{ peer, cells, service, reached, behind, fenced, silent: status === null },
-    ...{ member: history.member, standing: displayStatusOf(history, behind) },
+    ...{ member: history.member, state: displayStatusOf(history, behind) },
     ...{ log: status?.log ?? null, calls: status?.sessions ?? null, waiting: status?.waiting ?? 0 },
-    ...{ seen: history.at, again: isFresh ? history.again : null },
+    ...{ seen: history.at, restartedAt: isFresh ? history.restartedAt : null },
     ...{ now: reached ? (samples.at(-1)?.rates ?? null) : null, samples },
   };
 }

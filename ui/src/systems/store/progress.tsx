@@ -33,7 +33,7 @@ export function Progress(props: Props) {
         <tr>
           <th scope="col">Replica</th>
           <th scope="col">Availability</th>
-          <StreamHeaders lines={now.lines} />
+          <StreamHeaders streams={now.streams} />
         </tr>
       </thead>
       <tbody>
@@ -58,7 +58,7 @@ function ProgressRow({ row, ...props }: Props & { row: StoreRow }) {
     <tr
       class="store-row"
       data-testid={`replica-${row.peer}`}
-      data-standing={row.standing}
+      data-standing={row.state}
       data-reached={row.reached}
       data-away={!row.reached}
       data-service={row.service}
@@ -71,7 +71,7 @@ function ProgressRow({ row, ...props }: Props & { row: StoreRow }) {
       <td>
         <Switch row={row} {...props} />
       </td>
-      <StreamCells of={String(row.peer)} row={row} lines={now.lines} />
+      <StreamCells of={String(row.peer)} row={row} streams={now.streams} />
     </tr>
   );
 }
@@ -82,18 +82,18 @@ function SpareRow({ row, now, address }: Props & { row: StoreRow }) {
     <tr
       class="store-row"
       data-testid={`replica-${row.peer}`}
-      data-standing={row.standing}
+      data-standing={row.state}
       data-reached={row.reached}
     >
       <th scope="row">
         <span class="store-name">
           replica {row.peer}
-          <span class="standing" data-standing={row.standing}>
+          <span class="standing" data-standing={row.state}>
             {statusText(row)}
           </span>
         </span>
       </th>
-      <td colSpan={1 + columnsOf(now.lines)}>
+      <td colSpan={1 + columnsOf(now.streams)}>
         {spareText(row)}
         {row.reached && row.fenced && (
           <>
@@ -111,7 +111,7 @@ function Name({ row, now }: { row: StoreRow; now: StoreState }) {
     <>
       <span class="store-name">
         replica {row.peer}
-        <span class="standing" data-standing={row.standing}>
+        <span class="standing" data-standing={row.state}>
           {statusText(row)}
         </span>
       </span>

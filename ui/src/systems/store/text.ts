@@ -6,15 +6,15 @@ import { ago } from "../services/text";
 import type { StoreRow } from "./model";
 
 /** Labels for the states whose internal name is not the standard term. */
-const LABELS: Partial<Record<StoreRow["standing"], string>> = {
+const LABELS: Partial<Record<StoreRow["state"], string>> = {
   "not reached": "unreachable",
   "out of touch": "isolated",
   stopped: "blocked",
 };
 
 /** Returns a replica's status label. An online replica is "up", because its switch already says "Online". */
-export function statusText({ standing }: StoreRow): string {
-  return standing === "online" ? "up" : (LABELS[standing] ?? standing);
+export function statusText({ state }: StoreRow): string {
+  return state === "online" ? "up" : (LABELS[state] ?? state);
 }
 
 /** Returns the details shown with a replica's status, if any. */
@@ -23,9 +23,9 @@ export function detailText(row: StoreRow, now: number, primary: number | null): 
   if (!row.reached)
     parts.push(row.seen === null ? "never seen" : `last seen ${ago(now - row.seen)}`);
   else if (row.behind > 0) parts.push(`${plural(row.behind, "update")} behind`);
-  else if (row.standing === "stopped") parts.push("waiting at a barrier");
-  else if (row.fenced || row.standing === "out of touch") parts.push("rejects calls");
-  else if (row.again !== null) parts.push(`restarted ${ago(now - row.again)}`);
+  else if (row.state === "stopped") parts.push("waiting at a barrier");
+  else if (row.fenced || row.state === "out of touch") parts.push("rejects calls");
+  else if (row.restartedAt !== null) parts.push(`restarted ${ago(now - row.restartedAt)}`);
   return parts.join(" · ");
 }
 
@@ -41,14 +41,14 @@ export function describeChanges(
   now: readonly StoreRow[],
 ): string | null {
   if (before === null) return null;
-  const was = new Map(before.map((row) => [row.peer, row.standing]));
-  const changed = now.filter((row) => was.has(row.peer) && was.get(row.peer) !== row.standing);
+  const was = new Map(before.map((row) => [row.peer, row.state]));
+  const changed = now.filter((row) => was.has(row.peer) && was.get(row.peer) !== row.state);
   if (changed.length === 0) return null;
   return changed.map(changeSentence).join(" ");
 }
 
-function changeSentence({ peer, standing }: StoreRow): string {
-  return `Replica ${peer} is ${standing === "spare" ? "a spare" : (LABELS[standing] ?? standing)}.`;
+function changeSentence({ peer, state }: StoreRow): string {
+  return `Replica ${peer} is ${state === "spare" ? "a spare" : (LABELS[state] ?? state)}.`;
 }
 
 /** Names the members that have never reported, which the summary omits. */

@@ -20,7 +20,7 @@ export function Traffic(props: Props) {
   const { now } = props;
   // Spares have no traffic.
   const members = now.rows.filter(({ member }) => member);
-  const most = Object.fromEntries(COUNTERS.map((of) => [of, mostOf(members, of)]));
+  const most = Object.fromEntries(COUNTERS.map((of) => [of, peakRate(members, of)]));
   const span = spanOf(now);
   return (
     <table class="replicas-table store-table traffic" aria-label="Replica throughput">
@@ -64,7 +64,7 @@ export function Traffic(props: Props) {
 }
 
 /** Returns the shared scale of the sparklines: the peak rate in the window, and at least 1 per second. */
-function mostOf(rows: readonly StoreRow[], of: Counter): number {
+function peakRate(rows: readonly StoreRow[], of: Counter): number {
   const all = rows.flatMap((row) => row.samples.map(({ rates }) => rates[of] ?? 0));
   return Math.max(1, ...all);
 }
@@ -76,9 +76,9 @@ function TrafficRow({
   ...props
 }: Props & { row: StoreRow; most: Record<string, number>; span: number }) {
   const { now, address, refresh, live } = props;
-  const kept = (count: number | null) => (count === null ? "" : exact(count));
+  const formatCount = (count: number | null) => (count === null ? "" : exact(count));
   return (
-    <tr class="store-row" data-testid={`traffic-${row.peer}`} data-standing={row.standing}>
+    <tr class="store-row" data-testid={`traffic-${row.peer}`} data-standing={row.state}>
       <th scope="row">replica {row.peer}</th>
       {COUNTERS.map((of) => {
         const rate = row.now?.[of] ?? null;
@@ -98,13 +98,13 @@ function TrafficRow({
         );
       })}
       <td class="number" data-head="log">
-        {kept(row.log)}
+        {formatCount(row.log)}
       </td>
       <td class="number" data-head="sessions">
-        {kept(row.calls)}
+        {formatCount(row.calls)}
       </td>
       <td class="number" data-head="waiting">
-        {kept(row.log === null ? null : row.waiting)}
+        {formatCount(row.log === null ? null : row.waiting)}
       </td>
       <td class="number">
         <Gossip address={address} row={row} refresh={refresh} live={live} />

@@ -51,12 +51,12 @@ export function StoreView({ address }: { address: string }) {
 function LagSummary({ address, now }: { address: string; now: StoreState }) {
   const members = now.rows.filter(({ member }) => member);
   const known = members.filter(({ silent }) => !silent);
-  const gap = lagOf({ lines: now.lines, rows: known });
-  const words = lagSentence(gap, known.length, String);
+  const gap = lagOf({ streams: now.streams, rows: known });
+  const summary = lagSentence(gap, known.length, String);
   return (
     <div class="store-words">
       <p class="number" data-testid="store-words">
-        {words.charAt(0).toUpperCase() + words.slice(1)} {unknownSentence(members)}
+        {summary.charAt(0).toUpperCase() + summary.slice(1)} {unknownSentence(members)}
         {gap.all === 0 && (
           <>
             <span class="quiet">To write one:</span>{" "}

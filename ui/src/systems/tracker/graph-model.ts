@@ -38,10 +38,10 @@ export class OverlayGraphModel {
     const names = { communities: ["overlay"], kinds: ["link"], targets: ["life"] };
     const run = { ...RUN, peers: nodes.length };
     this.model.apply({ type: "hello", run, peers: nodes.length, aggregated: false, ...names });
-    const places = overlayLayout(nodes.length, links);
+    const coords = overlayLayout(nodes.length, links);
     return {
       labels: Object.fromEntries(nodes.map(({ short }, i) => [i + 1, short])),
-      positions: nodes.map((_, i) => [i + 1, places[2 * i] ?? 0.5, places[2 * i + 1] ?? 0.5]),
+      positions: nodes.map((_, i) => [i + 1, coords[2 * i] ?? 0.5, coords[2 * i + 1] ?? 0.5]),
       edges: links.map(([from, to, cost]) => {
         const weight = Math.min(WIDEST, WIDEST / Math.max(1, cost / WIDE_MS));
         return [from + 1, to + 1, 0, 0, weight, 0, 0, 0];

@@ -41,10 +41,10 @@ export function OverlayGraph({ now, chosen, choose }: Props) {
 
   useEffect(() => {
     if (!host.current || !canvas.current || !svg.current) return;
-    const places = { host: host.current, canvas: canvas.current, svg: svg.current };
-    const made = show(places, () => latest.current, setReport, setTip);
-    setShown(made);
-    return made.end;
+    const elements = { host: host.current, canvas: canvas.current, svg: svg.current };
+    const created = show(elements, () => latest.current, setReport, setTip);
+    setShown(created);
+    return created.end;
   }, []);
   useEffect(() => shown?.drawing.update(now), [shown, now]);
   const at = now.nodes.findIndex(({ node }) => node === chosen);
@@ -86,14 +86,14 @@ const style = (): Style => ({
   ...{ hover: null, selected: null, goal: null, link: null, lassoed: [], plain: true },
 });
 
-interface Places {
+interface Elements {
   host: HTMLElement;
   canvas: HTMLCanvasElement;
   svg: SVGSVGElement;
 }
 
 function show(
-  { host, canvas, svg }: Places,
+  { host, canvas, svg }: Elements,
   latest: () => Pick<Props, "now" | "choose">,
   onReport: (report: Report) => void,
   onTooltip: (tip: Tip | null) => void,
@@ -136,13 +136,13 @@ function pointerListener(
   return {
     hovered: (index: number, at: [number, number]) => {
       lastProbe += 1;
-      const mine = lastProbe;
+      const probeId = lastProbe;
       const unit = index < 0 ? null : (viewport.placed.units[index] ?? null);
       hover(unit);
       const on = node(unit);
       if (on) return onTooltip({ title: on.node, lines: [describeLinks(on)], at });
       void viewport.probe(at).then((link) => {
-        if (mine === lastProbe) onTooltip(link && linkTip(latest().now, link.from, link.to, at));
+        if (probeId === lastProbe) onTooltip(link && linkTip(latest().now, link.from, link.to, at));
       });
     },
     left: () => {

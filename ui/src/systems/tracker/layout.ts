@@ -44,8 +44,8 @@ export function pathCosts(count: number, links: readonly [number, number, number
   const at = (from: number, to: number) => out[from * count + to] ?? Infinity;
   for (let node = 0; node < count; node++) out[node * count + node] = 0;
   for (const [from, to, cost] of links)
-    for (const place of [from * count + to, to * count + from])
-      out[place] = Math.min(out[place] ?? Infinity, cost);
+    for (const index of [from * count + to, to * count + from])
+      out[index] = Math.min(out[index] ?? Infinity, cost);
   for (let over = 0; over < count; over++)
     for (let from = 0; from < count; from++) {
       const first = at(from, over);

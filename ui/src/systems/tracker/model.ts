@@ -60,15 +60,15 @@ export function arranged(status: OverlayStatus): OverlayState {
   const order = status.nodes.map((_, i) => i);
   const name = (i: number) => status.nodes[i]?.node ?? "";
   order.sort((a, b) => byName(name(a), name(b)));
-  const places = new Map(order.map((i, place) => [i, place]));
+  const ranks = new Map(order.map((i, rank) => [i, rank]));
   const short = shortener(status.nodes.map(({ node }) => node));
   const nodes = order.flatMap((i) => {
     const node = status.nodes[i];
     return node ? [{ ...node, short: short(node.node), links: [] as NodeLink[] }] : [];
   });
   const links = status.links.map(([from, to, cost]): [number, number, number] => [
-    places.get(from) ?? 0,
-    places.get(to) ?? 0,
+    ranks.get(from) ?? 0,
+    ranks.get(to) ?? 0,
     cost,
   ]);
   for (const [from, to, cost_ms] of links)

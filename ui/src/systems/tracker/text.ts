@@ -26,10 +26,10 @@ export function describeMembershipEvent({
 export function overlaySentence({ totals, nodes, links }: OverlayState): string {
   const { suspects } = totals;
   const all = `${plural(totals.nodes, "node")} and ${plural(totals.links, "link")}`;
-  const doubt = suspects > 0 ? `; ${plural(suspects, "node")} suspected` : "";
+  const suspectText = suspects > 0 ? `; ${plural(suspects, "node")} suspected` : "";
   const isPart = nodes.length < totals.nodes || links.length < totals.links;
   const part = `. Showing ${plural(nodes.length, "node")} and ${plural(links.length, "link")}`;
-  return `${all}${doubt}${isPart ? part : ""}.`;
+  return `${all}${suspectText}${isPart ? part : ""}.`;
 }
 
 /** Formats a cost: "20.5 ms". */
