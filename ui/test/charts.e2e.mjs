@@ -44,7 +44,6 @@ async function joinNetwork(lab, { place, key }) {
   await lab.click("join-start");
 }
 
-/** The form reports an invalid address or key. */
 async function invalidJoin(lab, thermostat) {
   await joinNetwork(lab, { place: "nowhere", key: thermostat.key });
   await holds("an invalid address is reported", () =>
@@ -80,7 +79,6 @@ async function activeStates(lab, thermostat) {
   await lab.picture("charts-states");
 }
 
-/** Messages appear in the graph and the space-time diagram, and trace lines in the log. */
 async function messagesAndLog(lab, thermostat) {
   const { page } = lab;
   await lab.click("view-graph");

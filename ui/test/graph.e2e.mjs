@@ -49,7 +49,6 @@ class Graph extends Lab {
       const { units, coords } = globalThis.rumormillGraph.placed;
       return [...units].map((unit, i) => [unit, coords[2 * i], coords[2 * i + 1]]);
     });
-  /** Returns a peer's screen position. */
   locate = (peer) =>
     this.page.evaluate((of) => {
       const viewport = globalThis.rumormillGraph;
@@ -222,7 +221,6 @@ async function groups(graph, run, events) {
   });
 }
 
-/** Searching for a peer, showing a path, and selecting with the lasso. */
 async function selection(graph, run, events) {
   await graph.open(run);
   await graph.settled("ring", 40);
@@ -327,7 +325,6 @@ async function lasso(graph) {
   );
 }
 
-/** A click on a link selects it. */
 async function link(graph) {
   const run = make("flood", "--peers", "3");
   await graph.open(run);
@@ -351,7 +348,6 @@ async function link(graph) {
   await graph.picture("graph-link");
 }
 
-/** A partition is shown only while it is in effect. */
 async function sides(graph, run, events) {
   await graph.open(run);
   await holds("the partition's sides are shown at the end", async () => {

@@ -105,7 +105,6 @@ async function parameters(lab) {
   await lab.picture("hands-branch-run");
 }
 
-/** A request typed in the dialog reaches the peer. */
 async function requests(lab) {
   const { page } = lab;
   await startHeld(lab, 6);
@@ -149,7 +148,6 @@ async function requests(lab) {
   });
 }
 
-/** An unrecorded run shows only its latest state, and explains why. */
 async function unrecorded(lab) {
   const { page } = lab;
   const before = readdirSync(runs).length;

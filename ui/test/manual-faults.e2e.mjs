@@ -136,7 +136,6 @@ async function planned(lab) {
   return run;
 }
 
-/** The saved experiment, run with the same seed, reproduces the digest. */
 async function saved(lab, run) {
   const { page } = lab;
   const name = `by-hand-${process.pid}`;
@@ -238,7 +237,6 @@ async function branches(lab) {
   );
 }
 
-/** Kills and restarts a real process from the page. */
 async function processes(lab) {
   const { page } = lab;
   await startEndless(lab, "processes");

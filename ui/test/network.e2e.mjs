@@ -191,7 +191,6 @@ async function tints(lab, run) {
   await lab.picture("network-sides");
 }
 
-/** The summary counts and describes cut and degraded links. */
 async function faultSummary(lab, run) {
   const t = 4.9;
   await open(lab, run, "graph", `t=${t}`);
@@ -218,7 +217,6 @@ async function faultSummary(lab, run) {
   });
 }
 
-/** The link panel shows the link's current conditions and its latencies so far. */
 async function panel(lab, run) {
   const { page } = lab;
   const direction = (name, from, to) =>

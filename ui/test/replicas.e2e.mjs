@@ -85,7 +85,6 @@ async function agrees(lab, trace, t) {
   return expected.length > 0 && JSON.stringify(await shown(lab)) === JSON.stringify(expected);
 }
 
-/** The bars match the recording, at its end and at earlier times. */
 async function bars(lab, run) {
   await open(lab, run);
   await holds("every bar matches the recording at the end", () =>
@@ -140,7 +139,6 @@ async function propagation(lab, run) {
   });
 }
 
-/** A replica can be selected with the mouse or the keyboard. */
 async function selection(lab, run) {
   await open(lab, run);
   await lab.page
@@ -223,7 +221,6 @@ async function manualGossip(lab) {
   await lab.picture("replicas-offline");
 }
 
-/** A run without a store has no replicas tab, and the view's URL explains why. */
 async function withoutStore(lab, run) {
   await lab.page.evaluate((hash) => {
     location.hash = hash;

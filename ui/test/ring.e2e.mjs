@@ -103,7 +103,6 @@ async function bars(lab, run) {
   await lab.picture("ring-bars");
 }
 
-/** In a DHT, the inspector lists the replicas of the selected peer's range. */
 async function replicaSets(lab) {
   const run = await simulate(lab, "dht", { peers: PEERS, operations: 5 }, 5);
   const reported = [...knownAt(run.trace, Number.POSITIVE_INFINITY)];
@@ -116,7 +115,6 @@ async function replicaSets(lab) {
   await lab.picture("ring-copies");
 }
 
-/** An overlay link shows the reason that its owner last reported for it. */
 async function reasons(lab) {
   const run = await simulate(lab, "overlay", { peers: 12, crashes: 0, seconds: 20 }, 5);
   const notes = run.trace.filter(

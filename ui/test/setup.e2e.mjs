@@ -26,7 +26,6 @@ async function gallery(lab) {
   await lab.picture("setup-gallery");
 }
 
-/** Starts two runs, selects them in the run list and compares them. */
 async function compare(lab) {
   const { page } = lab;
   const ids = [];
@@ -55,7 +54,6 @@ async function compare(lab) {
   await lab.click("tab-experiments");
 }
 
-/** Starts an exploration and a sweep from their forms, and opens their pages. */
 async function jobs(lab) {
   const { page } = lab;
   await lab.choose("flood");
@@ -103,7 +101,6 @@ async function jobs(lab) {
   await lab.click("tab-experiments");
 }
 
-/** The URL of a view can be copied. */
 async function copy(lab) {
   const { page } = lab;
   await page.goBack();

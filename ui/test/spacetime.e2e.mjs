@@ -22,7 +22,6 @@ const [ROW_MIN, ROW_MAX] = [10, 56];
 /** Maximum number of events that the page draws individually. */
 const EVENTS_MAX = 4000;
 
-/** Drives and inspects a run's diagram. */
 class Diagram {
   constructor(lab, run) {
     this.lab = lab;
@@ -81,7 +80,6 @@ function isolatedEvent(events, wanted, apart_ns = 2e5) {
   return events.findLast((e) => wanted(e) && !events.some((other) => near(e, other)));
 }
 
-/** Every event has a mark, and every message an arrow. */
 async function marksAndArrows(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -167,7 +165,6 @@ async function causality(lab, run) {
   );
 }
 
-/** Search results match the recording. */
 async function searching(lab, run) {
   const diagram = new Diagram(lab, run);
   const { trace } = run;
@@ -256,7 +253,6 @@ async function zooming(lab, run) {
   await holds("Fit shows the whole run", async () => (await diagram.number("from")) === 0);
 }
 
-/** The arrow keys move along a peer's events, and Enter selects one. */
 async function keyboardNavigation(lab, run) {
   const diagram = new Diagram(lab, run);
   const known = byId(run.trace);
@@ -281,7 +277,6 @@ async function keyboardNavigation(lab, run) {
   await holds("Esc clears the selection", async () => (await diagram.selected()) === null);
 }
 
-/** A click on the time axis moves the cursor. */
 async function pointsInTime(lab, run) {
   const diagram = new Diagram(lab, run);
   await diagram.open();
@@ -370,7 +365,6 @@ function quietSpan(trace, peers) {
   throw new Error("every peer is busy all the time: choose another seed");
 }
 
-/** Crashes and restarts are drawn at their time and peer. */
 async function marksFaults(lab, run) {
   const diagram = new Diagram(lab, run);
   const crash = run.trace.find((e) => e.kind === "crashed");

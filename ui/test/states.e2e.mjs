@@ -37,7 +37,6 @@ function transitions(trace) {
 
 const countShown = (lab, state) => lab.number(`state-${state}`, "count");
 
-/** Every state and every transition of the recording is in the chart, with its count. */
 async function statesAndTransitions(lab, run) {
   await open(lab, run);
   const names = [...new Set(run.trace.filter((e) => e.kind === "entered").map((e) => e.name))];
@@ -62,7 +61,6 @@ async function statesAndTransitions(lab, run) {
   await lab.picture("states");
 }
 
-/** The chart shows the counts at the cursor's time. */
 async function earlierTimes(lab, run) {
   const changes = run.trace.filter((e) => e.kind === "entered" && e.t > 0);
   for (const share of full ? [0.2, 0.5, 0.8] : [0.2]) {
@@ -76,7 +74,6 @@ async function earlierTimes(lab, run) {
   }
 }
 
-/** Exactly the selected peer's states are highlighted. */
 async function selectedPeer(lab, run) {
   await open(lab, run);
   const [peer, states] = [...statesAt(run.trace, Number.POSITIVE_INFINITY)].find(
@@ -92,7 +89,6 @@ async function selectedPeer(lab, run) {
   await lab.picture("states-peer");
 }
 
-/** Playing through a transition briefly highlights its arrow. */
 async function flashes(lab, run) {
   const entered = run.trace.findLast((e) => e.kind === "entered" && e.t > 0);
   await open(lab, run, `?t=${entered.t - 1e-6}`);
@@ -114,7 +110,6 @@ async function flashes(lab, run) {
   );
 }
 
-/** If no peer reports states, the view explains why it is empty. */
 async function withoutStates(lab, run) {
   await open(lab, run);
   await holds("the view explains that the run has no states", () =>

@@ -76,7 +76,6 @@ const shown = (lab) =>
     .locator("tbody:not(.spares) > [data-testid^=replica-].store-row")
     .evaluateAll((rows) => rows.map(({ dataset }) => ({ ...dataset })));
 
-/** Returns the page's rows for the spares. */
 const spares = (lab) =>
   lab.page
     .locator(".spares > .store-row")
@@ -101,7 +100,6 @@ async function agrees(lab, store) {
   return JSON.stringify(rows) === JSON.stringify(wanted);
 }
 
-/** The lab discovers the store without being given its address. */
 async function discovery(lab, store) {
   const entry = id(`store-${store.address}`);
   await holds("the store is discovered", async () => {
@@ -163,7 +161,6 @@ async function membership(lab, store) {
   });
 }
 
-/** Writes through the front end appear in the bars and the rates. */
 async function writes(lab, store) {
   await store.write(25, "few");
   await holds("every replica has executed all writes", async () => {
@@ -215,7 +212,6 @@ async function writes(lab, store) {
   await writer;
 }
 
-/** Changes a replica's service mode with the mouse and with the keyboard. */
 async function serviceModes(lab, store) {
   const service = async (replica) =>
     (await store.replicas()).find((one) => one.replica === replica).service;
@@ -283,7 +279,6 @@ async function killedReplica(lab, store) {
   await lab.picture("store-back");
 }
 
-/** A hidden page does not poll the store. */
 async function hiddenPage(lab) {
   let polls = 0;
   const count = (request) => {
@@ -305,7 +300,6 @@ async function hiddenPage(lab) {
   lab.page.off("request", count);
 }
 
-/** Stops and restarts the store. */
 async function restart(lab, store) {
   await store.stop();
   await holds(

@@ -129,7 +129,6 @@ async function marks(lab, events) {
   );
 }
 
-/** The keyboard shortcuts for playback. */
 async function keys(lab, events) {
   const { page } = lab;
   await press(page, "Home");
@@ -152,7 +151,6 @@ async function keys(lab, events) {
   await holds("the URL has no time at the end", async () => !/[?&]t=/.test(page.url()));
 }
 
-/** The URL can open any point in time. */
 async function addresses(lab, events) {
   const { page } = lab;
   const last = events.at(-1).t;
@@ -198,7 +196,6 @@ async function play(lab, events) {
   });
 }
 
-/** The inspector shows a peer's state at the cursor. */
 async function state(lab, events) {
   const { page } = lab;
   const run = runInAddress(page);
@@ -232,7 +229,6 @@ async function state(lab, events) {
   await holds("Esc clears the selection", () => lab.is("inspector-title", /^Run$/));
 }
 
-/** The inspector shows an event's causes, effects and message body. */
 async function event(lab, events) {
   const { page } = lab;
   const delivered = events.filter((e) => e.kind === "delivered");
@@ -292,7 +288,6 @@ async function lastDelivery(lab) {
   await press(page, "Escape");
 }
 
-/** A live run can be played back while it continues. */
 async function liveRun(lab) {
   const { page } = lab;
   await startEndless(lab);

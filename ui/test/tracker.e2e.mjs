@@ -98,7 +98,6 @@ class Nodes {
 
 const row = (i) => `node-${name(i)}`;
 
-/** The lab discovers the tracker without being given its address. */
 async function discovery(lab, tracker) {
   const entry = id(`tracker-${tracker.http}`);
   await holds("the tracker is discovered", async () => {
@@ -115,7 +114,6 @@ async function discovery(lab, tracker) {
   await lab.picture("tracker-empty");
 }
 
-/** Registered nodes and their links are drawn and listed. */
 async function registration(lab, { count }) {
   await holds("all nodes are drawn", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === count;
@@ -132,7 +130,6 @@ async function registration(lab, { count }) {
   await holds("the log lists registrations", () => lab.is("tracker-log", /registered/));
 }
 
-/** A node can be selected in the list or in the graph. */
 async function selection(lab, nodes) {
   await lab.page.click(`${id(row(0))} button`);
   const cost = nodes.cost(0, 1);
@@ -156,7 +153,6 @@ async function selection(lab, nodes) {
   );
 }
 
-/** A silent node is suspected, probed and removed. */
 async function removal(lab, nodes) {
   const last = nodes.count - 1;
   nodes.living.delete(last);
@@ -185,7 +181,6 @@ async function removal(lab, nodes) {
   });
 }
 
-/** Stops and restarts the tracker. */
 async function restart(lab, tracker, nodes) {
   const { http } = tracker;
   await tracker.stop();
@@ -206,7 +201,6 @@ async function restart(lab, tracker, nodes) {
   });
 }
 
-/** A tracker that is not discovered can be added by address. */
 async function addedByAddress(lab, tracker) {
   const { address } = await deadServer();
   await lab.click("watch-service");

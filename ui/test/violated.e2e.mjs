@@ -50,7 +50,6 @@ async function listed(lab, run, violations) {
   });
 }
 
-/** The timeline has a mark at the violation's time, and a click seeks to it. */
 async function marked(lab, run, violations, events) {
   const { page } = lab;
   const marks = page.locator(id("mark-violated"));
@@ -78,7 +77,6 @@ async function marked(lab, run, violations, events) {
   await lab.picture("violated-mark");
 }
 
-/** The space-time diagram shows the violation as a flag across all rows, with a tooltip. */
 async function flagged(lab, run, events) {
   const { page } = lab;
   const faults = run.trace.filter((e) => e.kind === "fault");

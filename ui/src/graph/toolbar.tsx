@@ -115,7 +115,6 @@ export function Toolbar({ model, now }: { model: RunModel; now: Layout }) {
   );
 }
 
-/** Selects the gauge to draw as a bar at each peer. */
 function Bars({ model }: { model: RunModel }) {
   watchRun();
   if (model.measures.length === 0) return null;
@@ -178,7 +177,6 @@ function GroupingMenu({ model }: { model: RunModel }) {
   );
 }
 
-/** Expands the group that contains a peer, if any. */
 function openGroupOf(model: RunModel, peer: number): void {
   const group = grouping(model, collapse.peek())?.of[peer] ?? -1;
   if (group >= 0 && !opened.peek().includes(group)) opened.value = [...opened.peek(), group];

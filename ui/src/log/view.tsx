@@ -22,7 +22,6 @@ const NO_FILTER: Filter = { kind: "", text: "", peer: "" };
 /** The filter persists across views and is reset when the run changes. */
 const chosen = signal<{ run: string; filter: Filter }>({ run: "", filter: NO_FILTER });
 
-/** Whether the pattern search is open. */
 const searching = signal(false);
 
 function filterOf(run: string): Filter {

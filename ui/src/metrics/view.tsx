@@ -18,7 +18,6 @@ import { outOf } from "../text/format";
 const WIDTH = 600;
 const EVERY_MS = 1000;
 
-/** The plots that the user has hidden. */
 const hidden = signal<ReadonlySet<string>>(new Set());
 
 const direction = signal<Direction>("sent");

@@ -21,7 +21,6 @@ interface FrameProps {
   children: (width: number, svgRef: RefObject<SVGSVGElement | null>) => ComponentChildren;
 }
 
-/** Tracks the width of the host element. */
 function useWidth(): [RefObject<HTMLElement | null>, number] {
   const host = useRef<HTMLElement>(null);
   const [width, setWidth] = useState(560);

@@ -18,7 +18,6 @@ type Topology = { name: "full" | "grid" | "ring" | "random"; reach: number };
 
 /** Returns the topology named in an experiment's source. The default is random, as in the lab. */
 export function topologyOf(source: string): Topology {
-  // Ignore comments.
   const code = source.replace(/#.*$/gm, "");
   const named = /topology\s*=\s*(?:lambda\s+\w+\s*:\s*)?(\w+)\s*\(\s*([\w.]*)/.exec(code);
   const reach = Number.parseInt(named?.[2] ?? "", 10);

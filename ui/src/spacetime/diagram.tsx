@@ -154,7 +154,6 @@ function kindOf(model: RunModel, name: string): number {
   return kind < 0 ? model.kinds.length : kind;
 }
 
-/** Forwards the page's state to the viewport. */
 function useViewport({
   scene,
   span,

@@ -45,7 +45,6 @@ export function attachPointer(
   const scrub = ([x]: [number, number]) =>
     listener.scrubbed(Math.max(0, Math.min(viewport.end, timeAt(viewport.frame, x))));
 
-  /** Returns the peer whose label is at a position. */
   const peerNamed = ([x, y]: [number, number]) =>
     x < GUTTER_PX && y > AXIS_PX ? viewport.scene?.peers[rowAt(viewport.frame, y)] : undefined;
 

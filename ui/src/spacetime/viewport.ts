@@ -216,7 +216,6 @@ export class Viewport {
     this.report({ ...arrows, took: performance.now() - began });
   }
 
-  /** Adapts the number of arrows drawn during interaction to the time budget. */
   private adaptArrowLimit(took_ms: number, drawn: number): void {
     if (drawn < ARROWS_MIN) return;
     const next = (this.arrowsMax + (drawn * ARROWS_MS) / Math.max(0.5, took_ms)) / 2;

@@ -10,7 +10,6 @@ import { updateRoute } from "./route";
 
 /** The open run, if any. */
 export const openModel = signal<RunModel | null>(null);
-/** Incremented whenever the open run changes. */
 const tick = signal(0);
 /** The state of the open run's connection. */
 export const connectionState = signal<ConnectionState>("closed");

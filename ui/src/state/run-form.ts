@@ -226,7 +226,6 @@ function adoptSeed(of: Experiment | undefined): void {
   if (of.seed != null) set("seed", String(of.seed));
 }
 
-/** Opens the form of the experiment in the URL. */
 function followRoute(): void {
   const at = route.value;
   const all = experiments.value;

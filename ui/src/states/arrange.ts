@@ -128,7 +128,6 @@ function pathOf(edge: RoutedEdge, from: string, to: string, boxes: ReadonlyMap<s
   return { from, to, points, label: cut ? middle : [edge.x ?? middle[0], edge.y ?? middle[1]] };
 }
 
-/** Routes a self-transition below its state. */
 function loopOf(name: string, box: Box | undefined): Path {
   const { x = 0, y = 0, width = 0, height = 0 } = box ?? {};
   // Keep to the right, clear of other arrows that leave downward.

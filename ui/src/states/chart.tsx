@@ -93,7 +93,6 @@ export function ChartDiagram({ model, chart, charts, layout, peer, flashes }: Pr
   );
 }
 
-/** Returns the states that contain at least one peer. */
 function occupiedStates(chart: Chart): string[] {
   return chart.states.filter((state) => state.peers_now > 0).map((state) => state.name);
 }

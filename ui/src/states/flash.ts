@@ -52,7 +52,6 @@ export function useFlashes(model: RunModel): ReadonlySet<string> {
   return lit;
 }
 
-/** Returns the events after the one with id `last`. */
 function eventsSince(model: RunModel, last: string | null): LogLine[] {
   const out: LogLine[] = [];
   const { entries } = model.logBuffer;

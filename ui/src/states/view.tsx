@@ -66,7 +66,6 @@ export function StatesView({ model }: { model: RunModel }) {
 
 type ChartTileProps = Omit<Parameters<typeof ChartDiagram>[0], "layout"> & { titled: boolean };
 
-/** One chart, scaled to the available space. */
 function ChartTile({ titled, ...of }: ChartTileProps) {
   const { name } = of.chart;
   const tile = useRef<HTMLElement>(null);

@@ -86,7 +86,6 @@ export function describeConditions(of: Conditions): string {
   return parts.join(", ") || "good";
 }
 
-/** Formats the value of a resolved parameter. */
 function formatResolved(value: Parameter): string {
   if ("count" in value) return String(value.count);
   if ("number" in value) return String(value.number);
@@ -101,7 +100,6 @@ function formatResolved(value: Parameter): string {
 
 const KINDS = ["count", "number", "flag", "text", "span", "per_peer"];
 
-/** Distinguishes a resolved parameter from a raw form value. */
 function isParameter(value: unknown): value is Parameter {
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
   return keys.length === 1 && KINDS.includes(keys[0] ?? "");

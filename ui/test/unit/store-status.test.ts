@@ -36,7 +36,6 @@ function replica(number: number, more: Partial<ReplicaStatus> = {}): ReplicaStat
   };
 }
 
-/** The status that a spare reports. */
 const spare = (number: number, more: Partial<ReplicaStatus> = {}) =>
   replica(number, { member: false, fenced: true, lines: [], executed: 0, ...more });
 

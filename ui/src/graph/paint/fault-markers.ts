@@ -91,7 +91,6 @@ export function drawFaultMarkers(
   }
 }
 
-/** Returns the midpoint of a curved link. */
 function onCurve(a: [number, number], b: [number, number]): [number, number] {
   const m = controlPoint(a, b);
   return [(a[0] + 2 * m[0] + b[0]) / 4, (a[1] + 2 * m[1] + b[1]) / 4];

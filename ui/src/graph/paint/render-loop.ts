@@ -172,7 +172,6 @@ export class RenderLoop {
     return isChanged;
   }
 
-  /** Rebuilds the scene if the set of units has changed. */
   private syncUnits(): void {
     const units = unitsOf(this.model, this.community, this.grouping, this.style.opened);
     const same =
@@ -199,7 +198,6 @@ export class RenderLoop {
     this.placed(this.arrangement.place(this.scene, this.style.layout));
   }
 
-  /** Sends the current positions to the main thread. */
   private placed(isNew: boolean): void {
     const { scene } = this;
     this.gaps = { gap: outerGap(scene), inner: innerGap(scene) };

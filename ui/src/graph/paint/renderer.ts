@@ -242,7 +242,6 @@ export class Renderer {
     drawFaultMarkers(this.ctx, broken, { at, radius, isCurved, palette: context.palette });
   }
 
-  /** Returns the screen position of a disc. */
   private at(index: number): [number, number] {
     const { view } = this;
     if (!view) return [0, 0];

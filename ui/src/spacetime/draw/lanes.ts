@@ -85,7 +85,6 @@ function between(whole: Span, gaps: readonly Span[]): Span[] {
   return out;
 }
 
-/** Draws a pause as a hatched bar. */
 function hatch(
   g: CanvasRenderingContext2D,
   frame: Frame,

@@ -167,7 +167,6 @@ function drawCursor(
   label(g, frame, options, cursor, x, options.theme.accent);
 }
 
-/** Draws a time label on the axis. */
 function label(
   g: CanvasRenderingContext2D,
   frame: Frame,

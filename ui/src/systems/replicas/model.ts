@@ -48,7 +48,6 @@ const FORCED = "F";
 /** The entry that counts retired streams instead of updates. */
 const RETIRED = "E";
 
-/** Returns whether these gauge names identify a peer as a replica. */
 function isReplica(names: ReadonlySet<string>): boolean {
   if (names.has("log") && names.has("calls")) return true;
   for (const name of names) if (name.startsWith(HELD) || name.startsWith(EXECUTED)) return true;

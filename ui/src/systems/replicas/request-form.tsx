@@ -99,7 +99,6 @@ export function RequestForm({ model, replicas }: Props) {
   );
 }
 
-/** The most recent requests and responses, newest first. */
 function Responses({ model }: { model: RunModel }) {
   const responses = useResponses(model);
   if (responses.length === 0) return null;

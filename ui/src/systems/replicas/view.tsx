@@ -158,7 +158,6 @@ function ReplicaRow({
   );
 }
 
-/** The replica's process status and service state. */
 function State({ row, status }: { row: Row; status: number }) {
   const word = statusLabel(status);
   if (status !== Status.Up) return <span class={`status ${word}`}>{word}</span>;

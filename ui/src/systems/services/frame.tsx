@@ -79,7 +79,6 @@ function Head({ kind, address }: { kind: ServiceKind; address: string }) {
   );
 }
 
-/** The notice shown while the service is unreachable. */
 function UnreachableNotice<Now>({
   kind,
   address,

@@ -98,7 +98,6 @@ function RemoveButton({ address }: { address: string }) {
   );
 }
 
-/** The "Add service" button, which expands into an address form. */
 function WatchService() {
   const [open, setOpen] = useState(false);
   const [kind, setKind] = useState<ServiceKind>("store");

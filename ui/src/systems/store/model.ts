@@ -157,7 +157,6 @@ function newHistory(): ReplicaHistory {
 /** Returns whether a replica's status counts toward the store's progress. */
 const isActiveMember = ({ reached, member }: ReplicaStatus) => reached && member !== false;
 
-/** Adds a rate sample for the interval since the previous one. */
 function count(history: ReplicaHistory, status: ReplicaStatus, at: number): void {
   const { counted } = history;
   if (counted && at - counted.at < APART_MS) return;

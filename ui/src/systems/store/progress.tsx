@@ -133,7 +133,6 @@ const SERVICES: [Availability, string, string][] = [
   ["overloaded", "Overloaded", "Rejects calls as overloaded"],
 ];
 
-/** Switches a replica between online, offline and overloaded. */
 function Switch({ address, row, refresh, live }: Props & { row: StoreRow }) {
   const [busy, setBusy] = useState(false);
   const change = async (service: Availability) => {

@@ -113,7 +113,6 @@ function TrafficRow({
   );
 }
 
-/** The button that makes a replica gossip immediately. */
 function Gossip({ address, row, refresh, live }: Omit<Props, "now"> & { row: StoreRow }) {
   const gossip = async () => {
     try {

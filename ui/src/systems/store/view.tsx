@@ -47,7 +47,6 @@ export function StoreView({ address }: { address: string }) {
   );
 }
 
-/** The summary and legend above the bars. */
 function LagSummary({ address, now }: { address: string; now: StoreState }) {
   const members = now.rows.filter(({ member }) => member);
   const known = members.filter(({ silent }) => !silent);

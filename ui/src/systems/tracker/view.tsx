@@ -63,7 +63,6 @@ function GraphCaption() {
   );
 }
 
-/** The selected node's links with their costs. */
 function Links({ of: { node, links } }: { of: OverlayNode }) {
   return (
     <figcaption data-testid="tracker-chosen">
