@@ -354,7 +354,6 @@ async function addedByAddress(lab) {
   );
 }
 
-/** Checks the layout in the dark theme, on wide and narrow screens. */
 async function layout(lab, store) {
   const { page } = lab;
   await page.evaluate((address) => {

@@ -217,7 +217,6 @@ async function addedByAddress(lab, tracker) {
   await lab.page.click(id(`tracker-${tracker.http}`));
 }
 
-/** Checks the layout in the dark theme, on wide and narrow screens. */
 async function layout(lab, nodes) {
   for (const [width, height] of full
     ? [

@@ -37,7 +37,6 @@ export function hitLink(
   return found;
 }
 
-/** Returns whether the point lies outside the link's padded bounding box. */
 function outsideBounds(a: Point, b: Point, at: Point): boolean {
   // A curve deviates from the straight line by less than a tenth of its length.
   const margin = REACH_PX + 0.1 * (Math.abs(b[0] - a[0]) + Math.abs(b[1] - a[1]));

@@ -250,7 +250,6 @@ export class Renderer {
     return toScreen(view.camera, view.size, x, y);
   }
 
-  /** Returns the radius of a disc in pixels. */
   private radius(index: number): number {
     const { view } = this;
     if (!view) return 0;
