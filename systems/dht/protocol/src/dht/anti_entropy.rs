@@ -40,12 +40,15 @@ struct Session {
     /// Keys to pull from the peer.
     fetch: VecDeque<Id>,
     /// Keys to push to the peer.
-    give: VecDeque<Id>,
-    /// The number of keys at the front of `give` that are in flight.
-    given: usize,
+    #[serde(rename = "give")]
+    push: VecDeque<Id>,
+    /// The number of keys at the front of `push` that are in flight.
+    #[serde(rename = "given")]
+    in_flight: usize,
     tries: u32,
     /// Whether this node received any new version.
-    news: bool,
+    #[serde(rename = "news")]
+    has_new_versions: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -58,8 +61,8 @@ pub(super) enum Purpose {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The peer has all of this node's versions. `news` says whether this node received any.
-    Through { news: bool },
+    /// The peer has all of this node's versions. `has_new_versions` says whether this node received any.
+    Through { has_new_versions: bool },
     /// The peer did not respond, or its response was invalid.
     Silent,
 }
@@ -88,10 +91,10 @@ impl Dht {
             purpose,
             ranges: vec![range],
             fetch: VecDeque::new(),
-            give: VecDeque::new(),
-            given: 0,
+            push: VecDeque::new(),
+            in_flight: 0,
             tries: 0,
-            news: false,
+            has_new_versions: false,
         };
         self.send_next_request(cx, session);
     }
@@ -103,14 +106,14 @@ impl Dht {
         let message = if !session.fetch.is_empty() {
             let keys = session.fetch.iter().take(LISTED_KEYS_MAX).copied().collect();
             Message::Fetch { ticket, keys }
-        } else if !session.give.is_empty() {
-            let (given, copies) = self.build_batch(cx, session.give.iter().copied());
-            session.given = given;
+        } else if !session.push.is_empty() {
+            let (in_flight, copies) = self.build_batch(cx, session.push.iter().copied());
+            session.in_flight = in_flight;
             Message::Take { ticket, copies }
         } else if let Some(&range) = session.ranges.last() {
             Message::Compare { ticket, range, sum: self.key_store.digest(range) }
         } else {
-            return self.end_session(cx, &session, End::Through { news: session.news });
+            return self.end_session(cx, &session, End::Through { has_new_versions: session.has_new_versions });
         };
         cx.send(session.with, message);
         cx.set_timer(cx.config.answer_within, Timer::Session(ticket));
@@ -155,7 +158,7 @@ impl Dht {
         if session.purpose == Purpose::Own {
             session.fetch.extend(difference.theirs);
         }
-        session.give.extend(difference.mine);
+        session.push.extend(difference.mine);
         self.send_next_request(cx, session);
     }
 
@@ -174,7 +177,7 @@ impl Dht {
         let asked: Vec<Id> = session.fetch.drain(..keys.min(session.fetch.len())).collect();
         let asked_for = copies.received(cx.now).filter(|(key, _)| asked.contains(key));
         for (key, versions) in asked_for.collect::<Vec<_>>() {
-            session.news |= self.repair(cx, key, versions);
+            session.has_new_versions |= self.repair(cx, key, versions);
         }
         self.send_next_request(cx, session);
     }
@@ -182,8 +185,8 @@ impl Dht {
     /// Handles the acknowledgement of a push.
     pub(super) fn handle_taken(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
         let Some(mut session) = self.answered(from, ticket) else { return };
-        let given = std::mem::take(&mut session.given).min(session.give.len());
-        session.give.drain(..given);
+        let in_flight = std::mem::take(&mut session.in_flight).min(session.push.len());
+        session.push.drain(..in_flight);
         self.send_next_request(cx, session);
     }
 

@@ -68,7 +68,7 @@ impl Dht {
     #[must_use]
     pub fn roots(&self, cx: &Context<'_, Self>, id: u64) -> Option<Roots> {
         let is_complete =
-            |range: &Range| self.is_whole(cx, range.upto) && self.covered_part(cx, *range) == Some(*range);
+            |range: &Range| self.has_complete_data(cx, range.upto) && self.covered_part(cx, *range) == Some(*range);
         let owned = PreferenceList::all(&self.ring).map(|own| own.range).filter(|_| !self.is_isolated());
         let ranges = owned.filter(is_complete).collect();
         self.is_collecting(id).then(|| Roots { ranges, keys: self.key_store.roots().collect() })

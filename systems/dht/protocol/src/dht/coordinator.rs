@@ -29,9 +29,11 @@ pub(super) struct Calls {
 /// An in-flight call.
 #[derive(Clone, Debug, Serialize)]
 struct Call {
-    asker: Caller,
+    #[serde(rename = "asker")]
+    caller: Caller,
     key: Id,
-    deed: Operation,
+    #[serde(rename = "deed")]
+    operation: Operation,
     /// Overrides the configured quorum.
     quorum: Option<usize>,
     /// The deadline.
@@ -47,9 +49,11 @@ struct Call {
     asked: usize,
     answered: SmallVec<[PeerId; 4]>,
     /// The number of responses from replicas whose data is complete, as far as they know.
-    whole: usize,
+    #[serde(rename = "whole")]
+    complete_responses: usize,
     /// The fingerprint of each response, in the order of `answered`.
-    prints: SmallVec<[u128; 2]>,
+    #[serde(rename = "prints")]
+    fingerprints: SmallVec<[u128; 2]>,
     /// The merged versions of all responses.
     found: Versions,
     /// Whether a read found nothing, but reached only nodes whose data may be incomplete.
@@ -119,17 +123,17 @@ impl Dht {
     pub(super) fn call(
         &mut self,
         cx: &mut Context<'_, Self>,
-        asker: Caller,
+        caller: Caller,
         key: Id,
-        deed: Operation,
+        operation: Operation,
         options: &Options,
     ) {
-        visualization::show_call(cx, asker, key, &deed);
+        visualization::show_call(cx, caller, key, &operation);
         let until = cx.now + options.patience.unwrap_or(cx.config.patience);
         let call = Call {
-            asker,
+            caller,
             key,
-            deed,
+            operation,
             quorum: options.quorum,
             until,
             stage: Stage::Locating,
@@ -138,17 +142,17 @@ impl Dht {
             is_fresh: false,
             asked: 0,
             answered: SmallVec::new(),
-            whole: 0,
-            prints: SmallVec::new(),
+            complete_responses: 0,
+            fingerprints: SmallVec::new(),
             found: Versions::default(),
             is_unsure: false,
             has_new_replica: false,
             is_written: false,
             seen: None,
         };
-        let refusal = match &call.deed {
+        let refusal = match &call.operation {
             _ if !self.is_member() => Some(Failure::Away),
-            _ if self.is_isolated() && !matches!(call.deed, Operation::Locate) => Some(Failure::Unavailable),
+            _ if self.is_isolated() && !matches!(call.operation, Operation::Locate) => Some(Failure::Unavailable),
             _ if self.calls.len() >= CALLS_MAX => Some(Failure::Full),
             Operation::Write(Some((value, _)), _) if value.len() > super::VALUE_MAX => Some(Failure::Large),
             Operation::Sign { value: Some(value), .. } if value.len() > super::VALUE_MAX => Some(Failure::Large),
@@ -170,7 +174,7 @@ impl Dht {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         call.stage = Stage::Locating;
         // `Locate` needs a current answer, so it bypasses the cache.
-        let (key, is_exact) = (call.key, matches!(call.deed, Operation::Locate));
+        let (key, is_exact) = (call.key, matches!(call.operation, Operation::Locate));
         self.wait(cx, ticket);
         let own = PreferenceList::own(&self.ring, key);
         // A cached route that names this node as the owner is stale.
@@ -197,7 +201,7 @@ impl Dht {
     fn located(&mut self, cx: &mut Context<'_, Self>, ticket: u64, nodes: Nodes, is_fresh: bool) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         (call.nodes, call.is_fresh) = (nodes, is_fresh);
-        match &call.deed {
+        match &call.operation {
             Operation::Locate => {
                 let nodes = call.nodes.to_vec();
                 self.finish(cx, ticket, |_| Ok(Outcome::Located(Ok(nodes))));
@@ -224,18 +228,18 @@ impl Dht {
     }
 
     fn end(&mut self, cx: &mut Context<'_, Self>, call: &Call, outcome: Result<Outcome, Failure>) {
-        let outcome = outcome.unwrap_or_else(|failure| match call.deed {
+        let outcome = outcome.unwrap_or_else(|failure| match call.operation {
             Operation::Locate => Outcome::Located(Err(failure)),
             Operation::Get => Outcome::Got(Err(failure)),
             Operation::GetBlock => Outcome::Block(Err(failure)),
             Operation::Write(..) | Operation::Keep(_) | Operation::Sign { .. } => Outcome::Done(Err(failure)),
         });
-        let (key, Caller::Above(number) | Caller::Load(number)) = (call.key, call.asker);
-        visualization::show_outcome(cx, call.asker, key, &outcome);
+        let (key, Caller::Above(number) | Caller::Load(number)) = (call.key, call.caller);
+        visualization::show_outcome(cx, call.caller, key, &outcome);
         if matches!(outcome, Outcome::Got(Ok(Content::Missing))) {
             self.load.note_miss(key);
         }
-        if let Caller::Load(_) = call.asker {
+        if let Caller::Load(_) = call.caller {
             self.handle_load(cx, key, &outcome);
         }
         cx.indicate(match outcome {

@@ -50,12 +50,13 @@ struct Job {
     range: Option<(Range, RangeDigest)>,
     /// The number of sessions still running.
     open: usize,
-    silent: bool,
+    #[serde(rename = "silent")]
+    has_failed_session: bool,
 }
 
 impl Dht {
     pub(super) const fn is_leaving(&self) -> bool {
-        self.strays.leaving.is_some()
+        self.handoff.leaving.is_some()
     }
 
     /// Whether this node is leaving, and acknowledging the message would make the sender count it as a replica.
@@ -73,11 +74,11 @@ impl Dht {
     /// Looks for keys to hand off, and looks up their preference list.
     pub(super) fn start_handoff(&mut self, cx: &mut Context<'_, Self>) {
         let lease = cx.config.sync_every * LEASE_ROUNDS;
-        if self.strays.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < lease) {
+        if self.handoff.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < lease) {
             return;
         }
-        self.strays.job = None;
-        let first_key = match self.strays.leaving {
+        self.handoff.job = None;
+        let first_key = match self.handoff.leaving {
             Some(leaving) if cx.now >= leaving.until => return self.depart(cx),
             Some(leaving) => {
                 let first = leaving.left.and_then(|left| self.key_store.fingerprints(left).next());
@@ -88,16 +89,16 @@ impl Dht {
             // A new member waits until the owners have announced the ranges that it replicates.
             None if self.member_since.is_none_or(|since| cx.now.since(since) < lease) => return,
             None => {
-                let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
+                let all = Range { after: before(self.handoff.next), upto: before(self.handoff.next) };
                 let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(SCAN_KEYS_MAX).collect();
                 let Some(&last) = some.last() else { return };
                 let first_key = some.into_iter().find(|&key| !self.is_responsible(cx.now, lease, key));
-                self.strays.next = next(first_key.unwrap_or(last));
+                self.handoff.next = next(first_key.unwrap_or(last));
                 let Some(key) = first_key else { return };
                 key
             }
         };
-        self.strays.job = Some(Job { key: first_key, since: cx.now, range: None, open: 0, silent: false });
+        self.handoff.job = Some(Job { key: first_key, since: cx.now, range: None, open: 0, has_failed_session: false });
         match PreferenceList::own(&self.ring, first_key) {
             Some(own) => self.hand_off(cx, first_key, &own.nodes),
             None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(first_key))),
@@ -107,21 +108,21 @@ impl Dht {
     /// Handles the lookup result for a key. If the key awaits handoff, sends it and all others up to the owner's
     /// position to `owners`.
     pub(super) fn hand_off(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
-        let Some(job) = self.strays.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
+        let Some(job) = self.handoff.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
         let Some(owner) = owners.first() else { return };
-        let is_leaving = self.strays.leaving.is_some();
+        let is_leaving = self.handoff.leaving.is_some();
         let range = Range { after: before(key), upto: owner.id() };
         let replicas = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
         let replicas: Vec<PeerId> =
-            replicas.filter(|peer| !self.strays.skipped.contains(peer)).take(cx.config.copies).collect();
+            replicas.filter(|peer| !self.handoff.skipped.contains(peer)).take(cx.config.copies).collect();
         if replicas.is_empty() {
             // No other node can take the keys.
             return self.depart(cx);
         }
         if replicas.contains(&cx.me) {
             // This node is a replica, but the owner has not announced that yet.
-            self.strays.job = None;
-            self.strays.next = next(range.upto);
+            self.handoff.job = None;
+            self.handoff.next = next(range.upto);
             return;
         }
         job.open = replicas.len();
@@ -134,50 +135,50 @@ impl Dht {
     /// Handles the end of a handoff to one replica, which either has the keys or did not respond.
     pub(super) fn handle_handoff_session_end(&mut self, cx: &mut Context<'_, Self>, with: PeerId, end: End) {
         if self.is_leaving() && end == End::Silent {
-            self.strays.skipped.push(with);
+            self.handoff.skipped.push(with);
         }
-        let Some(job) = &mut self.strays.job else { return };
+        let Some(job) = &mut self.handoff.job else { return };
         job.open = job.open.saturating_sub(1);
-        job.silent |= end == End::Silent;
+        job.has_failed_session |= end == End::Silent;
         if job.open > 0 {
             return;
         }
-        let Some(Job { range: Some((range, sum)), silent, .. }) = self.strays.job.take() else { return };
+        let Some(Job { range: Some((range, sum)), has_failed_session, .. }) = self.handoff.job.take() else { return };
         // If the range changed during the handoff, some replicas may lack the change.
-        let is_done = !silent && self.key_store.digest(range) == sum;
-        if let Some(leaving) = &mut self.strays.leaving {
+        let is_done = !has_failed_session && self.key_store.digest(range) == sum;
+        if let Some(leaving) = &mut self.handoff.leaving {
             if is_done {
                 leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
             }
         } else if is_done && self.collection.is_none() {
             let lease = cx.config.sync_every * LEASE_ROUNDS;
-            let strays = self.key_store.fingerprints(range).map(|(key, _)| key);
-            let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, lease, *key)).collect();
-            if let Some(&last) = strays.last() {
+            let handed_off = self.key_store.fingerprints(range).map(|(key, _)| key);
+            let handed_off: Vec<Id> = handed_off.filter(|key| !self.is_responsible(cx.now, lease, *key)).collect();
+            if let Some(&last) = handed_off.last() {
                 self.uncover(cx, Some(last));
             }
-            strays.into_iter().for_each(|key| self.key_store.drop(cx, key));
-            self.strays.next = next(range.upto);
+            handed_off.into_iter().for_each(|key| self.key_store.drop(cx, key));
+            self.handoff.next = next(range.upto);
         }
         self.start_handoff(cx);
     }
 
     /// Starts a graceful leave, which hands off all keys first.
     pub(super) fn leave(&mut self, cx: &mut Context<'_, Self>) {
-        if !self.is_member() || self.strays.leaving.is_some() {
+        if !self.is_member() || self.handoff.leaving.is_some() {
             return;
         }
         let me = self.ring.node().id();
         let left = Some(Range { after: me, upto: me });
         self.sessions.stop(Purpose::HandOver);
-        self.strays.job = None;
-        self.strays.leaving = Some(Leaving { until: cx.now + cx.config.leave_within, left });
+        self.handoff.job = None;
+        self.handoff.leaving = Some(Leaving { until: cx.now + cx.config.leave_within, left });
         self.start_handoff(cx);
     }
 
     /// Leaves the ring. Keys that were handed off are deleted, and the others stay on disk.
     fn depart(&mut self, cx: &mut Context<'_, Self>) {
-        let HintedHandoff { leaving: Some(Leaving { left, .. }), skipped, .. } = std::mem::take(&mut self.strays)
+        let HintedHandoff { leaving: Some(Leaving { left, .. }), skipped, .. } = std::mem::take(&mut self.handoff)
         else {
             return;
         };

@@ -46,13 +46,15 @@ struct Record {
     /// The actor under which this node writes the key.
     actor: Actor,
     /// The fingerprint of the versions.
-    print: u128,
+    #[serde(rename = "print")]
+    fingerprint: u128,
 }
 
 /// The metadata of a key that anti-entropy, expiry and garbage collection use without reading its value.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Summary {
-    print: u128,
+    #[serde(rename = "print")]
+    fingerprint: u128,
     /// The earliest expiry time of the key's values, or [`Instant::MAX`].
     expires: Instant,
     /// When the key became a tombstone, or [`Instant::MAX`].
@@ -70,7 +72,7 @@ impl KeyStore {
             if let (Ok(key), Ok(record)) = (key, postcard::from_bytes::<Record>(value))
                 && record.versions.is_sound()
             {
-                store.summarize(key, &record.versions, record.print);
+                store.summarize(key, &record.versions, record.fingerprint);
                 if cx.config.cache_bytes.is_none() {
                     store.held.insert(key, record);
                 }
@@ -152,7 +154,7 @@ impl KeyStore {
     /// The keys of a range with their fingerprints, in ring order.
     pub(super) fn fingerprints(&self, range: Range) -> impl Iterator<Item = (Id, u128)> {
         let keys = range.intervals().flat_map(|interval| self.index.range(interval));
-        keys.filter(|(_, summary)| summary.print != HIDDEN).map(|(key, summary)| (*key, summary.print))
+        keys.filter(|(_, summary)| summary.fingerprint != HIDDEN).map(|(key, summary)| (*key, summary.fingerprint))
     }
 
     /// Whether the quota allows replacing the key's values with `bytes` bytes. A write that needs no extra space is
@@ -222,7 +224,7 @@ impl KeyStore {
         let mut gone = Vec::new();
         for (key, summary) in &mut self.index {
             if now.since(summary.deleted) > remember {
-                summary.print = HIDDEN;
+                summary.fingerprint = HIDDEN;
             }
             if now.since(summary.deleted) > remember * 2 {
                 gone.push(*key);
@@ -244,7 +246,7 @@ impl KeyStore {
         let mut record = record.unwrap_or_else(|| {
             // A fresh actor, so that no dot is reused: see `Actor`.
             let actor = Actor::for_replica(cx.rng.next_u64() ^ cx.now.as_nanos());
-            Record { versions: Versions::default(), actor, print: 0 }
+            Record { versions: Versions::default(), actor, fingerprint: 0 }
         });
         let before = record.versions.clone();
         let changed = change(&mut record.versions, Actor::for_replica(record.actor.0 ^ self.epoch));
@@ -256,8 +258,8 @@ impl KeyStore {
         if record.versions.is_empty() {
             self.drop(cx, key);
         } else if record.versions != before {
-            record.print = fingerprint(key, &record.versions);
-            self.summarize(key, &record.versions, record.print);
+            record.fingerprint = fingerprint(key, &record.versions);
+            self.summarize(key, &record.versions, record.fingerprint);
             cx.write(name(key), postcard::to_stdvec(&record).ok());
             if !self.uncache(key) && cx.config.cache_bytes.is_some() {
                 self.eviction_order.push_back(key);
@@ -270,11 +272,11 @@ impl KeyStore {
     }
 
     /// Updates the index.
-    fn summarize(&mut self, key: Id, versions: &Versions, print: u128) {
+    fn summarize(&mut self, key: Id, versions: &Versions, fingerprint: u128) {
         let has_block = versions.block().is_some();
         let expires = versions.expires().unwrap_or(Instant::MAX);
         let deleted = versions.deleted().filter(|_| !has_block).unwrap_or(Instant::MAX);
-        let summary = Summary { print, expires, deleted, bytes: versions.bytes() as u32, has_block };
+        let summary = Summary { fingerprint, expires, deleted, bytes: versions.bytes() as u32, has_block };
         self.bytes += u64::from(summary.bytes);
         self.bytes -= self.index.insert(key, summary).map_or(0, |before| before.bytes.into());
         let root = |value| if let Value::Content { root, .. } = value { Some(root) } else { None };

@@ -42,8 +42,10 @@ pub struct Config {
 /// The progress and write history of a node's synthetic load.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Load {
-    begun: usize,
-    over: usize,
+    #[serde(rename = "begun")]
+    started: usize,
+    #[serde(rename = "over")]
+    finished: usize,
     failed: usize,
     #[serde(skip)]
     false_misses: usize,
@@ -85,7 +87,7 @@ impl Load {
     /// Restores the load from the disk. A call that was in flight at the crash counts as finished.
     pub(super) fn restored(cx: &Context<'_, Dht>) -> Self {
         let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Self>(&bytes).ok());
-        stored.map(|load| Self { over: load.begun, ..load }).unwrap_or_default()
+        stored.map(|load| Self { finished: load.started, ..load }).unwrap_or_default()
     }
 
     fn store(&self, cx: &mut Context<'_, Dht>) {
@@ -143,8 +145,8 @@ impl Dht {
     pub(super) fn start_load(&mut self, cx: &mut Context<'_, Self>) {
         // The last call counts as progress only once it has had time to replicate.
         let operations = self.operations(cx);
-        cx.progress(TARGET, self.load.over.min(operations.saturating_sub(1)) as u64, operations as u64);
-        if self.load.over >= operations {
+        cx.progress(TARGET, self.load.finished.min(operations.saturating_sub(1)) as u64, operations as u64);
+        if self.load.finished >= operations {
             return cx.set_timer(cx.config.sync_every * 4, Timer::Load);
         }
         let pause = cx.config.load.pause;
@@ -155,19 +157,19 @@ impl Dht {
     /// Issues the next call.
     pub(super) fn next_call(&mut self, cx: &mut Context<'_, Self>) {
         let operations = self.operations(cx);
-        if self.load.over >= operations {
-            cx.progress(TARGET, self.load.over as u64, operations as u64);
+        if self.load.finished >= operations {
+            cx.progress(TARGET, self.load.finished as u64, operations as u64);
             return cx.done();
         }
         if self.attack(cx) == Some(super::Attack::Flood) {
             return self.flood(cx);
         }
         let config = &cx.config.load;
-        if !self.is_member() || self.load.begun > self.load.over {
+        if !self.is_member() || self.load.started > self.load.finished {
             return;
         }
-        self.load.begun += 1;
-        let caller = Caller::Load(self.load.begun as u64);
+        self.load.started += 1;
+        let caller = Caller::Load(self.load.started as u64);
         let number = cx.rng.below(config.keys as u64);
         let name = key(self.seat.peerid, number);
         let own = if config.signed { signed_key(&cx.public_key(), name) } else { name };
@@ -176,7 +178,7 @@ impl Dht {
             let key = if config.own { own } else { key(of(cx), number) };
             return self.call(cx, caller, key, Operation::Get, &Options::default());
         }
-        let value = format!("{}.{}", self.seat.peerid, self.load.begun);
+        let value = format!("{}.{}", self.seat.peerid, self.load.started);
         let value = (!cx.rng.chance(0.1)).then(|| Value::from(value.as_str()));
         self.load.mine.entry(own).or_default().tried.push(value.clone());
         // Record the write durably before any other node sees it.
@@ -190,7 +192,7 @@ impl Dht {
 
     /// Records the outcome of a call, and schedules the next.
     pub(super) fn handle_load(&mut self, cx: &mut Context<'_, Self>, key: Id, outcome: &Outcome) {
-        self.load.over += 1;
+        self.load.finished += 1;
         match outcome {
             Outcome::Done(Ok(seen)) => {
                 self.load.seen.insert(key, seen.clone().unwrap_or_default());

@@ -71,11 +71,14 @@ pub struct Dht {
     key_store: KeyStore,
     routes: preference_list::Routes,
     calls: coordinator::Calls,
-    charges: owned_ranges::OwnedRanges,
+    #[serde(rename = "charges")]
+    owned_ranges: owned_ranges::OwnedRanges,
     coverage: coverage::Coverage,
     sessions: anti_entropy::Sessions,
-    strays: hinted_handoff::HintedHandoff,
-    allowances: admission::RateLimits,
+    #[serde(rename = "strays")]
+    handoff: hinted_handoff::HintedHandoff,
+    #[serde(rename = "allowances")]
+    rate_limits: admission::RateLimits,
     collection: Option<collection::Collection>,
     load: load::Load,
     /// A hash of the replicas last published for the lab.
@@ -251,11 +254,11 @@ impl Launch for Dht {
             key_store: KeyStore::default(),
             routes: preference_list::Routes::default(),
             calls: coordinator::Calls::default(),
-            charges: owned_ranges::OwnedRanges::default(),
+            owned_ranges: owned_ranges::OwnedRanges::default(),
             coverage: coverage::Coverage::default(),
             sessions: anti_entropy::Sessions::default(),
-            strays: hinted_handoff::HintedHandoff::default(),
-            allowances: admission::RateLimits::default(),
+            handoff: hinted_handoff::HintedHandoff::default(),
+            rate_limits: admission::RateLimits::default(),
             collection: None,
             load: load::Load::default(),
             shown: 0,
@@ -319,7 +322,7 @@ impl Protocol for Dht {
         let intake = cx.config.intake;
         match admission::refusal(&message) {
             Some(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
-            None if intake.is_some_and(|intake| !self.allowances.permit(from, &message, cx.now, intake)) => {}
+            None if intake.is_some_and(|intake| !self.rate_limits.permit(from, &message, cx.now, intake)) => {}
             None if self.respond_as_attacker(cx, from, &message) => {}
             None => self.dispatch(cx, from, message),
         }

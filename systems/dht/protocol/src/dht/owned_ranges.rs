@@ -26,7 +26,8 @@ pub(super) const LEASE_ROUNDS: u32 = 4;
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct OwnedRanges {
     /// The owned ranges that have been reconciled with all their replicas.
-    whole: Vec<Range>,
+    #[serde(rename = "whole")]
+    complete: Vec<Range>,
     round: Option<Round>,
     /// The replicated ranges, by the owner's identifier.
     owners: BTreeMap<Id, ReplicatedRange>,
@@ -41,13 +42,16 @@ struct Round {
     /// The number of sessions still running.
     open: usize,
     /// Whether this node received any new version.
-    news: bool,
+    #[serde(rename = "news")]
+    has_new_versions: bool,
     /// Whether a session failed.
-    silent: bool,
+    #[serde(rename = "silent")]
+    has_failed_session: bool,
     /// Whether this is the second round, which distributes the versions that the first one collected.
     second: bool,
     /// The parts of the ranges that a replica covers.
-    vouched: Vec<Range>,
+    #[serde(rename = "vouched")]
+    covered: Vec<Range>,
 }
 
 /// A range that a node replicates for its owner.
@@ -55,24 +59,29 @@ struct Round {
 struct ReplicatedRange {
     range: Range,
     /// The part of the range for which this node has every key.
-    whole: Option<Range>,
-    heard: Instant,
+    #[serde(rename = "whole")]
+    complete: Option<Range>,
+    #[serde(rename = "heard")]
+    last_announced: Instant,
 }
 
 impl Dht {
     /// Whether this node owns or replicates a key.
     pub(super) fn is_responsible(&self, now: Instant, lease: std::time::Duration, key: Id) -> bool {
-        let is_kept = |replicated: &ReplicatedRange| replicated.range.has(key) && now.since(replicated.heard) < lease;
-        self.ring.owns(key) || self.charges.owners.values().any(is_kept)
+        let is_kept =
+            |replicated: &ReplicatedRange| replicated.range.has(key) && now.since(replicated.last_announced) < lease;
+        self.ring.owns(key) || self.owned_ranges.owners.values().any(is_kept)
     }
 
     /// Whether this node's data for a key is complete, as far as it can know.
-    pub(super) fn is_whole(&self, cx: &Context<'_, Self>, key: Id) -> bool {
+    pub(super) fn has_complete_data(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         let has = |range: &Range| range.has(key);
-        let is_fresh =
-            |replicated: &&ReplicatedRange| cx.now.since(replicated.heard) < cx.config.sync_every * LEASE_ROUNDS;
-        let mut kept = self.charges.owners.values().filter(is_fresh);
-        let is_synced = self.charges.whole.iter().any(has) || kept.any(|replicated| replicated.whole.iter().any(has));
+        let is_fresh = |replicated: &&ReplicatedRange| {
+            cx.now.since(replicated.last_announced) < cx.config.sync_every * LEASE_ROUNDS
+        };
+        let mut kept = self.owned_ranges.owners.values().filter(is_fresh);
+        let is_synced =
+            self.owned_ranges.complete.iter().any(has) || kept.any(|replicated| replicated.complete.iter().any(has));
         let lease = cx.config.sync_every * LEASE_ROUNDS;
         let is_synced = is_synced || (self.was_synchronized(cx, key) && self.is_responsible(cx.now, lease, key));
         is_synced && self.covered(cx).is_some_and(|arc| arc.has(key)) && !self.is_leaving()
@@ -86,13 +95,13 @@ impl Dht {
         let every = cx.config.sync_every;
         let pause = cx.rng.between(every / 2, every * 3 / 2);
         cx.set_timer(pause, Timer::Sync(since));
-        self.charges.owners.retain(|_, replicated| cx.now.since(replicated.heard) < every * LEASE_ROUNDS);
+        self.owned_ranges.owners.retain(|_, replicated| cx.now.since(replicated.last_announced) < every * LEASE_ROUNDS);
         self.update_coverage(cx, Vec::new());
         self.expire_collection(cx.now);
         self.key_store.sweep(cx, cx.config.remember_deleted);
         cx.measure("stored_bytes", self.key_store.bytes());
         // A long round must not let the replicas' leases expire.
-        for &(peer, range) in self.charges.round.iter().flat_map(|round| &round.with) {
+        for &(peer, range) in self.owned_ranges.round.iter().flat_map(|round| &round.with) {
             cx.send(peer, Message::Charge { range, whole: false });
         }
         self.moved(cx);
@@ -128,9 +137,17 @@ impl Dht {
         if with.is_empty() {
             return self.complete_round(cx, ranges, Vec::new());
         }
-        let (open, vouched) = (with.len(), Vec::new());
-        let round = Round { ranges, with: with.clone(), open, news: false, silent: false, second, vouched };
-        self.charges.round = Some(round);
+        let (open, covered) = (with.len(), Vec::new());
+        let round = Round {
+            ranges,
+            with: with.clone(),
+            open,
+            has_new_versions: false,
+            has_failed_session: false,
+            second,
+            covered,
+        };
+        self.owned_ranges.round = Some(round);
         for (peer, range) in with {
             cx.send(peer, Message::Charge { range, whole: false });
             self.start_session(cx, peer, Purpose::Own, range);
@@ -139,24 +156,26 @@ impl Dht {
 
     /// Handles the end of a session over an owned range, and completes the round after the last one.
     pub(super) fn handle_owned_session_end(&mut self, cx: &mut Context<'_, Self>, end: End) {
-        let Some(round) = &mut self.charges.round else { return };
+        let Some(round) = &mut self.owned_ranges.round else { return };
         round.open = round.open.saturating_sub(1);
         match end {
-            End::Through { news } => round.news |= news,
-            End::Silent => round.silent = true,
+            End::Through { has_new_versions } => round.has_new_versions |= has_new_versions,
+            End::Silent => round.has_failed_session = true,
         }
         if round.open > 0 {
             return;
         }
-        let Some(round) = self.charges.round.take() else { return };
-        if round.silent || !PreferenceList::all(&self.ring).map(|own| own.range).eq(round.ranges.iter().copied()) {
+        let Some(round) = self.owned_ranges.round.take() else { return };
+        if round.has_failed_session
+            || !PreferenceList::all(&self.ring).map(|own| own.range).eq(round.ranges.iter().copied())
+        {
             return;
         }
-        if round.news && !round.second && round.with.len() > 1 {
+        if round.has_new_versions && !round.second && round.with.len() > 1 {
             // Replicas whose sessions ended early lack the versions that came from the later ones.
             return self.begin_round(cx, true);
         }
-        self.complete_round(cx, round.ranges, round.vouched);
+        self.complete_round(cx, round.ranges, round.covered);
         for (peer, range) in round.with {
             if let Some(range) = self.covered_part(cx, range) {
                 cx.send(peer, Message::Charge { range, whole: true });
@@ -165,16 +184,16 @@ impl Dht {
     }
 
     /// Completes a round, after which this node has every version that its replicas store in `ranges`.
-    fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, mut vouched: Vec<Range>) {
-        vouched.extend(ranges.iter().copied().filter(|&own| self.gives_up_on(cx, own)));
-        self.charges.whole = ranges;
-        self.update_coverage(cx, vouched);
+    fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, mut covered: Vec<Range>) {
+        covered.extend(ranges.iter().copied().filter(|&own| self.gives_up_on(cx, own)));
+        self.owned_ranges.complete = ranges;
+        self.update_coverage(cx, covered);
     }
 
     /// Extends the coverage by `ranges` and the fully replicated ranges, and trims it to the arc still replicated.
     fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
-        let owners = &self.charges.owners;
-        ranges.extend(owners.values().filter_map(|replicated| replicated.whole));
+        let owners = &self.owned_ranges.owners;
+        ranges.extend(owners.values().filter_map(|replicated| replicated.complete));
         // The replicated arc is known once each preceding owner has announced its range.
         let own = PreferenceList::all(&self.ring).next().map(|own| own.range);
         let further = |arc: Range, _| {
@@ -194,28 +213,29 @@ impl Dht {
         whole: bool,
     ) {
         if self.ring.virtual_nodes().any(|virtual_node| virtual_node.me().id() == range.upto) {
-            if let Some(round) = &mut self.charges.round
+            if let Some(round) = &mut self.owned_ranges.round
                 && round.with.iter().any(|&(peer, own)| peer == from && own.contains(range))
-                && round.vouched.len() < round.with.len()
-                && !round.vouched.contains(&range)
+                && round.covered.len() < round.with.len()
+                && !round.covered.contains(&range)
             {
-                round.vouched.push(range);
+                round.covered.push(range);
             }
             return;
         }
-        let owners = &mut self.charges.owners;
+        let owners = &mut self.owned_ranges.owners;
         if owners.len() >= OWNERS_MAX && !owners.contains_key(&range.upto) {
             return;
         }
-        let replicated = owners.entry(range.upto).or_insert(ReplicatedRange { range, whole: None, heard: cx.now });
-        replicated.heard = cx.now;
+        let replicated =
+            owners.entry(range.upto).or_insert(ReplicatedRange { range, complete: None, last_announced: cx.now });
+        replicated.last_announced = cx.now;
         if whole {
-            replicated.whole = Some(range);
+            replicated.complete = Some(range);
             return self.update_coverage(cx, Vec::new());
         }
         replicated.range = range;
         // Until the owner declares its whole range complete, it may depend on this replica's coverage report.
-        if replicated.whole != Some(range)
+        if replicated.complete != Some(range)
             && let Some(range) = self.covered_part(cx, range)
         {
             cx.send(from, Message::Charge { range, whole: true });
@@ -224,7 +244,7 @@ impl Dht {
 
     /// Resets the ranges, so that none of this node's data counts as complete.
     pub(super) fn forget_owned_ranges(&mut self) {
-        self.charges = OwnedRanges::default();
+        self.owned_ranges = OwnedRanges::default();
         self.sessions.stop(Purpose::Own);
     }
 }

@@ -62,7 +62,7 @@ pub struct Config {
     /// Think time: the mean pause between two synthetic lookups.
     pub think: Duration,
     /// The number of virtual nodes of each peer, starting with peer 1.
-    places: Arc<[u64]>,
+    virtual_nodes: Arc<[u64]>,
     /// The number of synthetic lookups of each peer.
     lookups: Arc<[u64]>,
     /// The bootstrap nodes in ring order, with the peer ids of a simulation.
@@ -113,11 +113,12 @@ impl Config {
             alpha: count(parameters, "alpha", default.alpha as u64, 1..=16)? as usize,
             paths: count(parameters, "paths", default.paths as u64, 1..=16)? as usize,
         };
-        let places = per_peer_counts(parameters, "virtual_nodes", 1, 1..=VIRTUAL_NODES_MAX)?;
+        let virtual_nodes = per_peer_counts(parameters, "virtual_nodes", 1, 1..=VIRTUAL_NODES_MAX)?;
         let (liars, eclipsers) = (share_from(parameters, "liars")?, share_from(parameters, "eclipsers")?);
         let nodes = |peers: std::ops::RangeInclusive<u32>| -> Arc<[Node]> {
-            let mut nodes: Vec<Node> =
-                peers.flat_map(|number| for_peer(PeerId(number.into()), for_seat(&places, number) as usize)).collect();
+            let mut nodes: Vec<Node> = peers
+                .flat_map(|number| for_peer(PeerId(number.into()), for_seat(&virtual_nodes, number) as usize))
+                .collect();
             nodes.sort_unstable();
             nodes.into()
         };
@@ -140,7 +141,7 @@ impl Config {
             doubt: flag(parameters, "verify_successors")?,
             load_after: span(parameters, "load_after", Duration::from_millis(1))?,
             think: span(parameters, "think", Duration::from_millis(500))?,
-            places,
+            virtual_nodes,
             lookups: per_peer_counts(parameters, "lookups", 0, 0..=LOOKUPS_MAX)?,
             table,
             liars,
@@ -152,7 +153,7 @@ impl Config {
     /// The number of virtual nodes configured for this peer, 1 to [`VIRTUAL_NODES_MAX`]. Kademlia always uses one.
     #[must_use]
     pub fn virtual_nodes(&self, peerid: u32) -> usize {
-        if self.overlay == Overlay::Kademlia { 1 } else { for_seat(&self.places, peerid) as usize }
+        if self.overlay == Overlay::Kademlia { 1 } else { for_seat(&self.virtual_nodes, peerid) as usize }
     }
 
     /// Returns the number of random keys that peer `peerid` looks up.
@@ -168,8 +169,9 @@ impl Config {
             return Arc::clone(&self.table);
         }
         let founders = (1..=self.founders).zip(ids);
-        let mut table: Vec<Node> =
-            founders.flat_map(|(number, peer)| for_peer(peer, for_seat(&self.places, number) as usize)).collect();
+        let mut table: Vec<Node> = founders
+            .flat_map(|(number, peer)| for_peer(peer, for_seat(&self.virtual_nodes, number) as usize))
+            .collect();
         table.sort_unstable();
         table.into()
     }
@@ -192,8 +194,8 @@ impl Config {
     }
 }
 
-fn for_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
-    (0..places).map(move |place| Node::new(peer, place as u16))
+fn for_peer(peer: PeerId, virtual_nodes: usize) -> impl Iterator<Item = Node> {
+    (0..virtual_nodes).map(move |place| Node::new(peer, place as u16))
 }
 
 /// Returns the value for peer `peerid`. A single value applies to all peers.

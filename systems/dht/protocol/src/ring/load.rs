@@ -13,8 +13,10 @@ use super::{Id, Indication, Node, Phase, Ring, TARGET};
 /// The state of a node's synthetic load.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Load {
-    begun: u32,
-    over: u32,
+    #[serde(rename = "begun")]
+    started: u32,
+    #[serde(rename = "over")]
+    finished: u32,
     next: u64,
     checks: BTreeMap<u64, Check>,
     /// The owner that each lookup found. Its size is bounded by the configured load.
@@ -45,9 +47,9 @@ impl Ring {
     pub(super) fn start_load(&self, cx: &mut Context<'_, Self>) {
         let lookups = cx.config.lookups(self.seat.peerid);
         if lookups > 0 {
-            cx.progress(TARGET, self.load.over.into(), lookups.into());
+            cx.progress(TARGET, self.load.finished.into(), lookups.into());
         }
-        if self.load.over >= lookups {
+        if self.load.finished >= lookups {
             cx.done();
         } else {
             let pause = cx.rng.between(Duration::ZERO, cx.config.think);
@@ -57,8 +59,8 @@ impl Ring {
 
     /// Starts the next lookup.
     pub(super) fn start_synthetic_lookup(&mut self, cx: &mut Context<'_, Self>) {
-        if self.phase == Phase::Member && self.load.begun < cx.config.lookups(self.seat.peerid) {
-            self.load.begun += 1;
+        if self.phase == Phase::Member && self.load.started < cx.config.lookups(self.seat.peerid) {
+            self.load.started += 1;
             let key = Id::random(&mut cx.rng);
             self.start_lookup(cx, key, Purpose::Load);
         }
@@ -110,10 +112,10 @@ impl Ring {
 
     /// Counts a finished lookup, and schedules the next.
     pub(super) fn finish_load(&mut self, cx: &mut Context<'_, Self>) {
-        self.load.over += 1;
+        self.load.finished += 1;
         let lookups = cx.config.lookups(self.seat.peerid);
-        cx.progress(TARGET, self.load.over.into(), lookups.into());
-        if self.load.over >= lookups {
+        cx.progress(TARGET, self.load.finished.into(), lookups.into());
+        if self.load.finished >= lookups {
             cx.done();
         } else {
             let think = cx.config.think;

@@ -59,7 +59,8 @@ pub const TARGET: &str = "lookups";
 pub struct Ring {
     seat: Seat,
     phase: Phase,
-    places: VirtualNodes,
+    #[serde(rename = "places")]
+    virtual_nodes: VirtualNodes,
     /// A hash of the neighbors last reported to the layer above.
     reported: u64,
     shown: visualization::Shown,
@@ -71,9 +72,12 @@ pub struct Ring {
     restarted: Option<rumormill_core::Instant>,
     /// Whether this is a bootstrap node that had to join the ring because it had been down.
     has_rejoined: bool,
-    questions: rpc::PendingRpcs,
-    seeking: pending_lookups::PendingLookups,
-    errands: recursive_lookup::RecursiveLookups,
+    #[serde(rename = "questions")]
+    rpcs: rpc::PendingRpcs,
+    #[serde(rename = "seeking")]
+    lookups: pending_lookups::PendingLookups,
+    #[serde(rename = "errands")]
+    recursive_lookups: recursive_lookup::RecursiveLookups,
     load: load::Load,
 }
 
@@ -114,18 +118,18 @@ impl Ring {
     /// The successor list and predecessor of the first virtual node.
     #[must_use]
     pub const fn neighbors(&self) -> &Neighbors {
-        self.places.first()
+        self.virtual_nodes.first()
     }
 
     /// The successor list and predecessor of each virtual node, in index order.
     pub fn virtual_nodes(&self) -> impl Iterator<Item = &Neighbors> {
-        self.places.iter()
+        self.virtual_nodes.iter()
     }
 
     /// Returns whether this peer believes that one of its virtual nodes owns a key.
     #[must_use]
     pub fn owns(&self, key: Id) -> bool {
-        self.places.iter().any(|place| place.owns(key))
+        self.virtual_nodes.iter().any(|place| place.owns(key))
     }
 
     /// Returns Chord's finger table.
@@ -149,7 +153,7 @@ impl Ring {
     /// Returns this peer's first virtual node.
     #[must_use]
     pub const fn node(&self) -> Node {
-        self.places.first().me()
+        self.virtual_nodes.first().me()
     }
 }
 
@@ -164,7 +168,7 @@ impl Launch for Ring {
         Self {
             seat,
             phase: Phase::Away,
-            places: VirtualNodes::new(neighbors),
+            virtual_nodes: VirtualNodes::new(neighbors),
             reported: 0,
             shown: visualization::Shown::default(),
             fingers: Fingers::default(),
@@ -172,9 +176,9 @@ impl Launch for Ring {
             refreshed: 0,
             restarted: None,
             has_rejoined: false,
-            questions: rpc::PendingRpcs::default(),
-            seeking: pending_lookups::PendingLookups::default(),
-            errands: recursive_lookup::RecursiveLookups::default(),
+            rpcs: rpc::PendingRpcs::default(),
+            lookups: pending_lookups::PendingLookups::default(),
+            recursive_lookups: recursive_lookup::RecursiveLookups::default(),
             load: load::Load::default(),
         }
     }
@@ -215,7 +219,7 @@ impl Protocol for Ring {
         // A non-member has no valid routing state, so it ignores requests as if it were down.
         let is_member = self.phase == Phase::Member;
         if cx.config.overlay == Overlay::Kademlia && !matches!(message, Message::Leaving { .. }) {
-            self.buckets.hear(self.places.first().me(), Node::new(from, 0), cx.config.kademlia.bucket);
+            self.buckets.hear(self.virtual_nodes.first().me(), Node::new(from, 0), cx.config.kademlia.bucket);
         }
         match message {
             Message::Ask { ticket, place } if is_member => self.handle_stabilize(cx, from, ticket, place),

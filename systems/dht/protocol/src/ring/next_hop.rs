@@ -34,7 +34,7 @@ impl Ring {
     }
 
     fn step_clockwise(&self, config: &Config, key: Id) -> (Node, Step) {
-        let before = self.places.before(key);
+        let before = self.virtual_nodes.before(key);
         let (me, list) = (before.me(), before.successors());
         if key == me.id() {
             let owners = std::iter::once(me).chain(list.iter().copied()).take(list.len().max(1));
@@ -64,10 +64,10 @@ impl Ring {
         if self.phase != Phase::Member {
             return None;
         }
-        if let Some(place) = self.places.iter().find(|place| place.owns(key)) {
+        if let Some(place) = self.virtual_nodes.iter().find(|place| place.owns(key)) {
             return Some(std::iter::once(place.me()).chain(place.successors().iter().copied()).collect());
         }
-        self.places.iter().find_map(|place| {
+        self.virtual_nodes.iter().find_map(|place| {
             // The list spans the ring if it includes the predecessor.
             let end = place.successors().iter().position(|node| Some(*node) == place.predecessor())?;
             let mut circle: Vec<Node> = place.successors()[..=end].to_vec();

@@ -109,7 +109,7 @@ impl Ring {
         purpose: Purpose,
         (me, from): (Option<Node>, impl IntoIterator<Item = Node>),
     ) {
-        if self.seeking.open.len() >= LOOKUPS_MAX {
+        if self.lookups.open.len() >= LOOKUPS_MAX {
             return self.lookup_failed(cx, key, purpose);
         }
         let mut lookup = match cx.config.overlay {
@@ -124,15 +124,15 @@ impl Ring {
             }
         };
         let next = lookup.begin();
-        self.seeking.next += 1;
-        let number = self.seeking.next;
-        self.seeking.open.insert(number, Box::new(Open { purpose, lookup, since: cx.now }));
+        self.lookups.next += 1;
+        let number = self.lookups.next;
+        self.lookups.open.insert(number, Box::new(Open { purpose, lookup, since: cx.now }));
         self.advance_lookup(cx, number, next);
     }
 
     /// Handles the response to a lookup query, given by the peer's virtual node `place`.
     pub(super) fn handle_step(&mut self, cx: &mut Context<'_, Self>, number: u64, from: Node, place: u16, step: Step) {
-        if let Some(open) = self.seeking.open.get_mut(&number) {
+        if let Some(open) = self.lookups.open.get_mut(&number) {
             let next = open.lookup.hear(from, place, step);
             self.advance_lookup(cx, number, next);
         }
@@ -140,14 +140,14 @@ impl Ring {
 
     /// Handles the timeout of a lookup query.
     pub(super) fn handle_step_timeout(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
-        if let Some(open) = self.seeking.open.get_mut(&number) {
+        if let Some(open) = self.lookups.open.get_mut(&number) {
             let next = open.lookup.give_up(silent);
             self.advance_lookup(cx, number, next);
         }
     }
 
     fn advance_lookup(&mut self, cx: &mut Context<'_, Self>, number: u64, next: Next) {
-        let Some(Open { purpose, lookup, since }) = self.seeking.open.get(&number).map(Box::as_ref) else { return };
+        let Some(Open { purpose, lookup, since }) = self.lookups.open.get(&number).map(Box::as_ref) else { return };
         let (purpose, key) = (*purpose, lookup.key());
         let cost = Cost { hops: lookup.hops(), timeouts: lookup.timeouts(), took: cx.now.since(*since) };
         match next {
@@ -155,11 +155,11 @@ impl Ring {
                 nodes.into_iter().for_each(|node| self.ask(cx, node, RpcPurpose::Lookup { number, key }))
             }
             Next::Done { before, owners } => {
-                self.seeking.open.remove(&number);
+                self.lookups.open.remove(&number);
                 self.lookup_succeeded(cx, (key, purpose), before, owners, cost);
             }
             Next::Failed => {
-                self.seeking.open.remove(&number);
+                self.lookups.open.remove(&number);
                 self.lookup_failed(cx, key, purpose);
             }
         }

@@ -25,7 +25,7 @@ fn members<'a>(world: &'a World<'_, Ring>) -> impl Iterator<Item = &'a Ring> {
 
 /// Returns the virtual nodes of all live members, in ring order.
 fn circle<'a>(world: &'a World<'_, Ring>) -> BTreeMap<Node, &'a Neighbors> {
-    members(world).flat_map(|ring| ring.places.iter().map(|place| (place.me(), place))).collect()
+    members(world).flat_map(|ring| ring.virtual_nodes.iter().map(|place| (place.me(), place))).collect()
 }
 
 fn ideal(world: &World<'_, Ring>) -> Result<(), String> {

@@ -34,20 +34,20 @@ pub(super) struct PendingRecursive {
 
 impl Ring {
     pub(super) fn start_recursive(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
-        if self.errands.len() >= LOOKUPS_MAX {
+        if self.recursive_lookups.len() >= LOOKUPS_MAX {
             return self.lookup_failed(cx, key, purpose);
         }
         let number = cx.rng.next_u64();
-        self.errands.insert(number, PendingRecursive { key, purpose, since: cx.now, tries: 0 });
+        self.recursive_lookups.insert(number, PendingRecursive { key, purpose, since: cx.now, tries: 0 });
         self.retry_recursive(cx, number);
     }
 
     /// Sends or retransmits a recursive lookup, and gives up after several attempts.
     pub(super) fn retry_recursive(&mut self, cx: &mut Context<'_, Self>, number: u64) {
-        let Some(sent) = self.errands.get_mut(&number) else { return };
+        let Some(sent) = self.recursive_lookups.get_mut(&number) else { return };
         let (key, purpose) = (sent.key, sent.purpose);
         if sent.tries == cx.config.tries {
-            self.errands.remove(&number);
+            self.recursive_lookups.remove(&number);
             return self.lookup_failed(cx, key, purpose);
         }
         sent.tries += 1;
@@ -63,7 +63,7 @@ impl Ring {
         ticket: u64,
         mut lookup: RecursiveLookup,
     ) {
-        if self.questions.count() >= RPCS_MAX || lookup.hops >= HOPS_MAX {
+        if self.rpcs.count() >= RPCS_MAX || lookup.hops >= HOPS_MAX {
             return;
         }
         cx.send(from, Message::Pong { ticket });
@@ -108,7 +108,7 @@ impl Ring {
                 .indicate(Indication::Misbehaved { peer: from, why: "a lookup result with no owners, or too many" });
         }
         // A retransmitted lookup may return two results.
-        let Some(sent) = self.errands.remove(&lookup.number) else { return };
+        let Some(sent) = self.recursive_lookups.remove(&lookup.number) else { return };
         let cost = Cost { hops: lookup.hops, timeouts: lookup.timeouts, took: cx.now.since(sent.since) };
         self.lookup_succeeded(cx, (sent.key, sent.purpose), None, owners, cost);
     }

@@ -25,11 +25,12 @@ impl Ring {
         let is_reforming =
             self.restarted.is_some_and(|at| cx.now.since(at) < cx.config.stabilize_every * RESTART_ROUNDS);
         let is_time = cx.rng.below(PARTITION_RECOVERY_ROUNDS) == 0 || is_alone || is_reforming;
-        if !is_time || self.seeking.has(|purpose| matches!(purpose, Purpose::Around(_))) {
+        if !is_time || self.lookups.has(|purpose| matches!(purpose, Purpose::Around(_))) {
             return;
         }
-        let place = cx.rng.below(self.places.count() as u64) as u16;
-        let (Some(me), Some(&peer)) = (self.places.get(place).map(Neighbors::me), cx.rng.choose(cx.neighbors)) else {
+        let place = cx.rng.below(self.virtual_nodes.count() as u64) as u16;
+        let (Some(me), Some(&peer)) = (self.virtual_nodes.get(place).map(Neighbors::me), cx.rng.choose(cx.neighbors))
+        else {
             return;
         };
         self.start_lookup_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
@@ -38,7 +39,7 @@ impl Ring {
     /// Handles the owner that another peer found for a virtual node's id. A node of another ring is either a better
     /// successor or, if the current one is closer, lacks this node as its predecessor. Both cases start a merge.
     pub(super) fn handle_recovery_lookup(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
-        let (Some(neighbors), Some(&owner)) = (self.places.get(place), owners.first()) else { return };
+        let (Some(neighbors), Some(&owner)) = (self.virtual_nodes.get(place), owners.first()) else { return };
         if neighbors.is_better(owner) {
             self.ask(cx, owner, RpcPurpose::Candidate(place));
         } else if cx.config.overlay == Overlay::Chord && owner.peer() != cx.me && neighbors.first() != Some(owner) {
@@ -58,7 +59,7 @@ impl Ring {
         };
         let Some(least) = least else { return };
         self.fingers.begin_at(least);
-        let is_busy = self.seeking.has(|purpose| matches!(purpose, Purpose::Finger(_) | Purpose::Bucket));
+        let is_busy = self.lookups.has(|purpose| matches!(purpose, Purpose::Finger(_) | Purpose::Bucket));
         for _ in 0..cx.config.refresh.min((BITS - least) as usize) {
             let power = u32::from(self.refreshed) + 1;
             let power = if (least..BITS).contains(&power) { power } else { least };

@@ -24,7 +24,8 @@ pub(super) struct PendingRpcs {
 struct Rpc {
     /// The node that is called.
     of: Node,
-    why: RpcPurpose,
+    #[serde(rename = "why")]
+    purpose: RpcPurpose,
     tries: u32,
     /// The time of the last attempt.
     at: Instant,
@@ -67,7 +68,7 @@ impl PendingRpcs {
 
     /// Returns whether a pending RPC has a matching purpose.
     pub(super) fn has(&self, filter: impl Fn(RpcPurpose) -> bool) -> bool {
-        self.open.values().any(|rpc| filter(rpc.why))
+        self.open.values().any(|rpc| filter(rpc.purpose))
     }
 
     pub(super) fn clear(&mut self) {
@@ -77,18 +78,18 @@ impl PendingRpcs {
 
 impl Ring {
     /// Starts an RPC.
-    pub(super) fn ask(&mut self, cx: &mut Context<'_, Self>, of: Node, why: RpcPurpose) {
-        self.questions.next += 1;
-        let ticket = self.questions.next;
-        self.questions.open.insert(ticket, Box::new(Rpc { of, why, tries: 0, at: cx.now }));
+    pub(super) fn ask(&mut self, cx: &mut Context<'_, Self>, of: Node, purpose: RpcPurpose) {
+        self.rpcs.next += 1;
+        let ticket = self.rpcs.next;
+        self.rpcs.open.insert(ticket, Box::new(Rpc { of, purpose, tries: 0, at: cx.now }));
         self.send_rpc(cx, ticket);
     }
 
     fn send_rpc(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
-        let Some(rpc) = self.questions.open.get_mut(&ticket) else { return };
+        let Some(rpc) = self.rpcs.open.get_mut(&ticket) else { return };
         rpc.tries += 1;
         rpc.at = cx.now;
-        let message = match rpc.why {
+        let message = match rpc.purpose {
             RpcPurpose::Successor(_)
             | RpcPurpose::Candidate(_)
             | RpcPurpose::Predecessor(..)
@@ -111,7 +112,7 @@ impl Ring {
         if nodes > SUCCESSORS_MAX {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a node list that is too long" });
         }
-        let Some(Rpc { of, why, tries, at }) = self.questions.open.get(&ticket).map(|it| **it) else { return };
+        let Some(Rpc { of, purpose, tries, at }) = self.rpcs.open.get(&ticket).map(|it| **it) else { return };
         if of.peer() != from {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,
@@ -120,8 +121,8 @@ impl Ring {
         }
         // After a retry, it is unknown which attempt was answered (Karn's algorithm).
         let round_trip = if tries == 1 { cx.now.since(at) } else { Duration::MAX };
-        self.questions.open.remove(&ticket);
-        match (why, answer) {
+        self.rpcs.open.remove(&ticket);
+        match (purpose, answer) {
             (RpcPurpose::Lookup { number, .. }, Response::Step(place, step)) => {
                 self.handle_step(cx, number, of, place, step)
             }
@@ -134,47 +135,47 @@ impl Ring {
             // The predecessor or omitted successor is live and stays, or the recursive lookup was accepted.
             (RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_), Response::Neighbors(..))
             | (RpcPurpose::Relay(_), Response::Present) => {}
-            (why, _) => {
+            (purpose, _) => {
                 cx.indicate(Indication::Misbehaved { peer: from, why: "a response of the wrong type" });
-                self.fail_rpc(cx, of, why);
+                self.fail_rpc(cx, of, purpose);
             }
         }
     }
 
     /// Retries an RPC that timed out, or fails it after the last attempt.
     pub(super) fn handle_rpc_timeout(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
-        let Some(rpc) = self.questions.open.get(&ticket) else { return };
+        let Some(rpc) = self.rpcs.open.get(&ticket) else { return };
         if rpc.tries < cx.config.tries {
             self.send_rpc(cx, ticket);
-        } else if let Some(rpc) = self.questions.open.remove(&ticket) {
-            self.fail_rpc(cx, rpc.of, rpc.why);
+        } else if let Some(rpc) = self.rpcs.open.remove(&ticket) {
+            self.fail_rpc(cx, rpc.of, rpc.purpose);
         }
     }
 
     /// Fails all pending RPCs to a peer whose link went down.
     pub(super) fn handle_link_down(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
-        let for_peer = self.questions.open.iter().filter(|(_, rpc)| rpc.of.peer() == peer);
+        let for_peer = self.rpcs.open.iter().filter(|(_, rpc)| rpc.of.peer() == peer);
         let tickets: Vec<u64> = for_peer.map(|(&ticket, _)| ticket).collect();
         for ticket in tickets {
-            if let Some(rpc) = self.questions.open.remove(&ticket) {
-                self.fail_rpc(cx, rpc.of, rpc.why);
+            if let Some(rpc) = self.rpcs.open.remove(&ticket) {
+                self.fail_rpc(cx, rpc.of, rpc.purpose);
             }
         }
     }
 
     /// Handles a failed RPC. If it addressed one virtual node, only that one is removed, as its peer may still be up.
-    fn fail_rpc(&mut self, cx: &mut Context<'_, Self>, dead: Node, why: RpcPurpose) {
+    fn fail_rpc(&mut self, cx: &mut Context<'_, Self>, dead: Node, purpose: RpcPurpose) {
         if matches!(
-            why,
+            purpose,
             RpcPurpose::Successor(_) | RpcPurpose::Candidate(_) | RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_)
         ) {
-            self.places.forget(dead);
+            self.virtual_nodes.forget(dead);
         } else {
-            self.places.forget_peer(dead.peer());
+            self.virtual_nodes.forget_peer(dead.peer());
             self.fingers.forget(dead.peer());
             self.buckets.forget(dead.peer());
         }
-        match why {
+        match purpose {
             RpcPurpose::Successor(place) => self.stabilize(cx, place),
             RpcPurpose::Candidate(place) => self.notify(cx, place),
             RpcPurpose::Predecessor(place, candidate) => self.handle_notify(cx, place, candidate),

@@ -23,7 +23,7 @@ impl Ring {
 
     /// Bootstraps the ring with the other bootstrap nodes, or schedules this node's join.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>) {
-        self.places = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
+        self.virtual_nodes = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
         self.show_position(cx);
         self.restarted = (cx.config.reforms && Self::was_member(cx)).then_some(cx.now);
         let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
@@ -54,8 +54,8 @@ impl Ring {
             place.begin(others.take(cx.config.successors), before);
             place
         };
-        self.places = VirtualNodes::new(begun(0));
-        (1..cx.config.virtual_nodes(self.seat.peerid)).for_each(|number| self.places.add(begun(number)));
+        self.virtual_nodes = VirtualNodes::new(begun(0));
+        (1..cx.config.virtual_nodes(self.seat.peerid)).for_each(|number| self.virtual_nodes.add(begun(number)));
         self.fingers.begin(self.node(), &table);
         self.become_member(cx);
     }
@@ -79,11 +79,11 @@ impl Ring {
 
     /// Looks up the position of the next virtual node: the first through a random peer, the others as a member.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
-        if self.seeking.has(|purpose| purpose == Purpose::Join) {
+        if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
         }
         if self.phase == Phase::Member {
-            let taken = self.places.count();
+            let taken = self.virtual_nodes.count();
             if taken < cx.config.virtual_nodes(self.seat.peerid) {
                 self.start_lookup(cx, Node::new(cx.me, taken as u16).id(), Purpose::Join);
             }
@@ -107,7 +107,7 @@ impl Ring {
             // The lookup has filled this node's buckets, and added it to those of the responders.
             return self.become_member(cx);
         }
-        let number = if is_first { 0 } else { self.places.count() as u16 };
+        let number = if is_first { 0 } else { self.virtual_nodes.count() as u16 };
         let mut place = Neighbors::alone(Node::new(cx.me, number), cx.config.successors);
         // A lone node names itself as the owner.
         let list = if before.is_some_and(|before| owners == [before]) { &[] } else { owners };
@@ -115,10 +115,10 @@ impl Ring {
             return self.retry_join_later(cx);
         }
         if is_first {
-            self.places = VirtualNodes::new(place);
+            self.virtual_nodes = VirtualNodes::new(place);
             self.become_member(cx);
         } else {
-            self.places.add(place);
+            self.virtual_nodes.add(place);
         }
         self.stabilize(cx, number);
         self.join(cx);
@@ -140,13 +140,13 @@ impl Ring {
     }
 
     pub(super) fn stabilize_all(&mut self, cx: &mut Context<'_, Self>) {
-        (0..self.places.count() as u16).for_each(|place| self.stabilize(cx, place));
+        (0..self.virtual_nodes.count() as u16).for_each(|place| self.stabilize(cx, place));
     }
 
     /// Requests the neighbors of a virtual node's first successor, unless such a request is pending.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Self>, place: u16) {
         let is_asking =
-            self.questions.has(|why| why == RpcPurpose::Successor(place) || why == RpcPurpose::Candidate(place));
+            self.rpcs.has(|purpose| purpose == RpcPurpose::Successor(place) || purpose == RpcPurpose::Candidate(place));
         if let (Phase::Member, Some(first), false) = (self.phase, self.successor(place), is_asking) {
             self.ask(cx, first, RpcPurpose::Successor(place));
         }
@@ -154,7 +154,7 @@ impl Ring {
     }
 
     fn successor(&self, place: u16) -> Option<Node> {
-        self.places.get(place)?.first()
+        self.virtual_nodes.get(place)?.first()
     }
 
     /// Handles the first successor's response: queries its predecessor if that is nearer, or else notifies it.
@@ -167,7 +167,7 @@ impl Ring {
         list: &[Node],
     ) {
         self.handle_list(cx, place, first, list);
-        let Some(neighbors) = self.places.get(place) else { return };
+        let Some(neighbors) = self.virtual_nodes.get(place) else { return };
         match before_it.filter(|&candidate| neighbors.is_better(candidate)) {
             Some(candidate) => self.ask(cx, candidate, RpcPurpose::Candidate(place)),
             None => self.notify(cx, place),
@@ -184,14 +184,14 @@ impl Ring {
 
     /// Adopts a live successor's list. If configured, checks the nodes that it omits, which may be dead or eclipsed.
     fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
-        let Some(neighbors) = self.places.get_mut(place) else { return };
+        let Some(neighbors) = self.virtual_nodes.get_mut(place) else { return };
         if !cx.config.doubt {
             return neighbors.hear(successor, list);
         }
         for missing in neighbors.hear_and_doubt(successor, list) {
-            let why = RpcPurpose::Missing(missing);
-            if !self.questions.has(|asked| asked == why) {
-                self.ask(cx, missing, why);
+            let purpose = RpcPurpose::Missing(missing);
+            if !self.rpcs.has(|asked| asked == purpose) {
+                self.ask(cx, missing, purpose);
             }
         }
     }
@@ -205,9 +205,9 @@ impl Ring {
 
     /// Handles a notification that `candidate` may be a virtual node's predecessor.
     pub(super) fn handle_notify(&mut self, cx: &mut Context<'_, Self>, place: u16, candidate: Node) {
-        let is_asking = |why| matches!(why, RpcPurpose::Predecessor(of, _) if of == place);
-        match self.places.get_mut(place).map(|neighbors| neighbors.rectify(candidate)) {
-            Some(Rectified::Ask(present)) if !self.questions.has(is_asking) => {
+        let is_asking = |purpose| matches!(purpose, RpcPurpose::Predecessor(of, _) if of == place);
+        match self.virtual_nodes.get_mut(place).map(|neighbors| neighbors.rectify(candidate)) {
+            Some(Rectified::Ask(present)) if !self.rpcs.has(is_asking) => {
                 self.ask(cx, present, RpcPurpose::Predecessor(place, candidate));
             }
             Some(Rectified::Ask(_) | Rectified::Accepted) | None => {}
@@ -217,7 +217,7 @@ impl Ring {
 
     /// Responds to a stabilize request. An eclipse attacker lists only colluders.
     pub(super) fn handle_stabilize(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
-        if let Some(place) = self.places.get(place) {
+        if let Some(place) = self.virtual_nodes.get(place) {
             let predecessor = place.predecessor();
             let successors = if cx.config.eclipses(self.seat.peerid) {
                 let count = cx.config.successors + 1;
@@ -235,11 +235,11 @@ impl Ring {
             self.announce_leave(cx);
         }
         (self.phase, self.restarted) = (Phase::Away, None);
-        self.questions.clear();
-        self.seeking.clear();
+        self.rpcs.clear();
+        self.lookups.clear();
         self.load.clear();
-        self.errands.clear();
-        self.places = VirtualNodes::new(Neighbors::alone(self.node(), cx.config.successors));
+        self.recursive_lookups.clear();
+        self.virtual_nodes = VirtualNodes::new(Neighbors::alone(self.node(), cx.config.successors));
         self.fingers = super::Fingers::default();
         self.buckets = super::Buckets::default();
         cx.forget(MEMBER);
@@ -255,12 +255,13 @@ impl Ring {
         }
         let me = cx.me;
         let is_other = |node: &Node| node.peer() != me;
-        for place in self.places.iter() {
+        for place in self.virtual_nodes.iter() {
             // All of this peer's virtual nodes leave, so name only neighbors of other peers.
             let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
             let mut predecessor = place.predecessor();
-            for _ in 0..self.places.count() {
-                let own = predecessor.filter(|node| !is_other(node)).and_then(|node| self.places.get(node.place()));
+            for _ in 0..self.virtual_nodes.count() {
+                let own =
+                    predecessor.filter(|node| !is_other(node)).and_then(|node| self.virtual_nodes.get(node.place()));
                 predecessor = own.map_or(predecessor, Neighbors::predecessor);
             }
             let predecessor = predecessor.filter(is_other);
@@ -284,8 +285,8 @@ impl Ring {
         }
         self.fingers.forget(leaving.peer());
         self.buckets.forget(leaving.peer());
-        for number in 0..self.places.count() as u16 {
-            let Some(place) = self.places.get_mut(number) else { continue };
+        for number in 0..self.virtual_nodes.count() as u16 {
+            let Some(place) = self.virtual_nodes.get_mut(number) else { continue };
             let was_before = place.predecessor() == Some(leaving);
             place.forget(leaving);
             if was_before && let Some(before) = predecessor.filter(|before| before.peer() != leaving.peer()) {
@@ -301,11 +302,11 @@ impl Ring {
         if cx.config.overlay == Overlay::Kademlia {
             return;
         }
-        let digest = self.places.digest();
+        let digest = self.virtual_nodes.digest();
         if std::mem::replace(&mut self.reported, digest) != digest {
-            let fewest = self.places.iter().map(|place| place.successors().len()).min();
+            let fewest = self.virtual_nodes.iter().map(|place| place.successors().len()).min();
             cx.measure("successors", fewest.unwrap_or_default() as u64);
-            cx.measure("share_ppb", self.places.share());
+            cx.measure("share_ppb", self.virtual_nodes.share());
             cx.indicate(Indication::Moved);
         }
     }

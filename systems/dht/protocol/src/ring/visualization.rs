@@ -26,12 +26,12 @@ impl Ring {
         let owns = self.phase == Phase::Member && cx.config.overlay == Overlay::Chord;
         let known = self.fingers.nodes().chain(self.buckets.nodes());
         let far = known.fold(0, |sum: u64, node| sum.wrapping_add(node.id().digest()));
-        let now = Shown { near: self.places.digest() ^ u64::from(owns), far };
+        let now = Shown { near: self.virtual_nodes.digest() ^ u64::from(owns), far };
         let before = std::mem::replace(&mut self.shown, now);
         if now.near != before.near {
             cx.relate("successor", self.neighbors().successors().iter().map(|node| node.peer()));
             cx.relate("predecessor", self.neighbors().predecessor().map(Node::peer));
-            cx.cover(self.places.iter().filter(|_| owns).filter_map(owned));
+            cx.cover(self.virtual_nodes.iter().filter(|_| owns).filter_map(owned));
         }
         if now.far != before.far {
             let (name, mut peers): (_, Vec<_>) = match cx.config.overlay {

@@ -58,9 +58,11 @@ pub struct StorageNode {
     shared: BTreeMap<Id, u64>,
     shares: u64,
     /// The number of announcements made for each content.
-    greetings: BTreeMap<Id, usize>,
+    #[serde(rename = "greetings")]
+    announcements: BTreeMap<Id, usize>,
     /// The content and generation of each pending tracker lookup, by call number.
-    looking: BTreeMap<u64, (Id, u64)>,
+    #[serde(rename = "looking")]
+    tracker_lookups: BTreeMap<u64, (Id, u64)>,
     calls: u64,
 }
 
@@ -114,7 +116,7 @@ impl StorageNode {
     /// Stops downloading and seeding a content, and removes it.
     fn unshare(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.remove(&root).is_some() {
-            self.greetings.remove(&root);
+            self.announcements.remove(&root);
             cx.forget(&name(root));
         }
         let keep = self.shared.keys().copied().collect();
@@ -126,14 +128,14 @@ impl StorageNode {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
             self.calls += 1;
-            self.looking.insert(call, (root, share));
+            self.tracker_lookups.insert(call, (root, share));
             self.drive_table(cx, |table, cx| table.on_request(cx, dht::Request::Locate { call, key: root }));
         }
     }
 
     /// Announces a content to the owners that the lookup found, and schedules the next announcement.
     fn announce(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
-        let Some((root, share)) = self.looking.remove(&call) else { return };
+        let Some((root, share)) = self.tracker_lookups.remove(&call) else { return };
         let found = owners.is_ok();
         let mut at: Vec<PeerId> = owners.into_iter().flatten().map(|node| node.peer()).collect();
         at.sort_unstable();
@@ -142,9 +144,9 @@ impl StorageNode {
         if self.shared.get(&root) != Some(&share) {
             return;
         }
-        let greetings = self.greetings.entry(root).or_default();
-        let interval = *FIRST_ANNOUNCE_INTERVALS.get(*greetings).unwrap_or(&ANNOUNCE_INTERVAL);
-        *greetings += usize::from(found);
+        let announcements = self.announcements.entry(root).or_default();
+        let interval = *FIRST_ANNOUNCE_INTERVALS.get(*announcements).unwrap_or(&ANNOUNCE_INTERVAL);
+        *announcements += usize::from(found);
         let pause = if found { interval.mul_f64(0.75 + cx.rng.unit() / 2.0) } else { RETRY_AFTER };
         cx.set_timer(pause, Timer::Greet(root, share));
     }
@@ -219,8 +221,8 @@ impl Launch for StorageNode {
             swarm: Swarm::default(),
             shared: BTreeMap::new(),
             shares: 0,
-            greetings: BTreeMap::new(),
-            looking: BTreeMap::new(),
+            announcements: BTreeMap::new(),
+            tracker_lookups: BTreeMap::new(),
             calls: 0,
         }
     }

@@ -16,8 +16,10 @@ use super::{Behavior, Swarm};
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Choker {
     next_round: Instant,
-    next_chance: Instant,
-    lucky: Option<PeerId>,
+    #[serde(rename = "next_chance")]
+    next_optimistic: Instant,
+    #[serde(rename = "lucky")]
+    optimistic: Option<PeerId>,
 }
 
 impl Exchange {
@@ -29,12 +31,12 @@ impl Exchange {
         self.slots.next_round = cx.now + cx.config.round;
         let Some(regular) = self.slot_count(cx).checked_sub(1) else { return };
         let best = self.best(cx);
-        if cx.now >= self.slots.next_chance || !self.slots.lucky.is_some_and(|lucky| best.contains(&lucky)) {
-            self.slots.next_chance = cx.now + cx.config.chance;
-            self.slots.lucky = cx.rng.choose(best.get(regular..).unwrap_or_default()).copied();
+        if cx.now >= self.slots.next_optimistic || !self.slots.optimistic.is_some_and(|peer| best.contains(&peer)) {
+            self.slots.next_optimistic = cx.now + cx.config.chance;
+            self.slots.optimistic = cx.rng.choose(best.get(regular..).unwrap_or_default()).copied();
         }
-        let lucky = self.slots.lucky;
-        let chosen = best.iter().copied().filter(|&peer| Some(peer) != lucky).take(regular).chain(lucky);
+        let optimistic = self.slots.optimistic;
+        let chosen = best.iter().copied().filter(|&peer| Some(peer) != optimistic).take(regular).chain(optimistic);
         let chosen: Vec<PeerId> = chosen.collect();
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
@@ -62,7 +64,7 @@ impl Exchange {
     }
 
     fn slot_count(&self, cx: &Context<'_, Swarm>) -> usize {
-        if self.conduct == Behavior::Selfish { 0 } else { cx.config.slots as usize }
+        if self.behavior == Behavior::Selfish { 0 } else { cx.config.slots as usize }
     }
 
     /// Ranks the interested neighbors by how much they recently uploaded to this peer, breaking ties at random. A seed

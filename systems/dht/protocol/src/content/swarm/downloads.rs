@@ -33,15 +33,17 @@ pub(super) struct Downloads {
 /// The download of a root and everything below it.
 #[derive(Clone, Debug, Default, Serialize)]
 struct Bundle {
-    holders: Vec<PeerId>,
+    #[serde(rename = "holders")]
+    providers: Vec<PeerId>,
     #[serde(skip)]
     known: BTreeSet<Id>,
-    /// The contents in progress; `ahead` holds the queued ones.
+    /// The contents in progress.
     now: BTreeSet<Id>,
     #[serde(skip)]
-    ahead: Vec<Id>,
+    queued: Vec<Id>,
     /// The total size of the completed files and directories; `length` is the total of all known ones.
-    here: u64,
+    #[serde(rename = "here")]
+    completed_bytes: u64,
     length: u64,
 }
 
@@ -49,8 +51,8 @@ impl Downloads {
     /// Adds a peer that has part of `content` as a source of the enclosing downloads, as it may have the rest too.
     pub(super) fn add_holder_of(&mut self, content: Id, peer: PeerId) {
         for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
-            if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {
-                bundle.holders.push(peer);
+            if bundle.providers.len() < super::PROVIDERS_MAX && !bundle.providers.contains(&peer) {
+                bundle.providers.push(peer);
             }
         }
     }
@@ -58,20 +60,20 @@ impl Downloads {
 
 impl Swarm {
     /// Starts a recursive download, or adds source peers to a download in progress.
-    pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, root: Id, mut holders: Vec<PeerId>) {
-        holders.truncate(super::HOLDERS_MAX);
+    pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, root: Id, mut providers: Vec<PeerId>) {
+        providers.truncate(super::PROVIDERS_MAX);
         let bundle = self.wanted.roots.entry(root).or_default();
-        bundle.holders.extend(&holders);
-        bundle.holders.sort_unstable();
-        bundle.holders.dedup();
-        bundle.holders.truncate(super::HOLDERS_MAX);
-        block_store::set_wanted(cx, root, Some(&bundle.holders));
+        bundle.providers.extend(&providers);
+        bundle.providers.sort_unstable();
+        bundle.providers.dedup();
+        bundle.providers.truncate(super::PROVIDERS_MAX);
+        block_store::set_wanted(cx, root, Some(&bundle.providers));
         if bundle.known.insert(root) {
             bundle.now.insert(root);
-            self.start_exchange(cx, root, &holders);
+            self.start_exchange(cx, root, &providers);
         } else {
             let now: Vec<Id> = bundle.now.iter().copied().collect();
-            now.into_iter().for_each(|content| self.start_exchange(cx, content, &holders));
+            now.into_iter().for_each(|content| self.start_exchange(cx, content, &providers));
         }
         if !self.wanted.is_reporting {
             self.wanted.is_reporting = true;
@@ -80,19 +82,19 @@ impl Swarm {
     }
 
     /// Starts or joins the exchange of one content.
-    fn start_exchange(&mut self, cx: &mut Context<'_, Self>, root: Id, holders: &[PeerId]) {
+    fn start_exchange(&mut self, cx: &mut Context<'_, Self>, root: Id, providers: &[PeerId]) {
         if let Some(exchange) = self.exchanges.get_mut(&root) {
             if exchange.is_complete() {
                 cx.set_timer(Duration::ZERO, Timer::Settled { root });
             } else {
-                exchange.add_contacts(cx, holders.iter().copied());
+                exchange.add_contacts(cx, providers.iter().copied());
             }
             return;
         }
         let mut exchange = self.exchange(cx, root);
         let resumed = exchange.resume(cx);
         if !exchange.is_complete() {
-            exchange.add_contacts(cx, holders.iter().copied());
+            exchange.add_contacts(cx, providers.iter().copied());
         }
         self.exchanges.insert(root, exchange);
         self.handle_error(cx, root, None, resumed);
@@ -134,27 +136,27 @@ impl Swarm {
     ) -> Result<(), ExchangeError> {
         let Some(bundle) = self.wanted.roots.get_mut(&root) else { return Ok(()) };
         bundle.now.remove(&content);
-        bundle.here += length;
+        bundle.completed_bytes += length;
         if content == root {
             bundle.length += length;
         }
         if kind == Kind::Directory {
             bundle.list(cx, content, length)?;
         }
-        let next = bundle.ahead.len().saturating_sub(CONCURRENT_CONTENTS_MAX.saturating_sub(bundle.now.len()));
-        let next = bundle.ahead.split_off(next);
+        let next = bundle.queued.len().saturating_sub(CONCURRENT_CONTENTS_MAX.saturating_sub(bundle.now.len()));
+        let next = bundle.queued.split_off(next);
         bundle.now.extend(&next);
         if bundle.now.is_empty() {
-            let (contents, length) = (bundle.known.len() as u32, bundle.here);
+            let (contents, length) = (bundle.known.len() as u32, bundle.completed_bytes);
             self.wanted.roots.remove(&root);
             block_store::set_wanted(cx, root, None);
             cx.indicate(Indication::Complete { root, contents, length });
             return Ok(());
         }
-        let holders = bundle.holders.clone();
+        let providers = bundle.providers.clone();
         let others = self.exchanges.get(&content).map(|exchange| exchange.neighbors.keys().copied());
-        let holders: Vec<PeerId> = holders.into_iter().chain(others.into_iter().flatten()).collect();
-        next.into_iter().for_each(|content| self.start_exchange(cx, content, &holders));
+        let providers: Vec<PeerId> = providers.into_iter().chain(others.into_iter().flatten()).collect();
+        next.into_iter().for_each(|content| self.start_exchange(cx, content, &providers));
         Ok(())
     }
 
@@ -165,7 +167,7 @@ impl Swarm {
             cx.set_timer(REPORT_INTERVAL, Timer::Report);
         }
         for (&root, bundle) in &self.wanted.roots {
-            let (mut here, mut length, mut from) = (bundle.here, bundle.length, 0);
+            let (mut here, mut length, mut from) = (bundle.completed_bytes, bundle.length, 0);
             for (content, exchange) in
                 bundle.now.iter().filter_map(|content| Some((content, self.exchanges.get(content)?)))
             {
@@ -175,7 +177,7 @@ impl Swarm {
                 from = from.max(peers);
             }
             let (contents, of) =
-                ((bundle.known.len() - bundle.now.len() - bundle.ahead.len()) as u32, bundle.known.len() as u32);
+                ((bundle.known.len() - bundle.now.len() - bundle.queued.len()) as u32, bundle.known.len() as u32);
             cx.indicate(Indication::Progress { root, contents, of, here, length, from });
         }
         self.report_example(cx);
@@ -212,8 +214,8 @@ impl Swarm {
 
     /// Returns `roots` and their descendants. Only completely downloaded directories are expanded.
     fn within(&self, cx: &Context<'_, Self>, roots: &[Id]) -> BTreeSet<Id> {
-        let mut all = Bundle { known: roots.iter().copied().collect(), ahead: roots.to_vec(), ..Bundle::default() };
-        while let Some(content) = all.ahead.pop() {
+        let mut all = Bundle { known: roots.iter().copied().collect(), queued: roots.to_vec(), ..Bundle::default() };
+        while let Some(content) = all.queued.pop() {
             if let Some(&Stage::Complete { kind: Kind::Directory, length }) =
                 self.exchanges.get(&content).map(|exchange| &exchange.stage)
             {
@@ -235,7 +237,7 @@ impl Bundle {
             let entries = reader.give(&block).and_then(|data| listing.push(data)).map_err(|_| NO_DIRECTORY)?;
             for entry in entries {
                 if self.known.insert(entry.root) {
-                    self.ahead.push(entry.root);
+                    self.queued.push(entry.root);
                     self.length = self.length.saturating_add(entry.length);
                 }
             }

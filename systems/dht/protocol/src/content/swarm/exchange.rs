@@ -42,13 +42,14 @@ pub(super) struct Exchange {
     contacts: Contacts,
     /// Blocks received since the last announcement; `announced` counts the earlier ones.
     #[serde(skip)]
-    pub(super) news: Vec<u32>,
+    pub(super) new_blocks: Vec<u32>,
     announced: u32,
     pub(super) slots: Choker,
     /// Distinguishes this exchange's timers from those of an earlier exchange of the same content.
     epoch: u64,
     ticking: bool,
-    pub(super) conduct: Behavior,
+    #[serde(rename = "conduct")]
+    pub(super) behavior: Behavior,
 }
 
 /// The phase of a download.
@@ -76,18 +77,18 @@ pub(super) enum ExchangeError {
 }
 
 impl Exchange {
-    pub(super) fn new(root: Id, epoch: u64, conduct: Behavior) -> Self {
+    pub(super) fn new(root: Id, epoch: u64, behavior: Behavior) -> Self {
         Self {
             root,
             stage: Stage::Index(Index::new(root)),
             neighbors: BTreeMap::new(),
             contacts: Contacts::default(),
-            news: Vec::new(),
+            new_blocks: Vec::new(),
             announced: 0,
             slots: Choker::default(),
             epoch,
             ticking: false,
-            conduct,
+            behavior,
         }
     }
 
@@ -99,7 +100,7 @@ impl Exchange {
     fn held(&self) -> Held {
         match &self.stage {
             Stage::Index(_) => Held::Nothing,
-            Stage::Blocks(missing) => Held::Some(missing.here().clone()),
+            Stage::Blocks(missing) => Held::Some(missing.stored().clone()),
             Stage::Complete { .. } => Held::All,
         }
     }
@@ -132,7 +133,7 @@ impl Exchange {
                     if !missing.is_valid(&neighbor.held) {
                         neighbor.held = Held::Nothing;
                     }
-                    missing.add_holder(&neighbor.held, &mut cx.rng);
+                    missing.add_provider(&neighbor.held, &mut cx.rng);
                 }
                 self.stage = Stage::Blocks(Box::new(missing));
                 cx.set_timer(Duration::ZERO, Timer::Look { root: self.root, epoch: self.epoch });
@@ -175,8 +176,8 @@ impl Exchange {
         for neighbor in self.neighbors.values_mut() {
             neighbor.useful = missing.useful(&neighbor.held);
         }
-        self.announced = missing.here().count() as u32;
-        self.news.clear();
+        self.announced = missing.stored().count() as u32;
+        self.new_blocks.clear();
         self.send_handshakes(cx);
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
@@ -188,7 +189,7 @@ impl Exchange {
     /// Marks the content as complete, notifies the neighbors, and drops those that are seeds too.
     pub(super) fn finish(&mut self, cx: &mut Context<'_, Swarm>, kind: Kind, length: u64) {
         self.stage = Stage::Complete { kind, length };
-        self.news.clear();
+        self.new_blocks.clear();
         self.contacts.clear();
         block_store::mark_complete(cx, self.root, kind, length);
         cx.set_timer(Duration::ZERO, Timer::Settled { root: self.root });
@@ -260,11 +261,11 @@ impl Exchange {
             return Ok(());
         }
         let neighbor = self.neighbors.entry(from).or_insert_with(|| Neighbor::new(cx.now));
-        neighbor.heard = cx.now;
+        neighbor.last_received = cx.now;
         let before = std::mem::replace(&mut neighbor.held, held);
         if let Stage::Blocks(missing) = &mut self.stage {
-            missing.remove_holder(&before, &mut cx.rng);
-            missing.add_holder(&neighbor.held, &mut cx.rng);
+            missing.remove_provider(&before, &mut cx.rng);
+            missing.add_provider(&neighbor.held, &mut cx.rng);
             neighbor.useful = missing.useful(&neighbor.held);
         }
         self.send_interest(cx, from);
@@ -279,19 +280,19 @@ impl Exchange {
         from: PeerId,
         (serves, wants): (bool, bool),
         held: u32,
-        news: &[u32],
+        new_blocks: &[u32],
     ) -> Result<(), ExchangeError> {
         let Some(neighbor) = self.neighbors.get_mut(&from) else {
             self.send_handshake(cx, from, true);
             return Ok(());
         };
-        neighbor.heard = cx.now;
+        neighbor.last_received = cx.now;
         neighbor.wants = wants;
         let stops = neighbor.serves && !serves;
         neighbor.serves = serves;
         let mut misses = false;
         if let (Stage::Blocks(missing), Held::Some(bits)) = (&mut self.stage, &mut neighbor.held) {
-            for &number in news {
+            for &number in new_blocks {
                 if number as usize >= missing.catalog().count() {
                     return Err(ExchangeError::Liar("it announces blocks that do not exist"));
                 }
@@ -326,18 +327,18 @@ impl Exchange {
 
     /// Tells a neighbor whether this peer is interested, if that has changed.
     fn send_interest(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId) {
-        if self.neighbors.get(&to).is_some_and(|neighbor| neighbor.told_wants != self.is_interested(neighbor)) {
+        if self.neighbors.get(&to).is_some_and(|neighbor| neighbor.announced_interest != self.is_interested(neighbor)) {
             self.send_status(cx, to, Vec::new());
         }
     }
 
     /// Sends a neighbor the choke and interest flags, and announces newly received blocks.
-    pub(super) fn send_status(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
+    pub(super) fn send_status(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, new_blocks: Vec<u32>) {
         let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
-        (neighbor.told, neighbor.told_wants) = (cx.now, wants);
+        (neighbor.last_status_sent, neighbor.announced_interest) = (cx.now, wants);
         let (root, serves, held) = (self.root, neighbor.served, self.announced);
-        cx.send(to, Message::Status { root, serves, wants, held, news });
+        cx.send(to, Message::Status { root, serves, wants, held, news: new_blocks });
     }
 
     /// Removes a neighbor without scheduling a retry.
@@ -345,7 +346,7 @@ impl Exchange {
         self.cancel_requests(cx, peer);
         let Some(neighbor) = self.neighbors.remove(&peer) else { return };
         if let Stage::Blocks(missing) = &mut self.stage {
-            missing.remove_holder(&neighbor.held, &mut cx.rng);
+            missing.remove_provider(&neighbor.held, &mut cx.rng);
         }
         self.fill_slots(cx);
     }
@@ -373,23 +374,23 @@ impl Exchange {
             return;
         }
         self.ticking = false;
-        let silent = |neighbor: &Neighbor| cx.now.since(neighbor.heard) > IDLE_TIMEOUT;
+        let silent = |neighbor: &Neighbor| cx.now.since(neighbor.last_received) > IDLE_TIMEOUT;
         let gone: Vec<PeerId> = self.neighbors.iter().filter(|(_, it)| silent(it)).map(|(&peer, _)| peer).collect();
         gone.into_iter().for_each(|peer| self.retry_later(cx, peer));
         self.contact_due_peers(cx);
         self.rechoke(cx);
-        let news = std::mem::take(&mut self.news);
-        self.announced += news.len() as u32;
+        let new_blocks = std::mem::take(&mut self.new_blocks);
+        self.announced += new_blocks.len() as u32;
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
             self.expire_requests(cx, peer);
             self.ask(cx, peer);
             let neighbor = &self.neighbors[&peer];
-            let news = if neighbor.held == Held::All { Vec::new() } else { news.clone() };
-            let is_due =
-                cx.now.since(neighbor.told) >= KEEP_ALIVE || neighbor.told_wants != self.is_interested(neighbor);
-            if is_due || !news.is_empty() {
-                self.send_status(cx, peer, news);
+            let new_blocks = if neighbor.held == Held::All { Vec::new() } else { new_blocks.clone() };
+            let is_due = cx.now.since(neighbor.last_status_sent) >= KEEP_ALIVE
+                || neighbor.announced_interest != self.is_interested(neighbor);
+            if is_due || !new_blocks.is_empty() {
+                self.send_status(cx, peer, new_blocks);
             }
         }
         self.schedule_tick(cx);

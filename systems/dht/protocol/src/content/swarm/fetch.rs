@@ -76,7 +76,7 @@ impl Exchange {
                     for neighbor in self.neighbors.values_mut().filter(|neighbor| neighbor.held.has(number)) {
                         neighbor.useful = neighbor.useful.saturating_sub(1);
                     }
-                    self.news.push(number);
+                    self.new_blocks.push(number);
                     if missing.left() == 0 && missing.is_scan_complete() {
                         let (kind, length) = (missing.catalog().kind(), missing.catalog().length());
                         self.finish(cx, kind, length);

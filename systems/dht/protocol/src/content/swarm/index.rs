@@ -13,7 +13,7 @@ use crate::ring::Id;
 pub(super) struct Index {
     /// The missing branches, each with whether it has been requested.
     #[serde(skip)]
-    ahead: BTreeMap<Id, (Expected, bool)>,
+    missing: BTreeMap<Id, (Expected, bool)>,
     /// The missing branches that have not been looked up on disk yet.
     #[serde(skip)]
     fresh: Vec<Id>,
@@ -52,9 +52,9 @@ pub(super) enum Found {
 
 impl Index {
     pub(super) fn new(root: Id) -> Self {
-        let ahead = BTreeMap::from([(root, (root.into(), false))]);
+        let missing = BTreeMap::from([(root, (root.into(), false))]);
         let (read, full) = (BTreeMap::new(), BTreeSet::new());
-        Self { ahead, fresh: vec![root], read, full, kind: Kind::File, tail: None, length: 0 }
+        Self { missing, fresh: vec![root], read, full, kind: Kind::File, tail: None, length: 0 }
     }
 
     /// Returns the next missing branch to look up on disk. Each is returned once.
@@ -64,14 +64,14 @@ impl Index {
 
     /// Returns a missing branch that has not been requested, and marks it as requested.
     pub(super) fn ask(&mut self) -> Option<Id> {
-        let (hash, (_, asked)) = self.ahead.iter_mut().find(|(_, (_, asked))| !asked)?;
+        let (hash, (_, asked)) = self.missing.iter_mut().find(|(_, (_, asked))| !asked)?;
         *asked = true;
         Some(*hash)
     }
 
     /// Marks a branch as not requested.
     pub(super) fn cancel_request(&mut self, hash: Id) {
-        if let Some((_, asked)) = self.ahead.get_mut(&hash) {
+        if let Some((_, asked)) = self.missing.get_mut(&hash) {
             *asked = false;
         }
     }
@@ -81,9 +81,9 @@ impl Index {
     /// # Errors
     /// If the bytes do not match `hash`, or no valid content has this root.
     pub(super) fn take(&mut self, hash: Id, bytes: &[u8]) -> Result<Option<Found>, Refused> {
-        let Some(&(expected, _)) = self.ahead.get(&hash) else { return Ok(None) };
+        let Some(&(expected, _)) = self.missing.get(&hash) else { return Ok(None) };
         let block = expected.open(bytes)?;
-        self.ahead.remove(&hash);
+        self.missing.remove(&hash);
         let branch = match block {
             // Only the root can be a data block here, because `add` queues only branches.
             Block::Data(kind, data) => return Ok(Some(Found::Whole(kind, data.len() as u64))),
@@ -94,10 +94,10 @@ impl Index {
         for child in branch.children() {
             self.add(child)?;
         }
-        if self.full.len() + self.ahead.len() > BLOCKS_MAX {
+        if self.full.len() + self.missing.len() > BLOCKS_MAX {
             return Err(Refused::Malformed);
         }
-        Ok(Some(if self.ahead.is_empty() { Found::All(self.close()?) } else { Found::More }))
+        Ok(Some(if self.missing.is_empty() { Found::All(self.close()?) } else { Found::More }))
     }
 
     /// Records a child of a branch. A repeated child must have the same length each time.
@@ -109,8 +109,8 @@ impl Index {
             self.tail = Some(child);
         } else {
             let known = self.read.get(&child.hash).copied();
-            let is = known.or(self.ahead.get(&child.hash).and_then(|(child, _)| child.length)).unwrap_or_else(|| {
-                self.ahead.insert(child.hash, (child, false));
+            let is = known.or(self.missing.get(&child.hash).and_then(|(child, _)| child.length)).unwrap_or_else(|| {
+                self.missing.insert(child.hash, (child, false));
                 self.fresh.push(child.hash);
                 should
             });

@@ -19,32 +19,33 @@ const ENDGAME_REQUESTS: u8 = 2;
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Missing {
     catalog: Catalog,
-    looked_at: u32,
+    #[serde(rename = "looked_at")]
+    scanned: u32,
     #[serde(skip)]
-    here: Bitfield,
+    stored: Bitfield,
     left: usize,
     #[serde(skip)]
     picker: Picker,
     /// The requested blocks, each with its number of outstanding requests.
     #[serde(skip)]
-    flying: BTreeMap<u32, u8>,
+    in_flight: BTreeMap<u32, u8>,
 }
 
 impl Missing {
     pub(super) fn new(catalog: Catalog, rng: &mut Rng) -> Self {
         let (count, picker) = (catalog.count(), Picker::new(catalog.count(), rng));
-        Self { catalog, looked_at: 0, here: Bitfield::none(count), left: count, picker, flying: BTreeMap::new() }
+        Self { catalog, scanned: 0, stored: Bitfield::none(count), left: count, picker, in_flight: BTreeMap::new() }
     }
 
     /// Returns the next block to look up on disk. Each is returned once, before any block is requested.
     pub(super) fn next_to_scan(&mut self) -> Option<Id> {
-        let next = (!self.is_scan_complete()).then(|| self.catalog.hash(self.looked_at))?;
-        self.looked_at += 1;
+        let next = (!self.is_scan_complete()).then(|| self.catalog.hash(self.scanned))?;
+        self.scanned += 1;
         Some(next)
     }
 
     pub(super) const fn is_scan_complete(&self) -> bool {
-        self.looked_at as usize == self.catalog.count()
+        self.scanned as usize == self.catalog.count()
     }
 
     /// Returns whether `held` is valid for this content's number of blocks.
@@ -56,8 +57,8 @@ impl Missing {
         &self.catalog
     }
 
-    pub(super) const fn here(&self) -> &Bitfield {
-        &self.here
+    pub(super) const fn stored(&self) -> &Bitfield {
+        &self.stored
     }
 
     /// Returns the number of missing blocks.
@@ -69,28 +70,28 @@ impl Missing {
     pub(super) fn useful(&self, held: &Held) -> usize {
         match held {
             Held::Nothing => 0,
-            Held::Some(bits) => bits.iter().filter(|&number| !self.here.has(number)).count(),
+            Held::Some(bits) => bits.iter().filter(|&number| !self.stored.has(number)).count(),
             Held::All => self.left,
         }
     }
 
     /// Counts a neighbor's blocks towards their availability. A seed is ignored, as it changes no relative rarity.
-    pub(super) fn add_holder(&mut self, held: &Held, rng: &mut Rng) {
+    pub(super) fn add_provider(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
-            bits.iter().for_each(|number| self.picker.add_holder(number, rng));
+            bits.iter().for_each(|number| self.picker.add_provider(number, rng));
         }
     }
 
     /// Increments a block's availability. Returns whether this peer lacks the block.
     pub(super) fn add_held(&mut self, number: u32, rng: &mut Rng) -> bool {
-        self.picker.add_holder(number, rng);
-        !self.here.has(number)
+        self.picker.add_provider(number, rng);
+        !self.stored.has(number)
     }
 
-    /// Reverses `add_holder`.
-    pub(super) fn remove_holder(&mut self, held: &Held, rng: &mut Rng) {
+    /// Reverses `add_provider`.
+    pub(super) fn remove_provider(&mut self, held: &Held, rng: &mut Rng) {
         if let Held::Some(bits) = held {
-            bits.iter().for_each(|number| self.picker.remove_holder(number, rng));
+            bits.iter().for_each(|number| self.picker.remove_provider(number, rng));
         }
     }
 
@@ -105,21 +106,21 @@ impl Missing {
             let may_help = |number: u32, requests: u8| {
                 requests < ENDGAME_REQUESTS && held.has(number) && !is_asked(self.catalog.hash(number))
             };
-            let mut flying = self.flying.iter().map(|(&number, &requests)| (number, requests));
-            flying.find(|&(number, requests)| is_end && may_help(number, requests)).map(|(number, _)| number)
+            let mut in_flight = self.in_flight.iter().map(|(&number, &requests)| (number, requests));
+            in_flight.find(|&(number, requests)| is_end && may_help(number, requests)).map(|(number, _)| number)
         })?;
         self.picker.take(number);
-        *self.flying.entry(number).or_insert(0) += 1;
+        *self.in_flight.entry(number).or_insert(0) += 1;
         Some(self.catalog.hash(number))
     }
 
     /// Cancels one outstanding request for a block.
     pub(super) fn cancel_request(&mut self, hash: Id, rng: &mut Rng) {
         let Some(number) = self.catalog.number(hash) else { return };
-        let Some(requests) = self.flying.get_mut(&number) else { return };
+        let Some(requests) = self.in_flight.get_mut(&number) else { return };
         *requests -= 1;
         if *requests == 0 {
-            self.flying.remove(&number);
+            self.in_flight.remove(&number);
             self.picker.put_back(number, rng);
         }
     }
@@ -130,7 +131,7 @@ impl Missing {
     /// If the bytes do not match `hash`, or no valid content has this root.
     pub(super) fn take(&mut self, hash: Id, bytes: &[u8]) -> Result<Option<u32>, Refused> {
         match self.catalog.number(hash) {
-            Some(number) if !self.here.has(number) => self.catalog.check(number, bytes)?,
+            Some(number) if !self.stored.has(number) => self.catalog.check(number, bytes)?,
             _ => return Ok(None),
         }
         Ok(self.mark_stored(hash))
@@ -138,10 +139,10 @@ impl Missing {
 
     /// Marks a block as stored without verifying it. Returns its number if it was missing.
     pub(super) fn mark_stored(&mut self, hash: Id) -> Option<u32> {
-        let number = self.catalog.number(hash).filter(|&number| !self.here.has(number))?;
-        self.flying.remove(&number);
+        let number = self.catalog.number(hash).filter(|&number| !self.stored.has(number))?;
+        self.in_flight.remove(&number);
         self.picker.take(number);
-        self.here.add(number);
+        self.stored.add(number);
         self.left -= 1;
         Some(number)
     }

@@ -62,7 +62,7 @@ pub const BLOCKS_MAX: usize = 1 << 21;
 const OTHERS_MAX: usize = 16;
 
 /// Maximum number of source peers remembered per content.
-const HOLDERS_MAX: usize = 64;
+const PROVIDERS_MAX: usize = 64;
 
 /// Maximum number of banned peers.
 const BANNED_MAX: usize = 1_024;
@@ -77,7 +77,8 @@ pub struct Swarm {
     exchanges: BTreeMap<Id, Exchange>,
     wanted: downloads::Downloads,
     upload: upload::Upload,
-    meetings: rendezvous::Rendezvous,
+    #[serde(rename = "meetings")]
+    rendezvous: rendezvous::Rendezvous,
     banned: BTreeSet<PeerId>,
     epochs: u64,
     example: synthetic_file::Outcome,
@@ -208,7 +209,7 @@ impl Protocol for Swarm {
         let root = message.root();
         let Some(exchange) = self.exchanges.get_mut(&root) else {
             let others = match message {
-                Message::Hello { .. } => self.meetings.announce(root, from, cx.now, &mut cx.rng),
+                Message::Hello { .. } => self.rendezvous.announce(root, from, cx.now, &mut cx.rng),
                 _ => Vec::new(),
             };
             if matches!(message, Message::Hello { asks: true, .. } | Message::Status { .. } | Message::Ask { .. }) {

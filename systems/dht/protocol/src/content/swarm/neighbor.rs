@@ -26,11 +26,14 @@ pub(super) struct Neighbor {
     /// Whether this peer has unchoked the neighbor.
     pub(super) served: bool,
     pub(super) sent: Flow,
-    /// When the neighbor's last message arrived; `told` is when this peer last sent it a status.
-    pub(super) heard: Instant,
-    pub(super) told: Instant,
+    /// When the neighbor's last message arrived; `last_status_sent` is when this peer last sent it a status.
+    #[serde(rename = "heard")]
+    pub(super) last_received: Instant,
+    #[serde(rename = "told")]
+    pub(super) last_status_sent: Instant,
     /// The interest flag in the last status sent to the neighbor.
-    pub(super) told_wants: bool,
+    #[serde(rename = "told_wants")]
+    pub(super) announced_interest: bool,
 }
 
 /// An outstanding block request.
@@ -74,9 +77,9 @@ impl Neighbor {
             wants: false,
             served: false,
             sent: Flow::default(),
-            heard: now,
-            told: now,
-            told_wants: false,
+            last_received: now,
+            last_status_sent: now,
+            announced_interest: false,
         }
     }
 
@@ -95,7 +98,7 @@ impl Neighbor {
 
     /// Records a received block and its latency.
     pub(super) fn arrived(&mut self, hash: Id, bytes: usize, now: Instant) {
-        self.heard = now;
+        self.last_received = now;
         self.received.add(bytes);
         if let Some(place) = self.asked.iter().position(|asked| asked.hash == hash) {
             self.window.arrived(now.since(self.asked.remove(place).at));

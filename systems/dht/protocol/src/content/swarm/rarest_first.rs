@@ -15,9 +15,11 @@ const COMMON: usize = 30;
 pub(super) struct Picker {
     order: Vec<u32>,
     /// Each block's index in `order`.
-    place: Vec<u32>,
+    #[serde(rename = "place")]
+    position: Vec<u32>,
     /// Each block's availability: the number of neighbors that have it, excluding seeds.
-    holders: Vec<u16>,
+    #[serde(rename = "holders")]
+    availability: Vec<u16>,
     /// The end of each class in `order`.
     ends: [u32; COMMON + 2],
 }
@@ -30,9 +32,9 @@ impl Picker {
     pub(super) fn new(count: usize, rng: &mut Rng) -> Self {
         let mut order: Vec<u32> = (0..count as u32).collect();
         rng.shuffle(&mut order);
-        let mut place = vec![0; count];
-        order.iter().zip(0..).for_each(|(&block, at)| place[block as usize] = at);
-        Self { order, place, holders: vec![0; count], ends: [count as u32; COMMON + 2] }
+        let mut position = vec![0; count];
+        order.iter().zip(0..).for_each(|(&block, at)| position[block as usize] = at);
+        Self { order, position, availability: vec![0; count], ends: [count as u32; COMMON + 2] }
     }
 
     /// Returns the number of blocks still to be requested.
@@ -45,15 +47,15 @@ impl Picker {
         self.order[..self.left()].iter().copied().find(|&block| wanted(block))
     }
 
-    pub(super) fn add_holder(&mut self, block: u32, rng: &mut Rng) {
+    pub(super) fn add_provider(&mut self, block: u32, rng: &mut Rng) {
         let from = self.class(block);
-        self.holders[block as usize] = self.holders[block as usize].saturating_add(1);
+        self.availability[block as usize] = self.availability[block as usize].saturating_add(1);
         self.reclass(block, from, rng);
     }
 
-    pub(super) fn remove_holder(&mut self, block: u32, rng: &mut Rng) {
+    pub(super) fn remove_provider(&mut self, block: u32, rng: &mut Rng) {
         let from = self.class(block);
-        self.holders[block as usize] = self.holders[block as usize].saturating_sub(1);
+        self.availability[block as usize] = self.availability[block as usize].saturating_sub(1);
         self.reclass(block, from, rng);
     }
 
@@ -72,11 +74,11 @@ impl Picker {
     }
 
     fn rarity(&self, block: u32) -> usize {
-        usize::from(self.holders[block as usize]).min(COMMON)
+        usize::from(self.availability[block as usize]).min(COMMON)
     }
 
     fn class(&self, block: u32) -> usize {
-        if self.place[block as usize] >= self.ends[COMMON] { TAKEN } else { self.rarity(block) }
+        if self.position[block as usize] >= self.ends[COMMON] { TAKEN } else { self.rarity(block) }
     }
 
     fn reclass(&mut self, block: u32, from: usize, rng: &mut Rng) {
@@ -106,9 +108,9 @@ impl Picker {
     }
 
     fn swap(&mut self, block: u32, at: u32) {
-        let (from, other) = (self.place[block as usize], self.order[at as usize]);
+        let (from, other) = (self.position[block as usize], self.order[at as usize]);
         self.order.swap(from as usize, at as usize);
-        (self.place[block as usize], self.place[other as usize]) = (at, from);
+        (self.position[block as usize], self.position[other as usize]) = (at, from);
     }
 }
 
@@ -124,12 +126,12 @@ mod tests {
         fn blocks_are_picked_rarest_first(steps in prop::collection::vec((0..4_u8, 0..12_u32), 0..300), seed: u64) {
             let mut rng = Rng::new(seed);
             let mut picker = Picker::new(12, &mut rng);
-            let (mut holders, mut taken) = ([0_u16; 12], [false; 12]);
+            let (mut availability, mut taken) = ([0_u16; 12], [false; 12]);
             for (step, block) in steps {
-                let (holders, taken) = (&mut holders[block as usize], &mut taken[block as usize]);
+                let (count, taken) = (&mut availability[block as usize], &mut taken[block as usize]);
                 match step {
-                    0 => (*holders, _) = (*holders + 1, picker.add_holder(block, &mut rng)),
-                    1 if *holders > 0 => (*holders, _) = (*holders - 1, picker.remove_holder(block, &mut rng)),
+                    0 => (*count, _) = (*count + 1, picker.add_provider(block, &mut rng)),
+                    1 if *count > 0 => (*count, _) = (*count - 1, picker.remove_provider(block, &mut rng)),
                     2 => (*taken, _) = (true, picker.take(block)),
                     3 => (*taken, _) = (false, picker.put_back(block, &mut rng)),
                     _ => {}
@@ -139,7 +141,7 @@ mod tests {
             while let Some(block) = picker.pick(|block| !order.contains(&block)) {
                 order.push(block);
             }
-            let rarity: Vec<u16> = order.iter().map(|&block| holders[block as usize].min(COMMON as u16)).collect();
+            let rarity: Vec<u16> = order.iter().map(|&block| availability[block as usize].min(COMMON as u16)).collect();
             prop_assert!(rarity.is_sorted(), "{rarity:?}");
             order.sort_unstable();
             prop_assert!(order.iter().copied().eq((0..12).filter(|&block| !taken[block as usize])));
@@ -151,7 +153,7 @@ mod tests {
         let first = |seed| {
             let mut rng = Rng::new(seed);
             let mut picker = Picker::new(100, &mut rng);
-            (0..100).for_each(|block| picker.add_holder(block, &mut rng));
+            (0..100).for_each(|block| picker.add_provider(block, &mut rng));
             picker.pick(|_| true).unwrap()
         };
         let firsts: std::collections::BTreeSet<u32> = (0..100).map(first).collect();

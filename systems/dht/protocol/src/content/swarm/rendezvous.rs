@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::{Instant, PeerId, Rng};
 use serde::Serialize;
 
-use super::{HOLDERS_MAX, OTHERS_MAX};
+use super::{OTHERS_MAX, PROVIDERS_MAX};
 use crate::ring::Id;
 
 /// An announcement expires after this time.
@@ -33,7 +33,7 @@ impl Rendezvous {
         let peers = self.0.entry(root).or_default();
         peers.retain(|_, announced| now.since(*announced) < ANNOUNCEMENT_TTL);
         let others: Vec<PeerId> = peers.keys().copied().filter(|&other| other != peer).collect();
-        if peers.len() < HOLDERS_MAX || peers.contains_key(&peer) {
+        if peers.len() < PROVIDERS_MAX || peers.contains_key(&peer) {
             peers.insert(peer, now);
         }
         rng.sample(&others, OTHERS_MAX).to_vec()
@@ -69,7 +69,7 @@ mod tests {
             let others = tracker.announce(Id::of(&0_u64.to_be_bytes()), PeerId(nth), at(1), &mut rng);
             assert!(others.len() <= OTHERS_MAX);
         }
-        assert_eq!((tracker.0.len(), tracker.0.values().map(BTreeMap::len).max()), (CONTENTS_MAX, Some(HOLDERS_MAX)));
+        assert_eq!((tracker.0.len(), tracker.0.values().map(BTreeMap::len).max()), (CONTENTS_MAX, Some(PROVIDERS_MAX)));
         tracker.announce(Id::of(b"new"), PeerId(1), at(1_000), &mut rng);
         assert_eq!(tracker.0.len(), 1);
     }

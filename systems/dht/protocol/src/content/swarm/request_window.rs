@@ -27,21 +27,23 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 pub(super) struct Window {
     blocks: f64,
     best: Duration,
-    /// The smoothed latency of a block; `spread` is its mean deviation (RFC 6298).
-    usual: Duration,
-    spread: Duration,
+    /// The smoothed latency of a block; `deviation` is its mean deviation (RFC 6298).
+    #[serde(rename = "usual")]
+    smoothed_latency: Duration,
+    #[serde(rename = "spread")]
+    deviation: Duration,
     /// The time of the last decrease. Losing a request sent before it does not shrink the window again.
     shrunk_until: Instant,
 }
 
 impl Default for Window {
     fn default() -> Self {
-        let spread = Duration::from_millis(500);
+        let deviation = Duration::from_millis(500);
         Self {
             blocks: 2.0 * LOWER_BOUND,
             best: Duration::MAX,
-            usual: Duration::ZERO,
-            spread,
+            smoothed_latency: Duration::ZERO,
+            deviation,
             shrunk_until: Instant::ZERO,
         }
     }
@@ -56,11 +58,11 @@ impl Window {
     /// Updates the window for a block that arrived with the latency `after`.
     pub(super) fn arrived(&mut self, after: Duration) {
         if self.best == Duration::MAX {
-            (self.usual, self.spread) = (after, after / 2);
+            (self.smoothed_latency, self.deviation) = (after, after / 2);
         }
         self.best = self.best.min(after);
-        self.spread = (self.spread * 3 + self.usual.abs_diff(after)) / 4;
-        self.usual = (self.usual * 7 + after) / 8;
+        self.deviation = (self.deviation * 3 + self.smoothed_latency.abs_diff(after)) / 4;
+        self.smoothed_latency = (self.smoothed_latency * 7 + after) / 8;
         let waited = (after - self.best).as_secs_f64() / TARGET.as_secs_f64();
         self.blocks = (self.blocks + (1.0 - waited).max(-1.0) / self.blocks).clamp(LOWER_BOUND, UPPER_BOUND);
     }
@@ -75,7 +77,7 @@ impl Window {
     }
 
     pub(super) fn timeout(&self) -> Duration {
-        (self.usual + 4 * self.spread).clamp(TIMEOUT_MIN, TIMEOUT_MAX)
+        (self.smoothed_latency + 4 * self.deviation).clamp(TIMEOUT_MIN, TIMEOUT_MAX)
     }
 }
 

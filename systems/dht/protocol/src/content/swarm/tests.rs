@@ -199,7 +199,7 @@ fn a_peer_that_sends_corrupt_blocks_is_reported_and_banned() {
     net.share(1, root, blocks.clone());
     net.share(2, root, blocks);
     for exchange in net.peers[1].state.exchanges.values_mut() {
-        exchange.conduct = Behavior::Lying;
+        exchange.behavior = Behavior::Lying;
     }
     net.request(3, fetch(root, &[2, 1]));
     net.run(LONG);

@@ -21,7 +21,7 @@ const BLOCK_REQUESTS_MAX: usize = 4_096;
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Upload {
     #[serde(skip)]
-    orders: VecDeque<BlockRequest>,
+    queue: VecDeque<BlockRequest>,
     next: Instant,
     /// Whether an upload timer is pending.
     is_waiting: bool,
@@ -38,8 +38,8 @@ struct BlockRequest {
 impl Upload {
     /// Queues at most `most` of the blocks that a peer requested.
     pub(super) fn enqueue(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
-        let room = (BLOCK_REQUESTS_MAX - self.orders.len()).min(most);
-        self.orders.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
+        let room = (BLOCK_REQUESTS_MAX - self.queue.len()).min(most);
+        self.queue.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
     }
 
     pub(super) const fn on_timer(&mut self) {
@@ -49,14 +49,14 @@ impl Upload {
     /// Sends the queued blocks that the upload limit permits, and sets a timer for the rest.
     pub(super) fn flush(&mut self, cx: &mut Context<'_, Swarm>, exchanges: &mut BTreeMap<Id, Exchange>) {
         while self.next <= cx.now
-            && let Some(BlockRequest { to, root, hash }) = self.orders.pop_front()
+            && let Some(BlockRequest { to, root, hash }) = self.queue.pop_front()
         {
             let sent = exchanges.get_mut(&root).map_or(0, |exchange| exchange.send(cx, to, hash));
             if let Some(limit) = cx.config.upload_limit {
                 self.next = self.next.max(cx.now) + Duration::from_secs_f64(sent as f64 / limit.get() as f64);
             }
         }
-        if !self.orders.is_empty() && !self.is_waiting {
+        if !self.queue.is_empty() && !self.is_waiting {
             self.is_waiting = true;
             cx.set_timer(self.next.since(cx.now), Timer::Upload);
         }
@@ -81,7 +81,7 @@ impl Exchange {
             self.send_status(cx, to, Vec::new());
             return 0;
         }
-        if self.conduct == Behavior::Lying
+        if self.behavior == Behavior::Lying
             && let Some(last) = bytes.last_mut()
         {
             *last ^= 1;

@@ -18,9 +18,9 @@ impl Dht {
     /// Starts the read or write phase of a call.
     pub(super) fn begin(&mut self, cx: &mut Context<'_, Self>, ticket: u64, stage: Stage) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
-        (call.stage, call.asked, call.whole) = (stage, 0, 0);
+        (call.stage, call.asked, call.complete_responses) = (stage, 0, 0);
         call.answered.clear();
-        call.prints.clear();
+        call.fingerprints.clear();
         // Write first to a replica that may be over quota, so that it can refuse before the others store the value.
         // Otherwise anti-entropy would copy the value to it anyway.
         let is_full = |node: &Node| self.calls.full.contains(&node.peer());
@@ -45,7 +45,7 @@ impl Dht {
         match call.stage {
             Stage::Locating => {}
             Stage::Reading => {
-                let missing = needed.saturating_sub(call.whole);
+                let missing = needed.saturating_sub(call.complete_responses);
                 self.read_more(cx, ticket, missing);
             }
             Stage::Writing => {
@@ -75,7 +75,7 @@ impl Dht {
     fn write_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
         let key = call.key;
-        let (value, seen) = match &call.deed {
+        let (value, seen) = match &call.operation {
             Operation::Write(value, seen) => (value, seen),
             Operation::Keep(versions) => {
                 let copy = ReplicaState { versions: versions.clone(), now: cx.now };
@@ -162,7 +162,7 @@ impl Dht {
             }
             _ => {}
         }
-        if matches!(call.deed, Operation::GetBlock) {
+        if matches!(call.operation, Operation::GetBlock) {
             return self.handle_block(cx, ticket, versions);
         }
         if !is_valid_under(cx, key, versions, Some(&call.found)) {
@@ -171,14 +171,14 @@ impl Dht {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a value that is invalid for this key" });
         }
         call.found.merge(versions, cx.now);
-        call.prints.push(fingerprint(call.key, versions));
-        call.whole += usize::from(whole);
-        debug_assert!(call.whole <= call.answered.len(), "a replica counts once towards the read quorum");
+        call.fingerprints.push(fingerprint(call.key, versions));
+        call.complete_responses += usize::from(whole);
+        debug_assert!(call.complete_responses <= call.answered.len(), "a replica counts once towards the read quorum");
         let needed = call.needed(cx.config);
         let (in_flight, replicas) = (call.pending(), cx.config.copies.min(call.nodes.len()));
-        if call.whole >= needed || call.answered.len() >= replicas {
+        if call.complete_responses >= needed || call.answered.len() >= replicas {
             self.finish_read(cx, ticket);
-        } else if call.whole + in_flight < needed && call.asked < replicas {
+        } else if call.complete_responses + in_flight < needed && call.asked < replicas {
             self.read_more(cx, ticket, 1);
         }
     }
@@ -209,23 +209,27 @@ impl Dht {
             call.is_unsure = true;
             return;
         }
-        match &call.deed {
+        match &call.operation {
             Operation::Write(..) => return self.begin(cx, ticket, Stage::Writing),
             Operation::Sign { name, value, keep_for } => {
                 let last = call.found.signed().map_or(0, |(number, _)| number);
                 let number = cx.now.as_nanos().max(last.saturating_add(1));
                 let keep_for = if value.is_some() { *keep_for } else { Some(cx.config.remember_deleted) };
                 let signed = Signed::new(cx, *name, number, value.clone());
-                call.deed = Operation::Keep(Versions::of_signed(number, &signed, keep_for.map(|span| cx.now + span)));
+                call.operation =
+                    Operation::Keep(Versions::of_signed(number, &signed, keep_for.map(|span| cx.now + span)));
                 return self.begin(cx, ticket, Stage::Writing);
             }
             _ => {}
         }
-        debug_assert_eq!(call.prints.len(), call.answered.len(), "each response has its fingerprint");
+        debug_assert_eq!(call.fingerprints.len(), call.answered.len(), "each response has its fingerprint");
         let right = fingerprint(call.key, &call.found);
         let is_replica = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
-        let stale =
-            call.answered.iter().zip(&call.prints).filter(|(peer, theirs)| **theirs != right && is_replica(**peer));
+        let stale = call
+            .answered
+            .iter()
+            .zip(&call.fingerprints)
+            .filter(|(peer, theirs)| **theirs != right && is_replica(**peer));
         let stale: SmallVec<[PeerId; 4]> = stale.map(|(peer, _)| *peer).collect();
         if !stale.is_empty() {
             // Read repair: send the merged versions to the stale replicas.
@@ -274,7 +278,7 @@ impl Call {
             Stage::Writing => config.write,
             Stage::Locating | Stage::Reading => config.read,
         };
-        let quorum = match (&self.deed, self.stage) {
+        let quorum = match (&self.operation, self.stage) {
             (Operation::GetBlock, _) => Some(1),
             // A write's quorum option applies only to its write phase.
             (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
@@ -287,13 +291,15 @@ impl Call {
     /// would not supersede the key's value. It does not wait for new replicas, however: a growing ring must accept
     /// writes.
     fn is_inconclusive(&self) -> bool {
-        let is_blind_write = matches!(self.deed, Operation::Write(_, None)) && !self.has_new_replica;
-        (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()
+        let is_blind_write = matches!(self.operation, Operation::Write(_, None)) && !self.has_new_replica;
+        (matches!(self.operation, Operation::Get) || is_blind_write)
+            && self.complete_responses == 0
+            && self.found.is_empty()
     }
 
     /// Whether no nodes are left to contact. Never true for a block read, as an unresponsive node may have the block.
     fn has_asked_all(&self) -> bool {
-        self.asked >= self.nodes.len() && !matches!(self.deed, Operation::GetBlock)
+        self.asked >= self.nodes.len() && !matches!(self.operation, Operation::GetBlock)
     }
 
     /// The number of contacted nodes that have not responded. `answered` may include nodes from an earlier attempt.

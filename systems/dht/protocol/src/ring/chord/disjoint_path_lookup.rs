@@ -17,7 +17,8 @@ use crate::ring::{Id, Node, Step};
 #[derive(Clone, Debug, Serialize)]
 pub struct DisjointPathLookup {
     key: Id,
-    walks: Vec<IterativeLookup>,
+    #[serde(rename = "walks")]
+    lookups: Vec<IterativeLookup>,
     /// Each queried node with its path, and whether its response is pending.
     asked: BTreeMap<Node, (usize, bool)>,
     /// The candidate owners that the paths returned, by their distance from the key.
@@ -29,8 +30,8 @@ impl DisjointPathLookup {
     pub fn of(key: Id, paths: usize, from: impl IntoIterator<Item = Node>) -> Self {
         let mut parts = vec![Vec::new(); paths.max(1)];
         from.into_iter().enumerate().for_each(|(place, node)| parts[place % paths.max(1)].push(node));
-        let walks = parts.into_iter().map(|part| IterativeLookup::of(key, None, part)).collect();
-        Self { key, walks, asked: BTreeMap::new(), owners: BTreeMap::new() }
+        let lookups = parts.into_iter().map(|part| IterativeLookup::of(key, None, part)).collect();
+        Self { key, lookups, asked: BTreeMap::new(), owners: BTreeMap::new() }
     }
 
     /// Returns the key being looked up.
@@ -42,20 +43,20 @@ impl DisjointPathLookup {
     /// Returns the number of responses on the longest path.
     #[must_use]
     pub fn hops(&self) -> u32 {
-        self.walks.iter().map(IterativeLookup::hops).max().unwrap_or_default()
+        self.lookups.iter().map(IterativeLookup::hops).max().unwrap_or_default()
     }
 
     /// Returns the number of queries that timed out.
     #[must_use]
     pub fn timeouts(&self) -> u32 {
-        self.walks.iter().map(IterativeLookup::timeouts).sum()
+        self.lookups.iter().map(IterativeLookup::timeouts).sum()
     }
 
     /// Returns the first node to query on each path.
     pub fn begin(&mut self) -> Next {
         let mut ask = SmallVec::new();
-        for path in 0..self.walks.len() {
-            let next = self.walks[path].ask_next();
+        for path in 0..self.lookups.len() {
+            let next = self.lookups[path].ask_next();
             self.advance_path(path, next, &mut ask);
         }
         self.all(ask)
@@ -77,7 +78,7 @@ impl DisjointPathLookup {
         if let Some((path, is_open @ true)) = self.asked.get_mut(&node) {
             *is_open = false;
             let path = *path;
-            let next = next(&mut self.walks[path]);
+            let next = next(&mut self.lookups[path]);
             self.advance_path(path, next, &mut ask);
         }
         self.all(ask)
@@ -93,7 +94,7 @@ impl DisjointPathLookup {
                         free.insert((path, true));
                         return ask.push(node);
                     }
-                    next = self.walks[path].ask_next();
+                    next = self.lookups[path].ask_next();
                 }
                 Next::Done { owners, .. } => {
                     return self.owners.extend(owners.into_iter().map(|node| (self.key.distance(node.id()), node)));

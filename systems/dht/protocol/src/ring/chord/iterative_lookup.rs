@@ -26,7 +26,8 @@ pub struct IterativeLookup {
     asked: BTreeSet<Node>,
     /// The closest responder that listed nodes beyond the key, and those nodes. They become the result if no closer
     /// node responds; the first live one is then the owner.
-    heirs: Option<(Node, Vec<Node>)>,
+    #[serde(rename = "heirs")]
+    fallback_owners: Option<(Node, Vec<Node>)>,
     hops: u32,
     timeouts: u32,
 }
@@ -35,7 +36,7 @@ impl IterativeLookup {
     /// Creates a lookup of `key` from the candidates `from`. With `me`, they are treated as that node's response.
     pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
         let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
-        let mut lookup = Self { key, candidates, asked, heirs: None, hops: 0, timeouts: 0 };
+        let mut lookup = Self { key, candidates, asked, fallback_owners: None, hops: 0, timeouts: 0 };
         match me {
             Some(me) => lookup.follow(me, from),
             None => from.into_iter().for_each(|node| lookup.remember(node)),
@@ -67,7 +68,7 @@ impl IterativeLookup {
         let key = self.key;
         // The nearest responder knows the key's successors best, so no farther node is queried.
         let is_known = |(before, _): &mut (Node, Vec<Node>)| next.is_none_or(|next| before.id().distance(key) < next);
-        if let Some((before, owners)) = self.heirs.take_if(is_known) {
+        if let Some((before, owners)) = self.fallback_owners.take_if(is_known) {
             return Next::Done { before: Some(before), owners };
         }
         match self.candidates.pop_first() {
@@ -104,9 +105,9 @@ impl IterativeLookup {
         let others = nodes.into_iter().filter(|node| *node != from);
         let (nearer, after): (Vec<Node>, Vec<Node>) = others.partition(|node| node.id().distance(key) < reach);
         nearer.into_iter().for_each(|node| self.remember(node));
-        let is_nearest = self.heirs.as_ref().is_none_or(|(before, _)| reach < before.id().distance(key));
+        let is_nearest = self.fallback_owners.as_ref().is_none_or(|(before, _)| reach < before.id().distance(key));
         if is_nearest && !after.is_empty() {
-            self.heirs = Some((from, after));
+            self.fallback_owners = Some((from, after));
         }
     }
 
