@@ -21,7 +21,8 @@ pub(super) struct BandwidthEstimates {
     /// Recent samples in kbit/s, newest first.
     of: BTreeMap<PeerId, Vec<u32>>,
     /// The nodes that remain to be probed in this epoch.
-    pub(super) ahead: Vec<PeerId>,
+    #[serde(rename = "ahead")]
+    pub(super) to_probe: Vec<PeerId>,
     /// The pairs in flight, as (receiver, when the small probe was acknowledged).
     open: BTreeMap<u32, (PeerId, Option<Instant>)>,
     next: u32,

@@ -29,7 +29,7 @@ impl Map {
     /// Builds the view from a node's current state.
     pub(super) fn of(overlay: &Overlay, cx: &Context<'_, Overlay>) -> Self {
         let mut nodes = overlay.others(cx);
-        let me = if nodes.len() + 1 == overlay.seat.peers as usize && overlay.strangers.is_empty() {
+        let me = if nodes.len() + 1 == overlay.seat.peers as usize && overlay.discovered.is_empty() {
             overlay.seat.peerid as usize - 1
         } else {
             nodes.sort_unstable();
@@ -126,7 +126,7 @@ impl Overlay {
     fn cost_at(&self, cx: &Context<'_, Self>, peer: PeerId, micros: Option<u32>) -> Option<f64> {
         let guessed = |there: &Coordinates| self.coordinates.distance(there);
         let delay = if cx.config.coordinates {
-            self.places.get(peer).filter(|_| !self.distances.is_down(peer)).map(guessed)
+            self.peer_coordinates.get(peer).filter(|_| !self.distances.is_down(peer)).map(guessed)
         } else {
             micros.map(|micros| f64::from(micros) / 1_000.0)
         };
@@ -134,7 +134,7 @@ impl Overlay {
             Metric::Delay => delay,
             Metric::Load => delay.map(|_| cx.config.load(self.seat)),
             Metric::Bandwidth => {
-                delay.and_then(|_| self.widths.kbits(peer)).map(|kbits| Metric::Bandwidth.heard(kbits))
+                delay.and_then(|_| self.bandwidths.kbits(peer)).map(|kbits| Metric::Bandwidth.heard(kbits))
             }
         }
     }

@@ -28,16 +28,16 @@ impl Overlay {
 
     /// Pings all candidate neighbors, or a sample. With coordinates, it pings each once to learn its position.
     pub(super) fn ping_candidates(&mut self, cx: &mut Context<'_, Self>) {
-        let has_coordinates = !cx.config.coordinates || !self.places.is_empty();
+        let has_coordinates = !cx.config.coordinates || !self.peer_coordinates.is_empty();
         let mut peers = self.others(cx);
         if let Some(probes) = cx.config.probes.filter(|_| has_coordinates) {
             peers = cx.rng.sample(&peers, probes).into_vec();
         }
         if cx.config.metric == Metric::Bandwidth && !peers.is_empty() {
-            if self.widths.ahead.is_empty() {
+            if self.bandwidths.to_probe.is_empty() {
                 cx.set_timer(Duration::ZERO, Timer::Probe);
             }
-            self.widths.ahead.clone_from(&peers);
+            self.bandwidths.to_probe.clone_from(&peers);
         }
         // A node without links receives no floods, so it fetches all link states by anti-entropy.
         self.ping(cx, peers, cx.config.open && self.links.is_empty());
@@ -45,20 +45,20 @@ impl Overlay {
 
     /// Sends a packet pair to the next node. Pairs are spread over the epoch so that they do not interfere.
     pub(super) fn probe(&mut self, cx: &mut Context<'_, Self>) {
-        let Some(to) = self.widths.ahead.pop() else { return };
-        let pair = self.widths.begin(to);
+        let Some(to) = self.bandwidths.to_probe.pop() else { return };
+        let pair = self.bandwidths.begin(to);
         for filling in [Vec::new(), vec![0; bandwidth::PADDING]] {
             cx.send(to, Message::Probe { pair, filling });
         }
-        if !self.widths.ahead.is_empty() {
-            let all = cx.config.probes.unwrap_or(cx.neighbors.len() + self.strangers.len());
+        if !self.bandwidths.to_probe.is_empty() {
+            let all = cx.config.probes.unwrap_or(cx.neighbors.len() + self.discovered.len());
             cx.set_timer(cx.config.epoch / (all as u32 + 1), Timer::Probe);
         }
     }
 
     /// Reports the cost of reaching all nodes, if any link state has changed. `map` is the view of the last rewiring.
     pub(super) fn report_cost(&mut self, cx: &mut Context<'_, Self>, map: Option<Map>) {
-        if std::mem::replace(&mut self.judged, self.states.sum()) == self.states.sum() {
+        if std::mem::replace(&mut self.reported_digest, self.states.sum()) == self.states.sum() {
             return;
         }
         let (mut map, metric) = (map.unwrap_or_else(|| Map::of(self, cx)), cx.config.metric);
@@ -99,11 +99,11 @@ impl Overlay {
         {
             let ratio = f64::from(said.max(1)) / f64::from(measured.max(1));
             if !(1.0 / AUDIT_TOLERANCE..=AUDIT_TOLERANCE).contains(&ratio)
-                && self.doubted.insert(state.node, said).is_none()
+                && self.suspected_cheaters.insert(state.node, said).is_none()
             {
                 cx.indicate(Indication::Doubted { peer: state.node, said, measured });
-                cx.measure("suspected_cheaters", self.doubted.len() as u64);
-                cx.relate("suspected_cheater", self.doubted.keys().copied());
+                cx.measure("suspected_cheaters", self.suspected_cheaters.len() as u64);
+                cx.relate("suspected_cheater", self.suspected_cheaters.keys().copied());
             }
         }
     }

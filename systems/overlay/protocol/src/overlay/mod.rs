@@ -79,31 +79,39 @@ pub struct Overlay {
     /// The link states of all nodes, including this one.
     states: States,
     /// The nodes discovered after the start, in addition to the initial neighbors.
-    strangers: BTreeSet<PeerId>,
+    #[serde(rename = "strangers")]
+    discovered: BTreeSet<PeerId>,
     distances: Distances,
-    widths: BandwidthEstimates,
+    #[serde(rename = "widths")]
+    bandwidths: BandwidthEstimates,
     coordinates: Coordinates,
     /// The coordinates of other nodes.
-    places: ByPeer<Coordinates>,
+    #[serde(rename = "places")]
+    peer_coordinates: ByPeer<Coordinates>,
     traffic: source_routing::Traffic,
     /// A digest of the inputs of the last rewiring. The same inputs would give the same links.
-    weighed: u64,
+    #[serde(rename = "weighed")]
+    rewiring_digest: u64,
     /// The link-state digest at the last report of this node's cost.
-    judged: u64,
+    #[serde(rename = "judged")]
+    reported_digest: u64,
     /// Epochs since the start.
     age: u64,
     /// Number of candidates at the last rewiring.
     known: usize,
     /// Consecutive epochs without rewiring.
-    calm: u64,
+    #[serde(rename = "calm")]
+    stable_epochs: u64,
     /// Consecutive epochs without rewiring and without a node joining or leaving.
     quiet: u64,
     /// Total number of new links.
     rewired: u64,
     /// The highest sequence number of this node's own link state that others have sent back, as after a restart.
-    past: u64,
+    #[serde(rename = "past")]
+    highest_echoed: u64,
     /// Suspected cheaters, with the cost that each announced for its link to this node.
-    doubted: BTreeMap<PeerId, u32>,
+    #[serde(rename = "doubted")]
+    suspected_cheaters: BTreeMap<PeerId, u32>,
 }
 
 /// The timers of a node.
@@ -233,7 +241,7 @@ impl Overlay {
 
     /// Returns all other known nodes.
     fn others(&self, cx: &Context<'_, Self>) -> Vec<PeerId> {
-        cx.neighbors.iter().chain(&self.strangers).copied().collect()
+        cx.neighbors.iter().chain(&self.discovered).copied().collect()
     }
 
     /// Drops the links to nodes that are down. They are replaced immediately or in the next epoch.
@@ -252,9 +260,9 @@ impl Overlay {
 
     /// Rewires and announces the links. Returns the view that it used, or `None` if no input has changed.
     fn choose(&mut self, cx: &mut Context<'_, Self>) -> Option<Map> {
-        let known = [self.states.sum(), self.distances.sum(), self.widths.taken()];
-        let weighed = known.into_iter().fold(1, |sum, part| mix(sum ^ part));
-        let has_changed = std::mem::replace(&mut self.weighed, weighed) != weighed;
+        let known = [self.states.sum(), self.distances.sum(), self.bandwidths.taken()];
+        let rewiring_digest = known.into_iter().fold(1, |sum, part| mix(sum ^ part));
+        let has_changed = std::mem::replace(&mut self.rewiring_digest, rewiring_digest) != rewiring_digest;
         let map = has_changed.then(|| {
             let mut map = Map::of(self, cx);
             // The first nodes to respond are the nearest. Once more are known, choose from scratch to avoid that bias.
@@ -269,7 +277,7 @@ impl Overlay {
             if new > 0 || links.len() != self.links.len() {
                 self.rewired += new as u64;
                 cx.measure("rewired", self.rewired);
-                (self.calm, self.quiet) = (0, 0);
+                (self.stable_epochs, self.quiet) = (0, 0);
                 self.links = links;
                 cx.indicate(Indication::Rewired { links: self.links.clone() });
                 map.links = chosen;
@@ -293,13 +301,14 @@ impl Overlay {
             old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= threshold * f64::from(old.1)
         };
         let own = self.states.get(cx.me);
-        let own = own.filter(|own| own.number >= self.past);
+        let own = own.filter(|own| own.number >= self.highest_echoed);
         if own.is_some_and(|own| own.links.len() == links.len() && own.links.iter().zip(&links).all(is_same)) {
             return;
         }
         cx.relate("link", links.iter().map(|(to, _)| *to));
         // Sequence numbers are timestamps, so that they keep increasing across restarts.
-        let number = (cx.now.as_nanos() / 1_000_000 + 1).max(own.map_or(self.past, |own| own.number).saturating_add(1));
+        let number = (cx.now.as_nanos() / 1_000_000 + 1)
+            .max(own.map_or(self.highest_echoed, |own| own.number).saturating_add(1));
         let state = Arc::new(LinkState { node: cx.me, number, links });
         self.states.take(&state);
         cx.send_all(self.links.iter().copied(), &Message::Links(vec![state]));
@@ -307,8 +316,8 @@ impl Overlay {
 
     /// Records a discovered node. Returns whether it is new and was admitted.
     fn discover(&mut self, cx: &Context<'_, Self>, peer: PeerId) -> bool {
-        let has_room = cx.config.open && self.strangers.len() < DISCOVERED_MAX;
-        has_room && !cx.neighbors.contains(&peer) && self.strangers.insert(peer)
+        let has_room = cx.config.open && self.discovered.len() < DISCOVERED_MAX;
+        has_room && !cx.neighbors.contains(&peer) && self.discovered.insert(peer)
     }
 
     /// Stores received link states, and floods the new ones over this node's links.
@@ -316,7 +325,7 @@ impl Overlay {
         let (mut to_flood, mut new, known) = (Vec::new(), Vec::new(), self.states.count());
         for state in states {
             if state.node == cx.me {
-                self.past = self.past.max(state.number);
+                self.highest_echoed = self.highest_echoed.max(state.number);
             } else if self.states.take(&state) {
                 self.audit(cx, &state);
                 if self.discover(cx, state.node) {
@@ -330,7 +339,7 @@ impl Overlay {
         }
         self.ping(cx, new, false);
         // The clock was ahead before a restart, so others would discard this node's link state as stale.
-        if self.past > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.past) {
+        if self.highest_echoed > 0 && self.states.get(cx.me).is_some_and(|own| own.number < self.highest_echoed) {
             self.announce(cx);
         }
         if !to_flood.is_empty() {
@@ -341,7 +350,7 @@ impl Overlay {
 
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let goal = cx.config.steady + cx.config.parcels;
-        let current = self.calm.min(cx.config.steady) + self.traffic.over;
+        let current = self.stable_epochs.min(cx.config.steady) + self.traffic.finished;
         cx.progress(TARGET, current, goal);
         if current >= goal {
             cx.done();
@@ -350,7 +359,7 @@ impl Overlay {
 
     fn epoch(&mut self, cx: &mut Context<'_, Self>) {
         self.age += 1;
-        self.calm += 1;
+        self.stable_epochs += 1;
         self.quiet += 1;
         if rewires_after(self.quiet) {
             let map = self.choose(cx);
@@ -384,21 +393,21 @@ impl Launch for Overlay {
             seat,
             links: Vec::new(),
             states: States::default(),
-            strangers: BTreeSet::new(),
+            discovered: BTreeSet::new(),
             distances: Distances::default(),
-            widths: BandwidthEstimates::default(),
+            bandwidths: BandwidthEstimates::default(),
             coordinates: Coordinates::default(),
-            places: ByPeer::default(),
+            peer_coordinates: ByPeer::default(),
             traffic: source_routing::Traffic::default(),
-            weighed: 0,
-            judged: 0,
+            rewiring_digest: 0,
+            reported_digest: 0,
             age: 0,
             known: 0,
-            calm: 0,
+            stable_epochs: 0,
             quiet: 0,
             rewired: 0,
-            past: 0,
-            doubted: BTreeMap::new(),
+            highest_echoed: 0,
+            suspected_cheaters: BTreeMap::new(),
         }
     }
 
@@ -460,14 +469,14 @@ impl Protocol for Overlay {
                 if let Some(delay) = self.distances.hear(from, round, cx.now).filter(|_| coordinates.is_sound()) {
                     self.coordinates.measured(&coordinates, delay.as_secs_f64() * 1_000.0, &mut cx.rng);
                     if cx.config.coordinates {
-                        *self.places.entry(from) = coordinates;
+                        *self.peer_coordinates.entry(from) = coordinates;
                     }
                 }
             }
             Message::Probe { pair, filling } => {
                 cx.send(from, Message::Probed { pair, is_large: !filling.is_empty() });
             }
-            Message::Probed { pair, is_large } => self.widths.on_ack(from, pair, is_large, cx.now),
+            Message::Probed { pair, is_large } => self.bandwidths.on_ack(from, pair, is_large, cx.now),
             Message::Links(states) => self.handle_links(cx, from, states),
             Message::Have { states: have, is_answer } => {
                 let (lacking, has_newer) = self.states.compare(have);
@@ -499,7 +508,7 @@ impl Protocol for Overlay {
                 let down = self.distances.close(round);
                 self.drop_links(cx, &down);
                 // A forgotten node is rediscovered when it pings again.
-                self.strangers.retain(|peer| !self.distances.is_gone(*peer));
+                self.discovered.retain(|peer| !self.distances.is_gone(*peer));
             }
             Timer::Probe => self.probe(cx),
             Timer::Parcel(number) => self.transmit_packet(cx, number),

@@ -41,15 +41,18 @@ fn intermediates(route: &[PeerId]) -> &[PeerId] {
 pub(super) struct Traffic {
     open: BTreeMap<u64, Open>,
     next: u64,
-    /// Cached best paths, valid while the link-state digest equals `ways_for`.
-    ways: BTreeMap<PeerId, Option<Path>>,
-    ways_for: u64,
+    /// Cached best paths, valid while the link-state digest equals `paths_digest`.
+    #[serde(rename = "ways")]
+    paths: BTreeMap<PeerId, Option<Path>>,
+    #[serde(rename = "ways_for")]
+    paths_digest: u64,
     /// Recently received packets, as (source, sequence number). `order` lists them oldest first.
     seen: BTreeSet<(PeerId, u64)>,
     order: VecDeque<(PeerId, u64)>,
-    /// Number of synthetic packets sent. `over` counts those that were acknowledged or lost.
+    /// Number of synthetic packets sent. `finished` counts those that were acknowledged or lost.
     sent: u64,
-    pub(super) over: u64,
+    #[serde(rename = "over")]
+    pub(super) finished: u64,
 }
 
 /// A packet in flight.
@@ -61,7 +64,8 @@ struct Open {
     /// The nodes on the paths that have timed out.
     avoided: Vec<PeerId>,
     /// The intermediate nodes of the last transmission, or the destination for a direct link.
-    way: Path,
+    #[serde(rename = "way")]
+    last_path: Path,
     since: Instant,
     is_load: bool,
 }
@@ -95,7 +99,7 @@ impl Overlay {
         }
         self.traffic.next += 1;
         let number = self.traffic.next;
-        let open = Open { to, bytes, tries: 0, avoided: Vec::new(), way: Path::new(), since: cx.now, is_load };
+        let open = Open { to, bytes, tries: 0, avoided: Vec::new(), last_path: Path::new(), since: cx.now, is_load };
         self.traffic.open.insert(number, open);
         self.transmit_packet(cx, number);
     }
@@ -108,7 +112,7 @@ impl Overlay {
             cx.indicate(Indication::Lost { to: open.to });
             return self.finish_packet(cx, open.is_load);
         }
-        open.avoided.extend(intermediates(&std::mem::take(&mut open.way)));
+        open.avoided.extend(intermediates(&std::mem::take(&mut open.last_path)));
         let mut route = self.best_path(cx, open.to, &open.avoided);
         if route.is_none() && !open.avoided.is_empty() {
             // Every path has been tried. Start over, because a failed node may have recovered.
@@ -118,7 +122,7 @@ impl Overlay {
         let mut used = open.avoided.clone();
         for copy in 1..=cx.config.copies {
             let Some(next) = route.take() else { break };
-            open.way.extend(intermediates(&next).iter().copied());
+            open.last_path.extend(intermediates(&next).iter().copied());
             used.extend(intermediates(&next));
             self.forward(cx, (cx.me, number), next, open.bytes.clone());
             if copy < cx.config.copies {
@@ -136,14 +140,14 @@ impl Overlay {
         if !avoided.is_empty() {
             return find(self).map(Path::from);
         }
-        if std::mem::replace(&mut self.traffic.ways_for, self.states.sum()) != self.states.sum() {
-            self.traffic.ways.clear();
+        if std::mem::replace(&mut self.traffic.paths_digest, self.states.sum()) != self.states.sum() {
+            self.traffic.paths.clear();
         }
-        if let Some(known) = self.traffic.ways.get(&to) {
+        if let Some(known) = self.traffic.paths.get(&to) {
             return known.clone();
         }
         let route = find(self).map(Path::from);
-        self.traffic.ways.insert(to, route.clone());
+        self.traffic.paths.insert(to, route.clone());
         route
     }
 
@@ -170,7 +174,7 @@ impl Overlay {
 
     fn finish_packet(&mut self, cx: &mut Context<'_, Self>, is_load: bool) {
         if is_load {
-            self.traffic.over += 1;
+            self.traffic.finished += 1;
             self.report(cx);
         }
     }

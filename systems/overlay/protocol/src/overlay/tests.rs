@@ -107,13 +107,13 @@ fn a_cheater_fails_the_audit_of_its_neighbors() {
     let (simulation, _) = scenario(3, 20, 600).with("cheaters", Value::Count(2)).run(StopRule::TimeLimit);
     for cheater in [19, 20] {
         let linked = simulation.state(cheater).unwrap().links().to_vec();
-        let failed_audits = linked
-            .iter()
-            .filter(|peer| simulation.state(peer.0 as u32).unwrap().doubted.contains_key(&PeerId(cheater.into())));
+        let failed_audits = linked.iter().filter(|peer| {
+            simulation.state(peer.0 as u32).unwrap().suspected_cheaters.contains_key(&PeerId(cheater.into()))
+        });
         assert!(failed_audits.count() > 0);
     }
-    let mut doubted = (1..=20).flat_map(|peer| simulation.state(peer).unwrap().doubted.keys());
-    assert!(doubted.all(|peer| peer.0 > 18), "honest nodes pass the audit");
+    let mut suspected_cheaters = (1..=20).flat_map(|peer| simulation.state(peer).unwrap().suspected_cheaters.keys());
+    assert!(suspected_cheaters.all(|peer| peer.0 > 18), "honest nodes pass the audit");
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn with_open_membership_a_ping_reintroduces_a_forgotten_node() {
             }
         }
     }
-    assert!(node.state.strangers.is_empty());
+    assert!(node.state.discovered.is_empty());
     assert_eq!(pings(node.message(PeerId(9), ping())), 1);
 }
 

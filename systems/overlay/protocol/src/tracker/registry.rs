@@ -49,7 +49,8 @@ impl Reply {
 pub struct Tracker {
     #[serde(skip)]
     config: Config,
-    roll: MembershipTable<Node, Announced>,
+    #[serde(rename = "roll")]
+    table: MembershipTable<Node, Announced>,
     /// The hashes of seen updates, with their expiry times.
     #[serde(skip)]
     seen: BTreeMap<String, Instant>,
@@ -59,26 +60,26 @@ impl Tracker {
     /// Creates a tracker without nodes.
     #[must_use]
     pub fn new(config: Config) -> Self {
-        Self { config, roll: MembershipTable::new(config.rules()), seen: BTreeMap::new() }
+        Self { config, table: MembershipTable::new(config.rules()), seen: BTreeMap::new() }
     }
 
     /// Replaces the configuration, which is not serialized with the state.
     #[must_use]
     pub fn with(self, config: Config) -> Self {
-        Self { config, roll: self.roll.with(config.rules()), ..self }
+        Self { config, table: self.table.with(config.rules()), ..self }
     }
 
     /// Resumes after downtime. The tracker could not hear any node meanwhile, so silence until `now` does not count.
     #[must_use]
     pub fn resumed(mut self, now: Instant) -> Self {
-        self.roll.resume(now);
+        self.table.resume(now);
         self
     }
 
     /// Returns the nodes of the overlay.
     #[must_use]
     pub const fn members(&self) -> &BTreeMap<Node, Member> {
-        self.roll.members()
+        self.table.members()
     }
 
     /// Returns all links.
@@ -108,7 +109,7 @@ impl Tracker {
 
     /// Registers a new or known node, and replies with the overlay's nodes and links.
     pub fn add_overlay_node(&mut self, node: Node, now: Instant) -> Reply {
-        let Some(member) = self.roll.register(&node, now) else { return Reply::refused(Reason::Full) };
+        let Some(member) = self.table.register(&node, now) else { return Reply::refused(Reason::Full) };
         // A restarted node may number its updates from the beginning.
         member.about.number = None;
         Reply { lines: self.overlay(&node), close: false }
@@ -129,7 +130,7 @@ impl Tracker {
     /// Handles an update, which replaces all of a node's links.
     pub fn update_neighbors(&mut self, source: Node, links: Vec<Link>, stamp: Option<Stamp>, now: Instant) -> Reply {
         let silence = self.config.remember;
-        let Some(member) = self.roll.member_mut(&source) else { return Reply::refused(Reason::Unknown) };
+        let Some(member) = self.table.member_mut(&source) else { return Reply::refused(Reason::Unknown) };
         let is_new = match stamp {
             Some(Stamp { hash, number }) => {
                 let was_silent = now.since(member.last_alive) >= silence;
@@ -158,7 +159,7 @@ impl Tracker {
     pub fn mark_remove(&mut self, node: &Node, by: Option<Node>, from: &str, now: Instant) {
         let is_local = |other: &Node| other.host() == from;
         if by.as_ref() == Some(node) && is_local(node) {
-            if self.roll.leave(node, now).is_some() {
+            if self.table.leave(node, now).is_some() {
                 self.remove_links_to(node);
             }
             return;
@@ -168,38 +169,38 @@ impl Tracker {
             None => self.members().keys().any(is_local).then(|| from.to_string()),
         };
         if let Some(reporter) = reporter {
-            self.roll.report(node, reporter, now);
+            self.table.report(node, reporter, now);
         }
     }
 
     /// Sweeps for suspects and returns them. The caller probes each, and passes the result to [`Tracker::probed`].
     pub fn periodic_rmv(&mut self, now: Instant) -> Vec<Node> {
         self.seen.retain(|_, until| *until > now);
-        self.roll.sweep(now)
+        self.table.sweep(now)
     }
 
     /// Returns the suspected nodes.
     #[must_use]
     pub fn suspects(&self) -> Vec<Node> {
-        self.roll.suspects()
+        self.table.suspects()
     }
 
     /// Records whether a node responded to any of its probes.
     pub fn probed(&mut self, node: &Node, answered: bool, now: Instant) {
-        if self.roll.probed(node, answered, now).is_some() {
+        if self.table.probed(node, answered, now).is_some() {
             self.remove_links_to(node);
         }
     }
 
     /// Removes all links to a removed node.
     fn remove_links_to(&mut self, node: &Node) {
-        self.roll.members_mut().for_each(|member| member.about.links.retain(|(target, _)| target != node));
+        self.table.members_mut().for_each(|member| member.about.links.retain(|(target, _)| target != node));
     }
 
     /// Returns the recently removed nodes.
     #[must_use]
     pub const fn gone(&self) -> &BTreeMap<Node, Gone> {
-        self.roll.gone()
+        self.table.gone()
     }
 
     /// Returns the configuration.
