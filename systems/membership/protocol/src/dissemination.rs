@@ -12,9 +12,11 @@ use super::message::MembershipUpdate;
 /// The updates that this member still disseminates. There is at most one per peer, so the group size bounds the queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct DisseminationQueue {
-    news: BTreeMap<PeerId, QueuedUpdate>,
+    #[serde(rename = "news")]
+    updates: BTreeMap<PeerId, QueuedUpdate>,
     /// The sending order, as (transmissions so far, newest first, subject).
-    turns: BTreeSet<(u32, Reverse<u64>, PeerId)>,
+    #[serde(rename = "turns")]
+    order: BTreeSet<(u32, Reverse<u64>, PeerId)>,
     /// The sequence number of the latest update.
     latest: u64,
 }
@@ -23,13 +25,14 @@ pub(super) struct DisseminationQueue {
 struct QueuedUpdate {
     rumor: MembershipUpdate,
     /// Number of transmissions so far.
-    times: u32,
+    #[serde(rename = "times")]
+    transmissions: u32,
     number: u64,
 }
 
 impl QueuedUpdate {
     fn priority(&self) -> (u32, Reverse<u64>, PeerId) {
-        (self.times, Reverse(self.number), self.rumor.peer)
+        (self.transmissions, Reverse(self.number), self.rumor.peer)
     }
 }
 
@@ -37,45 +40,45 @@ impl DisseminationQueue {
     /// Queues an update, replacing any earlier one about the same peer.
     pub(super) fn put(&mut self, rumor: MembershipUpdate) {
         self.latest += 1;
-        let queued = QueuedUpdate { rumor, times: 0, number: self.latest };
-        if let Some(old) = self.news.insert(rumor.peer, queued) {
-            self.turns.remove(&old.priority());
+        let queued = QueuedUpdate { rumor, transmissions: 0, number: self.latest };
+        if let Some(old) = self.updates.insert(rumor.peer, queued) {
+            self.order.remove(&old.priority());
         }
-        self.turns.insert(queued.priority());
+        self.order.insert(queued.priority());
     }
 
     /// Returns up to `count` updates to piggyback: the least often sent first, and among those the newest. An update is
-    /// dropped after `times_max` transmissions.
-    pub(super) fn take(&mut self, count: usize, times_max: u32) -> Vec<MembershipUpdate> {
-        let taken: Vec<_> = self.turns.iter().copied().take(count).collect();
-        taken.into_iter().filter_map(|priority| self.transmit(priority, times_max)).collect()
+    /// dropped after `transmissions_max` transmissions.
+    pub(super) fn take(&mut self, count: usize, transmissions_max: u32) -> Vec<MembershipUpdate> {
+        let taken: Vec<_> = self.order.iter().copied().take(count).collect();
+        taken.into_iter().filter_map(|priority| self.transmit(priority, transmissions_max)).collect()
     }
 
     /// Removes an update that other members already know.
     pub(super) fn drop(&mut self, rumor: MembershipUpdate) {
-        if let Some(queued) = self.news.get(&rumor.peer).copied().filter(|queued| queued.rumor == rumor) {
-            self.news.remove(&rumor.peer);
-            self.turns.remove(&queued.priority());
+        if let Some(queued) = self.updates.get(&rumor.peer).copied().filter(|queued| queued.rumor == rumor) {
+            self.updates.remove(&rumor.peer);
+            self.order.remove(&queued.priority());
         }
     }
 
-    fn transmit(&mut self, priority: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<MembershipUpdate> {
-        self.turns.remove(&priority);
-        let queued = self.news.get_mut(&priority.2)?;
-        queued.times += 1;
+    fn transmit(&mut self, priority: (u32, Reverse<u64>, PeerId), transmissions_max: u32) -> Option<MembershipUpdate> {
+        self.order.remove(&priority);
+        let queued = self.updates.get_mut(&priority.2)?;
+        queued.transmissions += 1;
         let queued = *queued;
-        if queued.times < times_max {
-            self.turns.insert(queued.priority());
+        if queued.transmissions < transmissions_max {
+            self.order.insert(queued.priority());
         } else {
-            self.news.remove(&priority.2);
+            self.updates.remove(&priority.2);
         }
         Some(queued.rumor)
     }
 
     #[cfg(test)]
     fn len(&self) -> usize {
-        debug_assert_eq!(self.news.len(), self.turns.len());
-        self.news.len()
+        debug_assert_eq!(self.updates.len(), self.order.len());
+        self.updates.len()
     }
 }
 

@@ -18,7 +18,8 @@ const CHECKS_PER_PERIOD: u32 = 4;
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Heartbeats {
     /// The successors that expect this member's heartbeats.
-    watchers: BTreeSet<PeerId>,
+    #[serde(rename = "watchers")]
+    monitors: BTreeSet<PeerId>,
     /// The heartbeat history of each monitored predecessor.
     arrivals: BTreeMap<PeerId, Arrivals>,
 }
@@ -26,7 +27,7 @@ pub(super) struct Heartbeats {
 impl Heartbeats {
     /// Forgets a peer that is no longer a member.
     pub(super) fn forget(&mut self, peer: PeerId) {
-        self.watchers.remove(&peer);
+        self.monitors.remove(&peer);
         self.arrivals.remove(&peer);
     }
 }
@@ -35,7 +36,7 @@ impl Membership {
     /// Sends heartbeats to this member's successors, and a final one to each former successor.
     pub(super) fn send_heartbeats(&mut self, cx: Cx<'_, '_>, watchers: usize) {
         let next: BTreeSet<PeerId> = self.table.after(cx.me).take(watchers).collect();
-        let before = std::mem::replace(&mut self.heartbeats.watchers, next.clone());
+        let before = std::mem::replace(&mut self.heartbeats.monitors, next.clone());
         for peer in before.difference(&next) {
             self.send(cx, *peer, Body::Heartbeat { again: false });
         }

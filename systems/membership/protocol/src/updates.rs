@@ -27,9 +27,9 @@ impl Membership {
 
     /// The known state of a peer, as an update.
     pub(super) fn update_for(&self, peer: PeerId) -> Option<MembershipUpdate> {
-        let standing = self.table.get(peer)?;
+        let state = self.table.get(peer)?;
         let by = self.suspicions.get(&peer).and_then(Suspicion::first);
-        Some(MembershipUpdate { peer, standing, by })
+        Some(MembershipUpdate { peer, standing: state, by })
     }
 
     /// Handles a membership update from a peer.
@@ -72,24 +72,24 @@ impl Membership {
 
     /// Applies an update that overrides the known state, and queues it for dissemination.
     fn apply_update(&mut self, cx: Cx<'_, '_>, update: MembershipUpdate, known: Option<MemberState>, by: PeerId) {
-        let MembershipUpdate { peer, standing, .. } = update;
-        if !self.table.set(cx.now, peer, standing, cx.config.members_max) {
+        let MembershipUpdate { peer, standing: state, .. } = update;
+        if !self.table.set(cx.now, peer, state, cx.config.members_max) {
             return;
         }
         let was_live = known.is_some_and(|known| known.status.is_live());
         let was_suspect = self.suspicions.remove(&peer).is_some();
-        if standing.status.is_live() && !was_live {
+        if state.status.is_live() && !was_live {
             self.order.insert(&mut cx.rng, peer);
             cx.indicate(Indication::Joined { peer });
         }
-        if !standing.status.is_live() && was_live {
+        if !state.status.is_live() && was_live {
             self.order.remove(peer);
             self.heartbeats.forget(peer);
         }
-        match standing.status {
+        match state.status {
             Status::Alive if was_suspect => cx.indicate(Indication::Alive { peer }),
             Status::Suspect => {
-                self.suspect(cx, peer, standing.incarnation, by);
+                self.suspect(cx, peer, state.incarnation, by);
                 if !was_suspect {
                     cx.indicate(Indication::Suspected { peer });
                 }
@@ -98,7 +98,7 @@ impl Membership {
             Status::Left if was_live => cx.indicate(Indication::Left { peer }),
             _ => {}
         }
-        self.rumors.put(if standing.status == Status::Suspect {
+        self.rumors.put(if state.status == Status::Suspect {
             MembershipUpdate { by: Some(by), ..update }
         } else {
             update

@@ -21,9 +21,11 @@ pub const TARGET: &str = "members";
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Swim {
     membership: Membership,
-    told: Reported,
+    #[serde(rename = "told")]
+    reported: Reported,
     /// The number of changes of the member count, which identifies the current stability timer.
-    calm: u32,
+    #[serde(rename = "calm")]
+    count_version: u32,
 }
 
 /// The values last recorded in the trace.
@@ -122,7 +124,7 @@ impl Protocol for Swim {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Member(timer) => self.drive(cx, |membership, cx| membership.on_timer(cx, timer)),
-            Timer::Calm(calm) if calm == self.calm => cx.done(),
+            Timer::Calm(count_version) if count_version == self.count_version => cx.done(),
             Timer::Calm(_) => {}
         }
     }
@@ -173,7 +175,7 @@ impl Swim {
             health: self.membership.health().into(),
             stage: Some(self.membership.stage()),
         };
-        let before = std::mem::replace(&mut self.told, now);
+        let before = std::mem::replace(&mut self.reported, now);
         if before.stage != now.stage {
             before.stage.and_then(name).into_iter().for_each(|name| cx.exit(name));
             now.stage.and_then(name).into_iter().for_each(|name| cx.enter(name));
@@ -195,9 +197,9 @@ impl Swim {
         let goal = if left { 0 } else { cx.config.remaining };
         cx.measure("members", members);
         cx.progress(TARGET, goal.saturating_sub(members.abs_diff(goal)), goal);
-        self.calm = self.calm.wrapping_add(1);
+        self.count_version = self.count_version.wrapping_add(1);
         if members == goal {
-            cx.set_timer(cx.config.settle, Timer::Calm(self.calm));
+            cx.set_timer(cx.config.settle, Timer::Calm(self.count_version));
         }
     }
 }
