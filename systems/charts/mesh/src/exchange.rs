@@ -142,13 +142,17 @@ struct PeerState {
     topics: Vec<Topic>,
     /// The version of the local subscriptions that the peer has confirmed.
     seen: u64,
-    heard: Instant,
-    /// The value of `Exchange::met` when the peer was last sent a peer list.
-    told: u64,
+    #[serde(rename = "heard")]
+    last_hello: Instant,
+    /// The value of `Exchange::discovered` when the peer was last sent a peer list.
+    #[serde(rename = "told")]
+    peer_list_version: u64,
     /// The sequence numbers of the messages in flight to the peer.
-    due: VecDeque<u64>,
+    #[serde(rename = "due")]
+    in_flight: VecDeque<u64>,
     /// Messages received from the peer since the last acknowledgement. `last` is the latest one's sequence number.
-    taken: u64,
+    #[serde(rename = "taken")]
+    unacked: u64,
     last: u64,
 }
 
@@ -159,14 +163,18 @@ pub struct Exchange {
     version: u64,
     peers: BTreeMap<PeerId, PeerState>,
     /// Total number of peers discovered.
-    met: u64,
+    #[serde(rename = "met")]
+    discovered: u64,
     /// A cache of the subscribers of each routing key.
     routes: BTreeMap<(u8, String), Vec<PeerId>>,
     /// The peer count last reported to the layer above.
-    told: usize,
-    /// Number of messages published. `through` is the number last reported as acknowledged by all subscribers.
-    said: u64,
-    through: u64,
+    #[serde(rename = "told")]
+    reported_peers: usize,
+    /// Number of messages published. `acked_through` is the number last reported as acknowledged by all subscribers.
+    #[serde(rename = "said")]
+    published: u64,
+    #[serde(rename = "through")]
+    acked_through: u64,
 }
 
 impl Exchange {
@@ -199,7 +207,7 @@ impl Exchange {
     /// Reports the peer count if it has changed.
     fn report(&mut self, cx: &mut Context<'_, Self>) {
         let others = self.others();
-        if std::mem::replace(&mut self.told, others) != others {
+        if std::mem::replace(&mut self.reported_peers, others) != others {
             cx.indicate(Indication::Others(others));
         }
     }
@@ -214,8 +222,8 @@ impl Exchange {
     fn discover(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) -> bool {
         let is_new = peer != cx.me && !self.peers.contains_key(&peer) && self.peers.len() < PEERS_MAX;
         if is_new {
-            self.peers.insert(peer, PeerState { heard: cx.now, ..PeerState::default() });
-            self.met += 1;
+            self.peers.insert(peer, PeerState { last_hello: cx.now, ..PeerState::default() });
+            self.discovered += 1;
         }
         is_new
     }
@@ -223,7 +231,7 @@ impl Exchange {
     /// Sends a peer the list of all other known peers.
     fn send_peer_list(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
         if let Some(known) = self.peers.get_mut(&peer) {
-            known.told = self.met;
+            known.peer_list_version = self.discovered;
         }
         let others: Vec<PeerId> = self.peers.keys().copied().filter(|other| *other != peer).collect();
         if !others.is_empty() {
@@ -233,7 +241,7 @@ impl Exchange {
 
     /// Gossips the peer list to a few peers that may have an outdated one.
     fn gossip_peer_list(&mut self, cx: &mut Context<'_, Self>) {
-        let outdated = self.peers.iter().filter(|(_, known)| known.told != self.met);
+        let outdated = self.peers.iter().filter(|(_, known)| known.peer_list_version != self.discovered);
         let outdated: Vec<PeerId> = outdated.map(|(peer, _)| *peer).collect();
         for peer in cx.rng.sample(&outdated, GOSSIP_FANOUT) {
             self.send_peer_list(cx, peer);
@@ -255,8 +263,9 @@ impl Exchange {
             self.routes.clear();
         }
         // A peer that knows no version of ours has restarted, and needs the peer list again.
-        let told = if seen == 0 { 0 } else { known.told };
-        (known.version, known.topics, known.seen, known.heard, known.told) = (version, topics, seen, cx.now, told);
+        let peer_list_version = if seen == 0 { 0 } else { known.peer_list_version };
+        (known.version, known.topics, known.seen, known.last_hello, known.peer_list_version) =
+            (version, topics, seen, cx.now, peer_list_version);
         if asks {
             self.send_hello(cx, from);
         }
@@ -265,20 +274,20 @@ impl Exchange {
 
     /// Reports how many messages all subscribers have acknowledged, once the count has grown by `ACK_EVERY`.
     fn report_acknowledged(&mut self, cx: &mut Context<'_, Self>) {
-        let first = self.peers.values().filter_map(|known| known.due.front()).min();
-        let through = first.map_or(self.said, |first| first - 1);
-        if through >= self.through + ACK_EVERY {
-            self.through = through;
-            cx.indicate(Indication::Through(through));
+        let first = self.peers.values().filter_map(|known| known.in_flight.front()).min();
+        let acked_through = first.map_or(self.published, |first| first - 1);
+        if acked_through >= self.acked_through + ACK_EVERY {
+            self.acked_through = acked_through;
+            cx.indicate(Indication::Through(acked_through));
         }
     }
 
     /// Delivers a message, and acknowledges periodically.
     fn deliver(&mut self, cx: &mut Context<'_, Self>, from: PeerId, number: u64, letter: Letter) {
         if let Some(known) = self.peers.get_mut(&from) {
-            (known.taken, known.last) = (known.taken + 1, number);
-            if known.taken >= ACK_EVERY {
-                known.taken = 0;
+            (known.unacked, known.last) = (known.unacked + 1, number);
+            if known.unacked >= ACK_EVERY {
+                known.unacked = 0;
                 cx.send(from, Message::Taken(number));
             }
         }
@@ -288,8 +297,8 @@ impl Exchange {
     /// Acknowledges received messages even if there are only a few; otherwise their publisher would count them as in
     /// flight forever.
     fn acknowledge_all(&mut self, cx: &mut Context<'_, Self>) {
-        for (peer, known) in self.peers.iter_mut().filter(|(_, known)| known.taken > 0) {
-            known.taken = 0;
+        for (peer, known) in self.peers.iter_mut().filter(|(_, known)| known.unacked > 0) {
+            known.unacked = 0;
             cx.send(*peer, Message::Taken(known.last));
         }
     }
@@ -315,8 +324,8 @@ impl Exchange {
         for (&peer, letter) in subscribers.iter().zip(repeat_n(letter, subscribers.len())) {
             match self.peers.get_mut(&peer) {
                 Some(known) => {
-                    known.due.push_back(self.said);
-                    cx.send(peer, Message::Said(self.said, letter));
+                    known.in_flight.push_back(self.published);
+                    cx.send(peer, Message::Said(self.published, letter));
                 }
                 None => cx.indicate(Indication::Heard { from: peer, letter }),
             }
@@ -376,11 +385,11 @@ impl Launch for Exchange {
             topics: Vec::new(),
             version: 0,
             peers: BTreeMap::new(),
-            met: 0,
+            discovered: 0,
             routes: BTreeMap::new(),
-            told: 0,
-            said: 0,
-            through: 0,
+            reported_peers: 0,
+            published: 0,
+            acked_through: 0,
         }
     }
 
@@ -436,8 +445,8 @@ impl Protocol for Exchange {
             Message::Said(number, letter) => self.deliver(cx, from, number, letter),
             Message::Taken(number) => {
                 if let Some(known) = self.peers.get_mut(&from) {
-                    let taken = known.due.partition_point(|due| *due <= number);
-                    known.due.drain(..taken);
+                    let acked = known.in_flight.partition_point(|sent| *sent <= number);
+                    known.in_flight.drain(..acked);
                 }
                 self.report_acknowledged(cx);
             }
@@ -448,8 +457,9 @@ impl Protocol for Exchange {
         let (now, version) = (cx.now, self.version);
         let is_first = |peer: &PeerId| cx.neighbors.contains(peer);
         let before = self.peers.len();
-        self.peers
-            .retain(|peer, known| known.seen == version || now.since(known.heard) < FORGET_AFTER || is_first(peer));
+        self.peers.retain(|peer, known| {
+            known.seen == version || now.since(known.last_hello) < FORGET_AFTER || is_first(peer)
+        });
         if self.peers.len() < before {
             self.routes.clear();
             self.report_acknowledged(cx);
@@ -474,7 +484,7 @@ impl Protocol for Exchange {
                 self.changed(cx);
             }
             Request::Say(letter) => {
-                self.said += 1;
+                self.published += 1;
                 if letter.is_sound() {
                     self.publish(cx, letter);
                 }
@@ -486,9 +496,9 @@ impl Protocol for Exchange {
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         // The peer may restart while it is disconnected, and forget this one.
         if let Some(known) = self.peers.get_mut(&peer).filter(|_| link == Link::Down) {
-            (known.seen, known.version, known.heard) = (0, 0, cx.now);
+            (known.seen, known.version, known.last_hello) = (0, 0, cx.now);
             // Stop waiting for messages that may be lost, and send no more until the peer subscribes again.
-            known.due.clear();
+            known.in_flight.clear();
             known.topics.clear();
             self.routes.clear();
             self.report(cx);
