@@ -25,11 +25,6 @@ fn explore(body: &str, more: &str, options: &[&str]) -> Said {
     run(folder.path(), [&["explore", "e", "--seeds", "1..3", "--peers", "1"], options].concat())
 }
 
-#[track_caller]
-fn prints(said: Said, words: &[&str]) {
-    assert!(words.iter().all(|word| said.out.contains(word)), "{words:?} in {said:#?}");
-}
-
 #[test]
 fn a_passing_search_reports_operations_time_handlers_and_faults() {
     let (body, faults) = (format!("{REGISTER}{SERVE}"), "faults = [at('0s', clients(2, '1s')), at('1ms', heal())]");
@@ -44,7 +39,7 @@ fn a_passing_search_reports_operations_time_handlers_and_faults() {
     assert_eq!(found["checked"], json!(["linearizable"]));
     assert_eq!(summary["vacuous"], json!(["delivered_was_sent", "down_is_silent", "done_means_targets_met"]));
     let lines = ["checked: linearizable\nnot checked", "time: 4.5 s", "3 on_start", "operations: read ", ": 3 heal"];
-    prints(explore(&body, faults, &[]).expect(0), &lines);
+    explore(&body, faults, &[]).expect(0).prints(&lines);
 }
 
 #[test]
@@ -87,7 +82,7 @@ fn shards_and_the_lab_are_inconclusive_too() {
         run(folder.path(), ["explore", "e", "--seeds", "1..4", "--shard", shard]).expect(0);
     }
     let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard"]).expect(3);
-    prints(merged, &["12 on_start", "inconclusive: no operation completed"]);
+    merged.prints(&["12 on_start", "inconclusive: no operation completed"]);
     let lab = Lab::start(folder.path(), &[]);
     let job = lab.post("/api/explore", &json!({"experiment": "e", "seeds": [1, 2]})).json()["job"].take();
     let path = format!("/api/explore/{}", job.to_string().trim_matches('"'));
@@ -145,7 +140,7 @@ fn a_time_limit_names_the_peers_that_did_not_call_done() {
     let folder = folder();
     let stop = "stop = targets_met(within = '1s')";
     write(folder.path(), "pass", stop);
-    prints(run(folder.path(), ["explore", "e"]).expect(1), &["time-limit", "no peer called done", "time_limit("]);
+    run(folder.path(), ["explore", "e"]).expect(1).prints(&["time-limit", "no peer called done", "time_limit("]);
     write(folder.path(), "def on_start(self, cx):\n    if cx.me != 2: cx.done()", stop);
     run(folder.path(), ["run", "e"]).expect(1).complains(&["peer 2 did not call done"]);
     // A real peer may not have started before the time limit, so the message may name other peers.

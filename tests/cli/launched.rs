@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::support::processes::alive;
-use crate::support::{Said, eventually, folder, only_entry, root, rumormill, run};
+use crate::support::processes::{alive, all_gone};
+use crate::support::{Running, Said, eventually, folder, only_entry, root, rumormill, run};
 
 const PRELUDE: &str = "\
 import os, socket, subprocess, sys, time
@@ -99,14 +99,13 @@ open(f'{me}.new', 'w').write(f'{os.getpid()} {child.pid}'); os.rename(f'{me}.new
 if me == 2: os.kill(os.getpid(), 19)
 time.sleep(600)";
     write(folder.path(), code, "");
-    let mut parent = rumormill(folder.path()).args(["run", "e.star"]).spawn().unwrap();
+    let mut parent = Running::spawn(rumormill(folder.path()).args(["run", "e.star"]));
     let read = |peer| {
         eventually(Duration::from_secs(60), || fs::read_to_string(folder.path().join(format!("{peer}.pids"))).ok())
     };
     let pids: Vec<u32> =
         [1, 2].map(|peer| read(peer).unwrap()).join(" ").split(' ').map(|pid| pid.parse().unwrap()).collect();
     assert!(pids.iter().all(|&pid| alive(pid)));
-    parent.kill().unwrap();
-    parent.wait().unwrap();
-    assert!(eventually(Duration::from_secs(60), || (!pids.iter().any(|&pid| alive(pid))).then_some(())).is_some());
+    parent.kill();
+    all_gone(&pids, 60);
 }

@@ -3,12 +3,12 @@
 #![cfg(target_os = "linux")]
 
 use std::io::{Read, Write};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::support::{finish, folder, rumormill};
+use crate::support::{Running, eventually, finish, folder, rumormill};
 
 /// The timeout after which the prompt is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -17,9 +17,9 @@ const UP: &str = "\x1b[A";
 const CTRL_C: &str = "\x03";
 const CTRL_D: &str = "\x04";
 
-/// A pseudo-terminal that runs the prompt.
+/// A pseudo-terminal that runs the prompt. Dropping it closes the terminal, which ends the program in it.
 struct Terminal {
-    script: Child,
+    script: Running,
     keys: ChildStdin,
     said: Receiver<Vec<u8>>,
     /// The output since the last key press.
@@ -29,15 +29,13 @@ struct Terminal {
 
 impl Terminal {
     fn open(arguments: &str) -> Self {
-        let mut script = Command::new("script")
+        let mut command = Command::new("script");
+        command
             .args(["--quiet", "--flush", "--return", "--command"])
             .arg(format!("stty cols 80 rows 24; exec \"$RUMORMILL\" {arguments}"))
             .arg("/dev/null")
-            .envs([("RUMORMILL", env!("CARGO_BIN_EXE_rumormill")), ("SHELL", "/bin/sh"), ("TERM", "xterm")])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("this test needs the command script, of util-linux");
+            .envs([("RUMORMILL", env!("CARGO_BIN_EXE_rumormill")), ("SHELL", "/bin/sh"), ("TERM", "xterm")]);
+        let mut script = Running::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
         let (keys, mut out) = (script.stdin.take().unwrap(), script.stdout.take().unwrap());
         let (sender, said) = channel();
         thread::spawn(move || {
@@ -72,22 +70,8 @@ impl Terminal {
     /// Waits for the program to exit, and returns its exit code.
     #[track_caller]
     fn ends(mut self) -> i32 {
-        let until = Instant::now() + LIMIT;
-        loop {
-            if let Some(status) = self.script.try_wait().unwrap() {
-                return status.code().unwrap();
-            }
-            assert!(Instant::now() < until, "still running after {:?}", self.all);
-            thread::sleep(Duration::from_millis(20));
-        }
-    }
-}
-
-impl Drop for Terminal {
-    fn drop(&mut self) {
-        // Killing `script` closes the terminal, which ends the program in it.
-        let _ = self.script.kill();
-        let _ = self.script.wait();
+        let status = eventually(LIMIT, || self.script.try_wait().unwrap());
+        status.unwrap_or_else(|| panic!("still running after {:?}", self.all)).code().unwrap()
     }
 }
 

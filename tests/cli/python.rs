@@ -29,11 +29,6 @@ fn explore(handler: &str) -> Said {
     run(folder.path(), ["explore", "e", "--seeds", "1..3"])
 }
 
-#[track_caller]
-fn prints(said: Said, words: &[&str]) {
-    assert!(words.iter().all(|word| said.out.contains(word)) && !said.out.contains("<rumormill"), "{said:#?}");
-}
-
 #[test]
 fn the_missing_write_back_is_found_shrunk_and_replayed() {
     let (folder, examples) = (folder(), root().join("examples/python"));
@@ -59,30 +54,30 @@ fn an_exception_is_a_failure_with_its_traceback_and_seed() {
         "It printed: oh",
         "e-seed-1.star",
     ];
-    prints(explore("print('oh'); {}['pong']").expect(1), &words);
-    prints(explore("cx.send(1, {1})").expect(1), &["line 7", "set is not JSON serializable"]);
-    prints(explore("cx.set_timer(-1)").expect(1), &["line 7", "a timer needs"]);
-    prints(explore("sys.exit(3)").expect(1), &["line 7", "SystemExit: 3"]);
+    explore("print('oh'); {}['pong']").expect(1).prints(&words);
+    explore("cx.send(1, {1})").expect(1).prints(&["line 7", "set is not JSON serializable"]);
+    explore("cx.set_timer(-1)").expect(1).prints(&["line 7", "a timer needs"]);
+    explore("sys.exit(3)").expect(1).prints(&["line 7", "SystemExit: 3"]);
 }
 
 #[test]
 fn a_hang_and_an_exit_are_failures() {
-    prints(explore("while True: pass").expect(1), &["seed 1: ", "did not reply in time", "line 7, in on_message"]);
-    prints(
-        explore("sys.stderr.write('last words'); os._exit(9)").expect(1),
-        &["seed 1: ", "exit status: 9", "last words"],
-    );
+    explore("while True: pass").expect(1).prints(&["seed 1: ", "did not reply in time", "line 7, in on_message"]);
+    explore("sys.stderr.write('last words'); os._exit(9)").expect(1).prints(&[
+        "seed 1: ",
+        "exit status: 9",
+        "last words",
+    ]);
 }
 
 #[test]
 fn stray_output_is_harmless_and_hash_order_is_fixed_but_other_nondeterminism_is_reported() {
     let send = |value| format!("if message == 'ping': cx.send(2, ['pong', {value}])");
-    prints(
-        explore(&send("list({'a', 'b', 'c', 'd'}), print('x'), os.write(1, b'{'), os.system('cat')")).expect(0),
-        &["3 seeds"],
-    );
+    explore(&send("list({'a', 'b', 'c', 'd'}), print('x'), os.write(1, b'{'), os.system('cat')"))
+        .expect(0)
+        .prints(&["3 seeds"]);
     for value in ["time.time()", "random.random()"] {
-        prints(explore(&send(value)).expect(1), &["deterministic", "pong"]);
+        explore(&send(value)).expect(1).prints(&["deterministic", "pong"]);
     }
 }
 

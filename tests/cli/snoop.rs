@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rumormill_mesh::{Cause, Keys, Links, Message, Network, Publisher, Stamp};
 
-use crate::support::{folder, run};
+use crate::support::{Running, folder, run};
 
 #[test]
 fn keygen_creates_a_key_and_snoop_requires_one() {
@@ -40,11 +40,9 @@ fn snoop_ends_when_its_reader_does() {
     let folder = folder();
     let mut command = crate::support::rumormill(folder.path());
     command.args(["snoop", "trace", "--key", &Keys::generate(), "--broker", "amqp://127.0.0.1:1"]);
-    let mut child = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
+    let mut child = Running::spawn(&mut command);
     drop(child.stdout.take());
-    let status = crate::support::eventually(Duration::from_secs(30), || child.try_wait().unwrap());
-    let _ = (child.kill(), child.wait());
-    assert!(status.is_some_and(|status| status.success()), "{status:?}");
+    assert_eq!(child.exits_within(Duration::from_secs(30)).code(), Some(0));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use crate::fixture;
 use crate::server::{Server, TIMEOUT};
-use crate::support::{eventually, folder, run};
+use crate::support::{folder, run, within};
 
 /// The digest of `run child --seed 7` in 6e0076a.
 const DIGEST: &str = "04ded385d081c9aaa6728e80bc88fc76";
@@ -76,7 +76,7 @@ fn the_lab_shows_a_state() {
     let started = lab.request("POST", "/api/runs", Some(&json!({"experiment": "child", "speed": "max"}))).json();
     let run = format!("/api/runs/{}", started["run"].as_str().unwrap());
     let shows_neighbors = || lab.request("GET", &format!("{run}/state?peer=1&t=0.1"), None).body.contains("neighbors");
-    assert!(eventually(TIMEOUT, || shows_neighbors().then_some(())).is_some());
+    assert!(within(TIMEOUT, shows_neighbors));
     assert_received(&project, "copy state");
 }
 

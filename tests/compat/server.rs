@@ -1,25 +1,22 @@
 //! A server process on loopback that belongs to one test.
 
 use std::fs::{self, Permissions};
-use std::io::{BufRead as _, BufReader, Read};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::{Child, Command};
-use std::sync::mpsc::{self, Sender};
-use std::thread;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::support::http::{Answer, request};
-use crate::support::{eventually, rumormill};
+use crate::support::lab::address_and_token;
+use crate::support::{Running, rumormill};
 
-/// The timeout for starting, stopping and converging on a busy machine.
+/// The timeout for converging on a busy machine.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running server. Dropping it stops the process.
 pub struct Server {
-    child: Child,
+    _child: Running,
     /// The line that `--json` prints when the server is ready; null for the lab.
     pub ready: Value,
     /// Host and port of its HTTP interface.
@@ -35,23 +32,17 @@ impl Server {
         fs::set_permissions(directory, Permissions::from_mode(0o700)).unwrap();
         let mut command = rumormill(directory);
         command.env("XDG_RUNTIME_DIR", directory).env("TMPDIR", directory);
-        let mut child = command.args(command_line.split(' ')).spawn().unwrap();
-        let (sender, lines) = mpsc::channel();
-        forward(child.stdout.take().unwrap(), sender.clone());
-        forward(child.stderr.take().unwrap(), sender);
-        let mut server = Self { child, ready: Value::Null, http: String::new(), token: String::new() };
-        while server.http.is_empty() {
-            let line = lines.recv_timeout(TIMEOUT).unwrap_or_else(|_| panic!("`{command_line}` did not start"));
-            let lab_url = line.split_whitespace().find_map(|word| word.strip_prefix("http://")?.split_once("/?token="));
-            if let Some((address, token)) = lab_url {
-                (server.http, server.token) = (address.into(), token.into());
-            } else if let Ok(ready @ Value::Object(_)) = serde_json::from_str(&line) {
-                let http = ready["http"].as_str().or(ready["front_ends"][0]["http"].as_str()).unwrap();
-                server.http = http.trim_start_matches("http://").into();
-                server.ready = ready;
+        let mut child = Running::spawn(command.args(command_line.split(' '))).logged().graceful();
+        let started = child.lines().find_map(|line| {
+            if let Some((http, token)) = address_and_token(&line) {
+                return Some((http, token, Value::Null));
             }
-        }
-        server
+            let ready = serde_json::from_str(&line).ok().filter(Value::is_object)?;
+            let http = ready["http"].as_str().or(ready["front_ends"][0]["http"].as_str()).unwrap();
+            Some((http.trim_start_matches("http://").into(), String::new(), ready))
+        });
+        let (http, token, ready) = started.unwrap_or_else(|| panic!("`{command_line}` did not start"));
+        Self { _child: child, ready, http, token }
     }
 
     /// Sends a request.
@@ -66,26 +57,4 @@ impl Server {
         assert_eq!(answer.status, 200, "GET {path}: {answer:?}");
         answer.json()
     }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // SIGINT lets a store stop its replicas. Errors mean that the process has already exited.
-        if matches!(self.child.try_wait(), Ok(None)) {
-            let _ = Command::new("kill").args(["-INT", &self.child.id().to_string()]).status();
-            let _ = eventually(TIMEOUT, || self.child.try_wait().ok().flatten());
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-/// Copies each line of a pipe to the test's output and to `sender`.
-fn forward(pipe: impl Read + Send + 'static, sender: Sender<String>) {
-    thread::spawn(move || {
-        for line in BufReader::new(pipe).lines().map_while(Result::ok) {
-            println!("server: {line}");
-            let _ = sender.send(line); // The receiver is gone once the server is ready.
-        }
-    });
 }

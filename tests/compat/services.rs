@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::fixture;
 use crate::server::{Server, TIMEOUT};
-use crate::support::{eventually, folder, run};
+use crate::support::{folder, run, within};
 
 /// The public key of the ring's founder.
 const FOUNDER: &str = "88c6861dee5564a1654f7c860d5f2af36c4ecd024800aafd2cfdcb8c26f4eab9";
@@ -89,7 +89,7 @@ fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
         let replicas = store.get("/v1/replicas");
         replicas["replicas"].as_array().unwrap().iter().filter(|replica| replica["member"] == true).count()
     };
-    assert!(eventually(TIMEOUT, || (members() == 2).then_some(())).is_some(), "the added spare is still a member");
+    assert!(within(TIMEOUT, || members() == 2), "the added spare is still a member");
     assert_eq!(store.request("POST", "/v1/keys/counter/add", Some(&json!({ "by": 1 }))).json()["number"], 43);
 }
 

@@ -10,14 +10,18 @@ use rumormill_charts::{Chart, Cx, Event, Machine, Snapshot, State};
 
 use crate::fixture;
 
-#[test]
-fn a_simulator_snapshot_resumes_to_the_same_digest() {
-    let bytes = fs::read(fixture::path("flood.snapshot")).unwrap();
-    assert_eq!(bytes[0], 2, "the format version");
+fn load(name: &str, format: u8, threads: u32) -> Simulation<Flood> {
+    let bytes = fs::read(fixture::path(name)).unwrap();
+    assert_eq!(bytes[0], format, "the format version");
     let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
     let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
+    Simulation::load(Flood::config(&parameters).unwrap(), &bytes, threads).unwrap()
+}
+
+#[test]
+fn a_simulator_snapshot_resumes_to_the_same_digest() {
     for threads in [1, 2] {
-        let mut simulation = Simulation::<Flood>::load(Flood::config(&parameters).unwrap(), &bytes, threads).unwrap();
+        let mut simulation = load("flood.snapshot", 2, threads);
         assert_eq!(simulation.now(), Instant::ZERO + Duration::from_millis(60));
         assert_eq!((simulation.is_up(1), simulation.is_up(2)), (true, false));
         assert_eq!(simulation.state(1).unwrap().held().len(), 10);
@@ -32,22 +36,14 @@ fn a_simulator_snapshot_resumes_to_the_same_digest() {
 
 #[test]
 fn a_simulator_snapshot_of_format_3_resumes_and_completes() {
-    let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
-    let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
-    let bytes = fs::read(fixture::path("flood-3.snapshot")).unwrap();
-    assert_eq!(bytes[0], 3, "the format version");
-    let mut simulation = Simulation::<Flood>::load(Flood::config(&parameters).unwrap(), &bytes, 1).unwrap();
+    let mut simulation = load("flood-3.snapshot", 3, 1);
     assert_eq!(simulation.run().outcome, Outcome::Completed);
     assert!((1..=6).all(|peer| simulation.state(peer).unwrap().held().len() == 12));
 }
 
 #[test]
 fn a_simulator_snapshot_of_format_4_keeps_its_held_messages() {
-    let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
-    let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
-    let bytes = fs::read(fixture::path("flood-4.snapshot")).unwrap();
-    assert_eq!(bytes[0], 4, "the format version");
-    let mut simulation = Simulation::<Flood>::load(Flood::config(&parameters).unwrap(), &bytes, 1).unwrap();
+    let mut simulation = load("flood-4.snapshot", 4, 1);
     let report = simulation.run();
     assert!(report.outcome == Outcome::Completed && report.virtual_time.as_secs_f64() > 9.0, "{report:?}");
 }

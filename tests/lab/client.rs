@@ -16,6 +16,8 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
+pub use crate::http::Answer;
+
 /// The timeout after which an operation is considered stuck.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -24,25 +26,6 @@ pub struct Lab {
     pub serving: Serving,
     pub folder: TempDir,
     pub token: String,
-}
-
-pub struct Answer {
-    pub status: u16,
-    pub head: String,
-    pub body: String,
-}
-
-impl Answer {
-    pub fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {}\n{}", self.head, self.body))
-    }
-
-    pub fn header(&self, name: &str) -> Option<&str> {
-        self.head.lines().find_map(|line| {
-            let (key, value) = line.split_once(':')?;
-            key.eq_ignore_ascii_case(name).then_some(value.trim())
-        })
-    }
 }
 
 /// Returns lab options that use a free port and keep all files in `folder`.
@@ -112,6 +95,13 @@ impl Lab {
         answer.json()["run"].as_str().unwrap().to_owned()
     }
 
+    /// Like `start`, but waits for the run's end and also returns its description.
+    pub async fn complete(&self, more: Value) -> (String, Value) {
+        let run = self.start(more).await;
+        let summary = self.end(&run).await;
+        (run, summary)
+    }
+
     pub async fn order(&self, more: Value) -> Answer {
         let mut order =
             json!({ "experiment": "flood", "values": { "peers": 10 }, "as": "sim", "seed": 7, "speed": "max" });
@@ -121,13 +111,18 @@ impl Lab {
 
     /// Waits until the run has ended, and returns its description.
     pub async fn end(&self, run: &str) -> Value {
+        self.until(&format!("/api/runs/{run}"), |summary| summary["state"] == "ended").await
+    }
+
+    /// Polls a path until its response satisfies `wanted`, and returns that response.
+    pub async fn until(&self, path: &str, wanted: impl Fn(&Value) -> bool) -> Value {
         let began = Instant::now();
         loop {
-            let summary = self.get(&format!("/api/runs/{run}")).await;
-            if summary["state"] == "ended" {
-                return summary;
+            let response = self.get(path).await;
+            if wanted(&response) {
+                return response;
             }
-            assert!(began.elapsed() < TIMEOUT, "{run} does not end: {summary}");
+            assert!(began.elapsed() < TIMEOUT, "{path} never reached the expected state: {response}");
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }

@@ -11,8 +11,7 @@ use crate::client::Lab;
 
 /// Runs the experiment, and returns the run's API path and recorded events.
 async fn recorded(lab: &Lab, experiment: &str, values: Value) -> (String, Vec<Event>) {
-    let run = lab.start(json!({ "experiment": experiment, "values": values, "seed": 3 })).await;
-    let ended = lab.end(&run).await;
+    let (run, ended) = lab.complete(json!({ "experiment": experiment, "values": values, "seed": 3 })).await;
     let recording = Run::at(ended["folder"].as_str().unwrap().as_ref()).unwrap();
     (format!("/api/runs/{run}"), recording.events().map(Result::unwrap).collect())
 }
@@ -194,8 +193,7 @@ async fn a_chart_shows_the_states_that_peers_are_in() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unrecorded_run_cannot_be_queried() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({ "record": false })).await;
-    lab.end(&run).await;
+    let (run, _) = lab.complete(json!({ "record": false })).await;
     for question in ["spacetime", "cone?event=1", "search?kind=sent", "chart", "events?ids=1", "link?from=1&to=2"] {
         let answer = lab.ask("GET", &format!("/api/runs/{run}/{question}"), None).await;
         assert_eq!(answer.status, 409, "{question}");

@@ -6,19 +6,11 @@ use rumormill_run::Registry;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::client::{Lab, TIMEOUT, options};
+use crate::client::{Lab, options};
 
 /// Waits until the job has ended, and returns its status.
 async fn wait_for_job(lab: &Lab, address: &str) -> Value {
-    let began = std::time::Instant::now();
-    loop {
-        let reply = lab.get(address).await;
-        if reply["state"] != "running" {
-            return reply;
-        }
-        assert!(began.elapsed() < TIMEOUT, "{address} does not end: {reply}");
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    lab.until(address, |reply| reply["state"] != "running").await
 }
 
 async fn start(lab: &Lab, kind: &str, order: Value) -> String {
@@ -123,8 +115,7 @@ async fn a_sweep_agrees_with_individual_runs() {
         let (mut sent, mut seconds) = (Vec::new(), Vec::new());
         for seed in 1..=3 {
             let values = json!({ "peers": point["value"] });
-            let run = lab.start(json!({ "values": values, "seed": seed, "record": false })).await;
-            let run = lab.end(&run).await;
+            let (_, run) = lab.complete(json!({ "values": values, "seed": seed, "record": false })).await;
             sent.push(run["messages"]["sent"].as_f64().unwrap());
             seconds.push(run["virtual_seconds"].as_f64().unwrap());
         }
@@ -205,10 +196,6 @@ impl Protocol for Potato {
             cx.send(next, Pass(times + 1));
         }
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Launch for Potato {
@@ -241,16 +228,8 @@ experiment(
 
 /// Waits until at least `least` events of this kind have loaded, and returns them.
 async fn read(lab: &Lab, run: &str, kind: &str, least: usize) -> Vec<Value> {
-    let began = std::time::Instant::now();
-    loop {
-        let log = lab.get(&format!("/api/runs/{run}/log?kind={kind}&limit=100")).await;
-        let events = log["events"].as_array().unwrap();
-        if events.len() >= least {
-            return events.clone();
-        }
-        assert!(began.elapsed() < TIMEOUT, "{least} events of kind {kind}: {log}");
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
+    let events = |log: &Value| log["events"].as_array().unwrap().clone();
+    events(&lab.until(&format!("/api/runs/{run}/log?kind={kind}&limit=100"), |log| events(log).len() >= least).await)
 }
 
 /// Starts a lab with the hot-potato protocol and experiment.
@@ -268,8 +247,7 @@ async fn the_violating_event_of_a_large_run_is_found_by_rerunning() {
     let lab = potato_lab().await;
     for seed in 1..30 {
         let order = json!({ "experiment": "potato", "values": { "peers": 400 }, "seed": seed });
-        let run = lab.start(order).await;
-        let reply = lab.end(&run).await;
+        let (run, reply) = lab.complete(order).await;
         if reply["outcome"] == "completed" {
             continue;
         }

@@ -84,10 +84,6 @@ impl Protocol for Broken {
     }
 
     fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Nothing) {}
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Launch for Broken {
@@ -110,8 +106,7 @@ async fn a_protocol_that_panics_fails_its_run_and_nothing_else() {
     let mut options = options(&folder);
     options.workbench.registry = options.workbench.registry.protocol::<Broken>("broken");
     let lab = Lab::with(options, folder).await;
-    let run = lab.start(json!({ "experiment": "broken", "values": {} })).await;
-    let ended = lab.end(&run).await;
+    let (_, ended) = lab.complete(json!({ "experiment": "broken", "values": {} })).await;
     assert_eq!(ended["outcome"], "failed");
     assert!(ended["error"].as_str().unwrap().contains("peer 2 is broken"), "{ended}");
     let next = lab.start(json!({})).await;

@@ -6,6 +6,9 @@ mod client;
 mod forms;
 mod gallery;
 mod history;
+#[allow(dead_code, reason = "these tests have an asynchronous client")]
+#[path = "../support/http.rs"]
+mod http;
 mod jobs;
 mod lifecycle;
 mod manual_faults;

@@ -17,8 +17,7 @@ fn counted(metrics: &Value, id: &str) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_of_a_run_are_the_same_live_and_recorded() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({})).await;
-    let summary = lab.end(&run).await;
+    let (run, summary) = lab.complete(json!({})).await;
     let live = lab.get(&format!("/api/runs/{run}/metrics")).await;
     for (id, what) in [("sent", "sent"), ("delivered", "delivered"), ("sent_bytes", "bytes")] {
         assert_eq!(json!(counted(&live, id)), summary["messages"][what], "{id}");
@@ -68,8 +67,7 @@ async fn comparison_finds_a_divergence_only_between_different_seeds() {
     let lab = Lab::new().await;
     let mut runs = Vec::new();
     for seed in [7, 7, 8] {
-        let run = lab.start(json!({ "seed": seed })).await;
-        lab.end(&run).await;
+        let (run, _) = lab.complete(json!({ "seed": seed })).await;
         runs.push(run);
     }
     let same = lab.get(&format!("/api/compare?runs={},{}", runs[0], runs[1])).await;
@@ -137,8 +135,7 @@ fn sample(line: &str) -> Option<(String, BTreeMap<String, String>, f64)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_prometheus_endpoint_reports_run_metrics() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({})).await;
-    let summary = lab.end(&run).await;
+    let (_, summary) = lab.complete(json!({})).await;
     let answer = lab.ask("GET", "/metrics", None).await;
     assert_eq!((answer.status, answer.header("content-type")), (200, Some("text/plain; version=0.0.4; charset=utf-8")));
     let (mut families, mut samples, mut family) = (BTreeSet::new(), Vec::new(), String::new());

@@ -5,9 +5,7 @@ use serde_json::{Value, json};
 use crate::client::Lab;
 
 async fn faults_run(lab: &Lab) -> (String, Value) {
-    let run = lab.start(json!({ "experiment": "flood-faults", "seed": 3 })).await;
-    let summary = lab.end(&run).await;
-    (run, summary)
+    lab.complete(json!({ "experiment": "flood-faults", "seed": 3 })).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -49,8 +49,7 @@ async fn the_same_seed_gives_the_same_digest_and_another_seed_another() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_can_be_searched() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({})).await;
-    lab.end(&run).await;
+    let (run, _) = lab.complete(json!({})).await;
     let all = lab.get(&format!("/api/runs/{run}/log?limit=50")).await;
     assert_eq!((all["events"].as_array().unwrap().len(), &all["more"]), (50, &json!(true)));
     let oldest = all["events"][0]["id"].as_str().unwrap();

@@ -12,8 +12,7 @@ use crate::client::Lab;
 async fn the_tree_of_first_deliveries_matches_the_recording() {
     let lab = Lab::new().await;
     let values = json!({ "peers": 30, "messages": "1 if peerid == 4 else 0" });
-    let run = lab.start(json!({ "values": values })).await;
-    let ended = lab.end(&run).await;
+    let (run, ended) = lab.complete(json!({ "values": values })).await;
     let tree = lab.get(&format!("/api/runs/{run}/tree?name=push")).await;
     let parents = tree["parents"].as_array().unwrap();
     assert_eq!((parents.len(), &tree["reached"]), (29, &json!(29)), "all but the origin");
@@ -39,8 +38,7 @@ async fn the_tree_of_first_deliveries_matches_the_recording() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_that_is_not_recorded_has_no_tree() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({ "record": false })).await;
-    lab.end(&run).await;
+    let (run, _) = lab.complete(json!({ "record": false })).await;
     let answer = lab.ask("GET", &format!("/api/runs/{run}/tree"), None).await;
     assert_eq!(answer.status, 409);
     assert!(answer.json()["error"]["next"].as_str().unwrap().contains("recording on"), "{}", answer.body);

@@ -12,6 +12,7 @@ mod support;
 use std::time::Duration;
 
 use serde_json::json;
+use support::processes::all_gone;
 use support::{eventually, processes};
 
 /// A run that lasts long enough for a test to interfere, because its messages are sent at intervals.
@@ -31,12 +32,4 @@ fn peers_of(pid: u32, count: usize) -> Vec<u32> {
     let peers = || processes::children(pid).into_iter().filter(|&pid| processes::is_peer(pid)).collect::<Vec<_>>();
     let found = eventually(Duration::from_secs(20), || Some(peers()).filter(|peers| peers.len() >= count));
     found.unwrap_or_else(|| panic!("{count} peer processes were expected; there are {:?}", peers()))
-}
-
-/// Asserts that all these processes exit within `seconds`.
-#[track_caller]
-fn all_gone(pids: &[u32], seconds: u64) {
-    let alive = || pids.iter().copied().filter(|&pid| processes::alive(pid)).collect::<Vec<_>>();
-    let gone = eventually(Duration::from_secs(seconds), || alive().is_empty().then_some(()));
-    assert!(gone.is_some(), "left after {seconds} s: {:?}", alive());
 }

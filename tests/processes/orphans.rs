@@ -3,29 +3,27 @@
 use std::time::Duration;
 
 use crate::support::lab::Lab;
-use crate::support::{eventually, finish, folder, processes, rumormill};
+use crate::support::{Running, finish, folder, processes, rumormill, within};
 use crate::{LONG, all_gone, order, peers_of};
 
 #[test]
 fn peers_exit_when_the_runner_is_killed() {
     let folder = folder();
-    let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
+    let mut runner = Running::spawn(rumormill(folder.path()).args(LONG).arg("--no-record"));
     let peers = peers_of(runner.id(), 10);
-    runner.kill().unwrap();
-    runner.wait().unwrap();
+    runner.kill();
     all_gone(&peers, 3);
 }
 
 #[test]
 fn a_paused_peer_exits_when_the_runner_is_killed() {
     let folder = folder();
-    let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
+    let mut runner = Running::spawn(rumormill(folder.path()).args(LONG).arg("--no-record"));
     let peers = peers_of(runner.id(), 10);
     // A peer sets its parent-death signal before it opens a socket, and the runner pauses only connected peers.
-    assert!(eventually(Duration::from_secs(20), || processes::has_socket(peers[0]).then_some(())).is_some());
+    assert!(within(Duration::from_secs(20), || processes::has_socket(peers[0])));
     processes::signal(peers[0], "STOP");
-    runner.kill().unwrap();
-    runner.wait().unwrap();
+    runner.kill();
     all_gone(&peers, 3);
 }
 
@@ -45,10 +43,10 @@ fn ctrl_c_stops_all_peers_and_finishes_the_recording() {
 #[test]
 fn peers_exit_when_the_lab_is_killed() {
     let folder = folder();
-    let mut lab = Lab::start(folder.path(), &[]);
+    let lab = Lab::start(folder.path(), &[]);
     lab.launch(&order());
     let peers = peers_of(lab.pid(), 10);
-    lab.kill();
+    drop(lab);
     all_gone(&peers, 3);
 }
 

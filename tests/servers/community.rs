@@ -1,35 +1,15 @@
 //! `rumormill community`: real nodes of a message board.
 
-use std::io::{BufRead as _, BufReader, Lines};
 use std::path::Path;
-use std::process::{Child, ChildStdout, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::support::processes::signal;
-use crate::support::{Said, eventually, folder, http, rumormill, run};
+use crate::support::{Running, Said, folder, http, rumormill, run, within};
 
-/// A long-running command, killed on drop.
-struct Running(Child, Lines<BufReader<ChildStdout>>);
-
-impl Running {
-    fn start(folder: &Path, line: &str) -> Self {
-        let mut child =
-            rumormill(folder).arg("community").args(line.split(' ')).stderr(Stdio::inherit()).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        Self(child, lines)
-    }
-
-    fn next(&mut self) -> Value {
-        serde_json::from_str(&self.1.next().unwrap().unwrap()).unwrap()
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
+fn spawn(folder: &Path, line: &str) -> Running {
+    Running::spawn(rumormill(folder).arg("community").args(line.split(' '))).logged()
 }
 
 struct Node<'a> {
@@ -40,8 +20,8 @@ struct Node<'a> {
 
 impl<'a> Node<'a> {
     fn start(folder: &'a Path, line: &str) -> Self {
-        let mut process = Running::start(folder, &format!("{line} --listen 127.0.0.1:0 --step 100ms --json"));
-        Self { ready: process.next(), process, folder }
+        let mut process = spawn(folder, &format!("{line} --listen 127.0.0.1:0 --step 100ms --json"));
+        Self { ready: process.json_line(), process, folder }
     }
 
     fn get(&self, field: &str) -> &str {
@@ -59,8 +39,7 @@ impl<'a> Node<'a> {
 
     #[track_caller]
     fn until(&self, command: &str, holds: impl Fn(&Value) -> bool) {
-        let held = eventually(Duration::from_secs(60), || holds(&self.json(&[command])).then_some(()));
-        assert!(held.is_some(), "{:#}", self.json(&[command]));
+        assert!(within(Duration::from_secs(60), || holds(&self.json(&[command]))), "{:#}", self.json(&[command]));
     }
 
     #[track_caller]
@@ -82,13 +61,12 @@ fn a_revoke_waits_for_the_node_to_catch_up() {
     posts.iter().for_each(|post| drop(bob.json(&["post", post])));
 
     // Bob answers only after the command has begun.
-    signal(bob.process.0.id(), "STOP");
+    signal(bob.process.id(), "STOP");
     let alice = Node::start(folder, &format!("node --dir alice --peer {}", bob.get("address")));
-    let mut revoke =
-        Running::start(folder, &format!("revoke {} --json --server {}", bob.get("member"), alice.get("http")));
+    let mut revoke = spawn(folder, &format!("revoke {} --json --server {}", bob.get("member"), alice.get("http")));
     std::thread::sleep(Duration::from_millis(500));
-    signal(bob.process.0.id(), "CONT");
-    assert!(revoke.0.wait().unwrap().success());
+    signal(bob.process.id(), "CONT");
+    assert!(revoke.wait().unwrap().success());
     bob.until("status", |status| status["permissions"] == json!([]));
     [alice, bob].iter().for_each(|node| node.until_it_reads(&posts));
 }
@@ -113,9 +91,9 @@ fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
     drop(alice);
     let bob = Node::start(folder, "node --dir bob");
     bob.json(&["post", "too late"]);
-    let mut follower = Running::start(folder, &format!("follow --json --server {}", bob.get("http")));
+    let mut follower = spawn(folder, &format!("follow --json --server {}", bob.get("http")));
     let mut next = || {
-        let event = follower.next();
+        let event = follower.json_line();
         (event["text"].as_str().unwrap().to_string(), event["undone"] == true)
     };
     assert_eq!([next(), next(), next()], ["welcome", "thanks", "too late"].map(|text| (text.into(), false)));

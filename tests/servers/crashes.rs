@@ -2,15 +2,16 @@
 //! monotonic, and clients see no error other than a broken connection.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use crate::history::{StopOnDrop, Writer};
+use rumormill_core::Rng;
+
+use crate::history::{Writer, under_load};
 use crate::resp::Client;
 use crate::store::Store;
 use crate::support::processes::{alive, signal};
-use crate::support::{eventually, folder};
+use crate::support::{eventually, folder, within};
 
 /// The number of concurrent clients.
 const WRITERS: usize = 4;
@@ -38,28 +39,7 @@ fn no_write_acknowledged_by_f_plus_1_replicas_is_lost() {
 fn survives(arguments: &[&str], processes: usize, seed: u64) {
     let folder = folder();
     let store = Store::up(folder.path(), &[&["--front-ends", "2"], arguments].concat());
-    let addresses: Vec<String> = [0, 1].map(|place| store.redis(place)).into();
-    let over = AtomicBool::new(false);
-    let writers: Vec<Writer> = thread::scope(|scope| {
-        let writers: Vec<_> = (0..WRITERS)
-            .map(|number| {
-                let mut writer = Writer::new(number, WRITERS, addresses.clone());
-                let over = &over;
-                scope.spawn(move || {
-                    while !over.load(Ordering::Relaxed) {
-                        writer.round();
-                    }
-                    // One more round after the last kill: every writer must succeed.
-                    writer.round();
-                    writer
-                })
-            })
-            .collect();
-        let ends = StopOnDrop(&over);
-        kill_some(&store, processes, seed);
-        drop(ends);
-        writers.into_iter().map(|writer| writer.join().unwrap()).collect()
-    });
+    let writers = under_load(&store, WRITERS, || kill_some(&store, processes, seed));
     let rounds: u64 = writers.iter().map(Writer::rounds).sum();
     let reconnected: usize = writers.iter().map(Writer::reconnected).sum();
     println!("{arguments:?}: {rounds} rounds, {reconnected} connections lost");
@@ -72,22 +52,22 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
 /// Kills random processes of the store at random times.
 fn kill_some(store: &Store, processes: usize, seed: u64) {
     let kills = std::env::var("RUMORMILL_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
-    let mut random = Random(seed);
+    let mut random = Rng::new(seed);
     for kill in 0..kills {
         if kill % BURST == 0 {
             let listens = |place| Client::connect(&store.redis(place)).is_ok();
-            let back = eventually(Duration::from_secs(60), || (0..2).all(listens).then_some(()));
-            assert!(back.is_some(), "the front ends are not back after {kill} kills");
+            let back = within(Duration::from_secs(60), || (0..2).all(listens));
+            assert!(back, "the front ends are not back after {kill} kills");
         }
         thread::sleep(Duration::from_millis(random.below(PAUSE_MS.end - PAUSE_MS.start) + PAUSE_MS.start));
         let there = eventually(Duration::from_secs(20), || Some(store.processes()).filter(|all| !all.is_empty()));
         let there: Vec<u32> = there.unwrap().into_iter().filter(|&pid| alive(pid)).collect();
-        if let Some(&pid) = there.get(random.below(there.len().max(1) as u64) as usize) {
+        if let Some(&pid) = random.choose(&there) {
             signal(pid, "KILL");
         }
     }
-    let back = eventually(Duration::from_secs(60), || (store.processes().len() == processes).then_some(()));
-    assert!(back.is_some(), "not all processes restarted: {:?}", store.processes());
+    let back = within(Duration::from_secs(60), || store.processes().len() == processes);
+    assert!(back, "not all processes restarted: {:?}", store.processes());
 }
 
 /// Asserts that this replica, queried alone, has every acknowledged write.
@@ -102,18 +82,5 @@ pub fn assert_no_write_lost(store: &Store, replica: u64, members: &[u64], writer
         let members: BTreeSet<String> = members.split(',').map(String::from).collect();
         let lost: Vec<&String> = writer.acknowledged.difference(&members).collect();
         assert!(lost.is_empty(), "replica {replica} lost {} of {}: {lost:?}", lost.len(), writer.acknowledged.len());
-    }
-}
-
-/// A seeded SplitMix64 generator.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % bound
     }
 }

@@ -1,6 +1,5 @@
 //! The lab discovers its user's running stores and trackers and reports their status.
 
-use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -10,7 +9,7 @@ use crate::store::Store;
 use crate::support::http::request;
 use crate::support::lab::Lab;
 use crate::support::processes::signal;
-use crate::support::{eventually, folder, rumormill, run};
+use crate::support::{Running, eventually, folder, rumormill, run, within};
 use crate::tracker::Tracker;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -48,8 +47,8 @@ fn the_lab_discovers_inspects_and_controls_a_store() {
     let executed = |replica: &Value| -> u64 {
         replica["lines"].as_array().unwrap().iter().map(|line| line["executed"].as_u64().unwrap()).sum()
     };
-    let all = eventually(LIMIT, || replicas(&lab, &address).iter().all(|one| executed(one) == 3).then_some(()));
-    assert!(all.is_some(), "{:?}", replicas(&lab, &address));
+    let all = within(LIMIT, || replicas(&lab, &address).iter().all(|one| executed(one) == 3));
+    assert!(all, "{:?}", replicas(&lab, &address));
 
     let switched = put(&format!("/api/stores/{address}/replicas/2/service"), &json!({ "service": "offline" }));
     assert_eq!((switched.status, &switched.json()["service"]), (200, &json!("offline")));
@@ -70,7 +69,7 @@ fn a_stopped_or_killed_store_is_no_longer_listed() {
     assert!(listed(&lab, &first).is_some() && listed(&lab, &second).is_some());
     stopped.stop();
     assert!(listed(&lab, &first).is_none() && listed(&lab, &second).is_some());
-    killed.kill();
+    killed.child.kill();
     assert!(listed(&lab, &second).is_none());
     let response = lab.get(&format!("/api/stores/{first}")).json();
     assert_eq!((&response["answers"], &response["told"]), (&json!(false), &Value::Null));
@@ -112,29 +111,24 @@ fn a_killed_replica_is_unreachable_until_it_restarts() {
     let others = reached(1) && reached(3);
     signal(store.pid(), "CONT");
     assert!(gone.is_some() && others);
-    assert!(eventually(LIMIT, || reached(2).then_some(())).is_some());
+    assert!(within(LIMIT, || reached(2)));
 }
 
 #[test]
 fn a_store_prints_a_url_that_the_lab_accepts_with_its_store_flag() {
     let folder = folder();
-    let mut up = rumormill(folder.path()).args(["store", "up"]).spawn().unwrap();
-    let lines: Vec<String> = {
-        let mut said = BufReader::new(up.stdout.take().unwrap()).lines().map(Result::unwrap);
-        let mut lines = Vec::new();
-        while !lines.last().is_some_and(|line: &String| line.contains("Ctrl-C")) {
-            lines.push(said.next().expect("the store mentions Ctrl-C"));
-        }
-        lines
-    };
+    let mut up = Running::spawn(rumormill(folder.path()).args(["store", "up"]));
+    let mut lines: Vec<String> = Vec::new();
+    while !lines.last().is_some_and(|line| line.contains("Ctrl-C")) {
+        lines.push(up.lines().next().expect("the store mentions Ctrl-C"));
+    }
     assert!(lines.iter().any(|line| line == "watch it: rumormill lab"), "{lines:?}");
     let url = lines.iter().flat_map(|line| line.split_whitespace()).find(|word| word.starts_with("http://")).unwrap();
     let address = url.trim_start_matches("http://");
     let lab = Lab::start(folder.path(), &["--store", url]);
     assert!(listed(&lab, address).is_some());
     assert_eq!(replicas(&lab, address).len(), 3);
-    signal(up.id(), "INT");
-    up.wait().unwrap();
+    up.interrupt(LIMIT);
     assert_eq!(listed(&lab, address).expect("it was named")["pid"], Value::Null);
     for wrong in ["10.0.0.1:80", "nowhere", "https://127.0.0.1:80"] {
         run(folder.path(), ["lab", "--no-open", "--store", wrong]).expect(2).complains(&["--store", wrong]);

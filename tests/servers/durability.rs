@@ -14,7 +14,7 @@ use crate::resp::Client;
 use crate::store::Store;
 use crate::support::disk::SmallDisk;
 use crate::support::processes::alive;
-use crate::support::{eventually, folder, run};
+use crate::support::{eventually, folder, run, within};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -29,9 +29,8 @@ impl Ledger {
             let mut client = Client::to(&store.redis(front_end));
             for _ in 0..5 {
                 let member = format!("m{}", self.0.len());
-                let added =
-                    eventually(TIMEOUT, || client.ask(&["SADD", "ledger", &member]).starts_with(':').then_some(()));
-                assert!(added.is_some(), "front end {front_end} takes no write");
+                let added = within(TIMEOUT, || client.ask(&["SADD", "ledger", &member]).starts_with(':'));
+                assert!(added, "front end {front_end} takes no write");
                 self.0.insert(member);
             }
         }
@@ -126,8 +125,8 @@ fn a_full_disk_loses_no_acknowledged_write() {
     let member = disk.while_full(|| {
         let member = "m".repeat(50_000);
         client.send(&["SADD", "ledger", &member]).unwrap();
-        assert!(eventually(TIMEOUT, || (!alive(replica)).then_some(())).is_some(), "a replica continues");
-        store.kill();
+        assert!(within(TIMEOUT, || !alive(replica)), "a replica continues");
+        store.child.kill();
         member
     });
     let store = up();

@@ -8,6 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::resp::Client;
+use crate::store::Store;
 
 /// How long a client waits for a front end to restart.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -19,6 +20,27 @@ impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
     }
+}
+
+/// Runs `faults` while `count` writers use the store's two front ends, and returns the writers.
+pub fn under_load(store: &Store, count: usize, faults: impl FnOnce()) -> Vec<Writer> {
+    let addresses = vec![store.redis(0), store.redis(1)];
+    let mut writers: Vec<_> = (0..count).map(|number| Writer::new(number, count, addresses.clone())).collect();
+    let over = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let _stop = StopOnDrop(&over);
+        for writer in &mut writers {
+            scope.spawn(|| {
+                while !over.load(Ordering::Relaxed) {
+                    writer.round();
+                }
+                // One more round after the last fault: every writer must succeed.
+                writer.round();
+            });
+        }
+        faults();
+    });
+    writers
 }
 
 /// A client with a record of its acknowledged writes and its reads.
@@ -40,7 +62,7 @@ pub struct Writer {
 
 impl Writer {
     /// Creates writer `number` of `count`, numbered from 0.
-    pub fn new(number: usize, count: usize, addresses: Vec<String>) -> Self {
+    fn new(number: usize, count: usize, addresses: Vec<String>) -> Self {
         Self {
             number,
             addresses,
@@ -70,7 +92,7 @@ impl Writer {
 
     /// Retries one round until it completes: adds a unique member, writes its counter, and reads all counters. Panics
     /// if read-your-writes or monotonic reads are violated.
-    pub fn round(&mut self) {
+    fn round(&mut self) {
         let start = Instant::now();
         while let Err(error) = self.attempt() {
             assert!(start.elapsed() < LIMIT, "writer {}: {error}", self.number);

@@ -1,62 +1,12 @@
 //! The store's HTTP API: every documented route behaves as documented, and invalid requests get specific errors.
 
 use std::collections::BTreeSet;
-use std::io::{Read, Write};
-use std::net::TcpStream;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::store::Store;
 use crate::support::folder;
-
-/// An HTTP response.
-#[derive(Debug)]
-pub struct Answer {
-    pub status: u16,
-    pub head: String,
-    pub body: String,
-}
-
-impl Answer {
-    fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error} in {self:#?}"))
-    }
-
-    fn session(&self) -> String {
-        let line = self.head.lines().find_map(|line| line.strip_prefix("rumormill-session: "));
-        line.unwrap_or_else(|| panic!("no session in {self:#?}")).to_string()
-    }
-
-    /// Asserts an error response with this status that names `field`.
-    #[track_caller]
-    fn refused(&self, status: u16, field: &str) {
-        let error = self.json();
-        assert_eq!((self.status, error["error"]["field"].as_str()), (status, Some(field)), "{self:#?}");
-        assert!(error["error"]["message"].as_str().is_some_and(|message| message.len() > 10), "{self:#?}");
-    }
-}
-
-/// Sends a request with additional header lines.
-pub fn send(address: &str, method: &str, path: &str, headers: &[&str], body: &str) -> Answer {
-    let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-    let host = if headers.iter().any(|line| line.starts_with("Host:")) {
-        String::new()
-    } else {
-        format!("Host: {address}\r\n")
-    };
-    let headers: String = headers.iter().map(|line| format!("{line}\r\n")).collect();
-    let head = format!("{method} {path} HTTP/1.0\r\n{host}{headers}Content-Length: {}\r\n\r\n", body.len());
-    stream.write_all(head.as_bytes()).unwrap();
-    let _ = stream.write_all(body.as_bytes()); // a server that rejects the request may close early
-    let mut text = Vec::new();
-    let ended = stream.read_to_end(&mut text);
-    let text = String::from_utf8(text).unwrap();
-    let (head, body) = text.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{ended:?}: {text:?}"));
-    let status = head.split(' ').nth(1).and_then(|status| status.parse().ok()).unwrap();
-    Answer { status, head: head.to_string(), body: body.to_string() }
-}
+use crate::support::http::send;
 
 /// A call of each documented operation: method, documented path, actual path, body and expected status.
 fn calls() -> Vec<(&'static str, &'static str, &'static str, Value, u16)> {
@@ -128,8 +78,8 @@ fn every_documented_operation_is_served() {
         let responses = &description["paths"][described][method]["responses"];
         assert!(responses[status.to_string()].is_object(), "{method} {described} does not say {status}: {responses}");
         answer.json();
-        if answer.head.contains("rumormill-session: ") {
-            token = Some(answer.session());
+        if let Some(session) = answer.header("rumormill-session") {
+            token = Some(session.to_string());
         }
         rest.remove(&(method.to_string(), described.to_string()));
     }
@@ -148,7 +98,7 @@ fn a_token_carries_a_session_to_another_front_end() {
         let headers = &[header.as_str()][usize::from(nth == 0)..];
         let written = send(&here, "PUT", "/v1/keys/news", headers, &value.to_string());
         assert_eq!(written.status, 200, "{written:#?}");
-        header = format!("Rumormill-Session: {}", written.session());
+        header = format!("Rumormill-Session: {}", written.header("rumormill-session").unwrap());
         let read = send(&there, "GET", "/v1/keys/news", &[&header], "");
         assert_eq!(read.json()["value"], json!(nth.to_string()), "{read:#?}");
     }

@@ -2,19 +2,18 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use crate::crashes::assert_no_write_lost;
-use crate::history::{StopOnDrop, Writer};
-use crate::http::send;
+use crate::history::{Writer, under_load};
 use crate::resp::Client;
 use crate::store::Store;
+use crate::support::http::send;
 use crate::support::processes::signal;
-use crate::support::{Said, eventually, finish, folder, rumormill, run};
+use crate::support::{Said, eventually, finish, folder, rumormill, run, within};
 
 /// Runs a `store` subcommand against this store.
 fn manage(folder: &Path, store: &Store, words: &[&str]) -> Said {
@@ -38,22 +37,7 @@ fn replicas_join_and_leave_under_load() {
     let store =
         Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends", "--spares", "1", "--ack", "f+1"]);
     assert_eq!(members(&store), [1, 2, 3]);
-    let addresses: Vec<String> = [0, 1].map(|place| store.redis(place)).into();
-    let over = AtomicBool::new(false);
-    let writers: Vec<Writer> = thread::scope(|scope| {
-        let load: Vec<_> = (0..WRITERS)
-            .map(|number| {
-                let (mut writer, over) = (Writer::new(number, WRITERS, addresses.clone()), &over);
-                scope.spawn(move || {
-                    while !over.load(Ordering::Relaxed) {
-                        writer.round();
-                    }
-                    writer.round();
-                    writer
-                })
-            })
-            .collect();
-        let ends = StopOnDrop(&over);
+    let writers = under_load(&store, WRITERS, || {
         let pause = || thread::sleep(Duration::from_millis(500));
         pause();
         let said = [manage(folder.path(), &store, &["add", "6"]), manage(folder.path(), &store, &["remove", "1"])];
@@ -63,15 +47,12 @@ fn replicas_join_and_leave_under_load() {
         pause();
         let evicted = manage(folder.path(), &store, &["evict", "2"]);
         pause();
-        drop(ends);
-        let writers = load.into_iter().map(|writer| writer.join().unwrap()).collect();
         let [added, removed] = said.map(|said| said.expect(0).out);
         assert_eq!(
             (added.as_str(), removed.as_str()),
             ("replica 6 is a member\n", "replica 1 is no longer a member\n")
         );
         assert_eq!(evicted.expect(0).out, "replica 2 is evicted\n");
-        writers
     });
     assert_eq!(members(&store), [3, 6]);
     let rounds: u64 = writers.iter().map(Writer::rounds).sum();
@@ -126,8 +107,7 @@ fn membership_survives_a_restart() {
     let second = Store::up(folder.path(), &arguments);
     assert_eq!(Client::to(&second.redis(0)).ask(&["GET", "kept"]), "yes");
     // The last membership change becomes known again once a primary is elected.
-    let same = eventually(Duration::from_secs(30), || (members(&second) == [2, 3, 5]).then_some(()));
-    assert!(same.is_some(), "{:?}", second.rows());
+    assert!(within(Duration::from_secs(30), || members(&second) == [2, 3, 5]), "{:?}", second.rows());
     let response: Value = manage(folder.path(), &second, &["status", "--json"]).expect(0).json();
     assert_eq!((&response["replicas"][0]["member"], &response["replicas"][3]["member"]), (&json!(false), &json!(true)));
     let shown = manage(folder.path(), &second, &["status"]).expect(0).out;

@@ -9,9 +9,9 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::history::StopOnDrop;
-use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
+use crate::support::http::send;
 use crate::support::processes::signal;
 use crate::support::{eventually, folder};
 

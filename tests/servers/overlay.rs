@@ -3,20 +3,19 @@
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::{Child, Stdio};
 use std::thread;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::tracker::Tracker;
-use crate::support::{eventually, folder, rumormill, run};
+use crate::support::{Running, eventually, folder, rumormill, run};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// An overlay node process.
 struct Node {
-    child: Child,
+    child: Running,
     line: Value,
 }
 
@@ -24,12 +23,8 @@ impl Node {
     fn start(folder: &Path, arguments: &[&str]) -> Self {
         let mut command = rumormill(folder);
         command.args(["overlay", "node", "--json", "--listen", "127.0.0.1:0", "--epoch", "2s", "--degree", "2"]);
-        let child = command.args(arguments).stderr(Stdio::inherit()).spawn().unwrap();
-        // Wrap the child first, so that it is killed even if its output cannot be parsed.
-        let (mut node, mut line) = (Self { child, line: Value::Null }, String::new());
-        BufReader::new(node.child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        node.line = serde_json::from_str(&line).unwrap();
-        node
+        let mut child = Running::spawn(command.args(arguments)).logged();
+        Self { line: child.json_line(), child }
     }
 
     fn says(&self, what: &str) -> &str {
@@ -57,13 +52,6 @@ impl Node {
             (up == others).then_some(())
         });
         assert!(known.is_some(), "the node never discovered {others} others: {:#}", self.ask(folder, &["nodes"]));
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -112,7 +100,7 @@ fn a_connection_survives_the_crash_of_its_relays() {
     others.retain_mut(|node| {
         let carries = links.contains(&node.says("name").into());
         if carries {
-            node.child.kill().unwrap();
+            node.child.kill();
         }
         !carries
     });

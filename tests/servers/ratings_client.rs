@@ -8,23 +8,19 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::store::Store;
-use crate::support::{Said, finish, folder, root, rumormill, run};
+use crate::support::{Said, finish, folder, root, rumormill, run, within};
 
 /// Waits until all reachable replicas have converged. Each command is a new session, so it could otherwise read older
 /// state than the previous command.
 fn await_convergence(store: &Store) {
-    for _ in 0..200 {
-        let response = crate::support::http::request(&store.http(0), "", "GET", "/v1/replicas", None).json();
-        let reached = response["replicas"].as_array().unwrap().iter().filter(|replica| replica["reached"] == true);
+    let have_converged = || {
+        let reached = store.rows().into_iter().filter(|replica| replica["reached"] == true);
         let lines: Vec<Value> = reached.map(|replica| replica["lines"].clone()).collect();
         let executed = |line: &Value| line["held"] == line["executed"];
         let all_executed = lines.iter().all(|all| all.as_array().unwrap().iter().all(executed));
-        if !lines.is_empty() && all_executed && lines.windows(2).all(|pair| pair[0] == pair[1]) {
-            return;
-        }
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    panic!("the servers do not agree");
+        !lines.is_empty() && all_executed && lines.windows(2).all(|pair| pair[0] == pair[1])
+    };
+    assert!(within(Duration::from_secs(30), have_converged), "the servers do not agree");
 }
 
 /// Runs one `movies` action as user 7.
@@ -38,9 +34,7 @@ fn typed(folder: &Path, store: &Store, lines: &[&str]) -> Said {
     await_convergence(store);
     let mut command = rumormill(folder);
     let mut child = command.args(["movies", "--server", &store.url()]).stdin(Stdio::piped()).spawn().unwrap();
-    let mut input = child.stdin.take().unwrap();
-    input.write_all((lines.join("\n") + "\n").as_bytes()).unwrap();
-    drop(input);
+    child.stdin.take().unwrap().write_all((lines.join("\n") + "\n").as_bytes()).unwrap();
     finish(child)
 }
 

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
+use crate::support::http::send;
 use crate::support::{finish, folder, root};
 
 /// Runs a command with `redis-cli`, and returns its non-interactive output.

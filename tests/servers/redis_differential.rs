@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rumormill_core::Rng;
 
 use crate::store::Store;
-use crate::support::{eventually, folder};
+use crate::support::{Running, eventually, folder};
 
 /// The commands whose replies describe the server or the connection.
 const ABOUT_THE_SERVER: [&str; 7] = ["client", "command", "config", "hello", "info", "quit", "session"];
@@ -122,14 +122,6 @@ fn draw(rng: &mut Rng, templates: &str, nth: i64, now: i64) -> Vec<String> {
     words.collect()
 }
 
-struct Redis(Child);
-
-impl Drop for Redis {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
-}
-
 fn words(line: &str) -> Vec<String> {
     line.split(' ').map(String::from).collect()
 }
@@ -142,7 +134,7 @@ fn every_supported_command_is_answered_as_by_redis() {
     let mut redis = Command::new("redis-server");
     redis.args(["--bind", "127.0.0.1", "--port", &address.port().to_string(), "--requirepass", "pw"]);
     redis.args(["--save", "", "--databases", "1"]).current_dir(folder.path()).stdout(Stdio::null());
-    let _redis = Redis(redis.spawn().expect("redis-server is there: `cargo xtask test` installs it"));
+    let _redis = Running::spawn(&mut redis);
     let connect = |address: &str| {
         Connection(BufReader::new(eventually(Duration::from_secs(30), || TcpStream::connect(address).ok()).unwrap()))
     };

@@ -1,25 +1,22 @@
 //! A per-test store, started by the real command and terminated on drop.
 
-use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, Command, ExitStatus};
-use std::sync::mpsc;
-use std::thread;
+use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use crate::support::http::request;
-use crate::support::processes::{children, signal};
-use crate::support::{eventually, rumormill};
+use crate::support::processes::children;
+use crate::support::{Running, eventually, rumormill};
 
-/// The timeout for starting or stopping a store on a busy machine.
+/// The timeout for stopping a store on a busy machine.
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// A running store.
 pub struct Store {
-    child: Child,
+    pub child: Running,
     /// The JSON line that it printed when ready.
     pub line: Value,
 }
@@ -32,23 +29,8 @@ impl Store {
 
     /// Like `up`, with a prepared command.
     pub fn start(mut command: Command, arguments: &[&str]) -> Self {
-        let mut child = command.args(["store", "up", "--json"]).args(arguments).spawn().unwrap();
-        let (found, line) = mpsc::channel();
-        let (output, errors) = (child.stdout.take().unwrap(), child.stderr.take().unwrap());
-        thread::spawn(move || {
-            for line in BufReader::new(output).lines().map_while(Result::ok) {
-                let _ = found.send(line); // only the first line is received
-            }
-        });
-        thread::spawn(move || {
-            for line in BufReader::new(errors).lines().map_while(Result::ok) {
-                println!("store: {line}");
-            }
-        });
-        let mut store = Self { child, line: Value::Null };
-        let line = line.recv_timeout(LIMIT).expect("the store reports that it is ready");
-        store.line = serde_json::from_str(&line).unwrap();
-        store
+        let mut child = Running::spawn(command.args(["store", "up", "--json"]).args(arguments)).logged().graceful();
+        Self { line: child.json_line(), child }
     }
 
     /// The process id of `store up`.
@@ -111,25 +93,6 @@ impl Store {
 
     /// Sends SIGINT, and waits for the store to exit.
     pub fn stop(&mut self) -> ExitStatus {
-        signal(self.pid(), "INT");
-        eventually(LIMIT, || self.child.try_wait().unwrap()).expect("the store ends when asked")
-    }
-
-    /// Kills `store up` with SIGKILL.
-    pub fn kill(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
-    }
-}
-
-impl Drop for Store {
-    fn drop(&mut self) {
-        // SIGINT lets it remove its temporary folder. Errors mean that it has already exited.
-        if self.child.try_wait().is_ok_and(|ended| ended.is_none()) {
-            let _ = Command::new("kill").args(["-INT", &self.pid().to_string()]).status();
-            let _ = eventually(LIMIT, || self.child.try_wait().ok().flatten());
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.interrupt(LIMIT)
     }
 }

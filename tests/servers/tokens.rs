@@ -3,10 +3,10 @@
 use std::fs;
 use std::time::Duration;
 
-use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
 use crate::support::hosts::Hosts;
+use crate::support::http::send;
 use crate::support::lab::Lab;
 use crate::support::{eventually, finish, folder, rumormill, run};
 

@@ -1,29 +1,27 @@
 //! The tracker as a process: nodes use its line protocol, and it is killed and restarted.
 
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::Child;
 use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::support::http::send;
 use crate::support::processes::signal;
-use crate::support::{finish, folder, rumormill, run};
+use crate::support::{Running, finish, folder, rumormill, run};
 
 /// A running tracker, and the JSON line that it printed when ready.
 pub struct Tracker {
-    child: Option<Child>,
+    child: Running,
     pub ready: Value,
 }
 
 impl Tracker {
     pub fn start(folder: &Path) -> Self {
         let arguments = ["tracker", "--listen", "127.0.0.1:0", "--dir", "kept", "--json"];
-        let mut child = rumormill(folder).args(arguments).spawn().unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Self { child: Some(child), ready: serde_json::from_str(&line).unwrap() }
+        let mut child = Running::spawn(rumormill(folder).args(arguments));
+        Self { ready: child.json_line(), child }
     }
 
     /// Sends a line of the tracker's protocol, and returns the reply.
@@ -39,21 +37,9 @@ impl Tracker {
     /// Returns the body of a successful GET request.
     pub fn get(&self, path: &str) -> String {
         let address = self.ready["http"].as_str().unwrap().trim_start_matches("http://");
-        let mut stream = TcpStream::connect(address).unwrap();
-        write!(stream, "GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n").unwrap();
-        let mut said = String::new();
-        stream.read_to_string(&mut said).unwrap();
-        assert!(said.starts_with("HTTP/1.0 200"), "{said}");
-        said.split_once("\r\n\r\n").unwrap().1.into()
-    }
-}
-
-impl Drop for Tracker {
-    fn drop(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            child.kill().unwrap();
-            child.wait().unwrap();
-        }
+        let answer = send(address, "GET", path, &[], "");
+        assert_eq!(answer.status, 200, "{answer:?}");
+        answer.body
     }
 }
 
@@ -90,9 +76,7 @@ fn the_tracker_exits_cleanly_and_reports_invalid_input() {
     run(folder.path(), ["tracker", "--listen", &address]).expect(2).complains(&["is something else using it?"]);
     run(folder.path(), ["tracker", "--replay", "nowhere"]).expect(2).complains(&["tracker.jsonl"]);
     run(folder.path(), ["tracker", "--epoch", "1ms"]).expect(2).complains(&["at least 100ms"]);
-    let mut child = tracker.child.take().unwrap();
-    signal(child.id(), "INT");
-    assert_eq!(child.wait().unwrap().code(), Some(130));
+    assert_eq!(tracker.child.interrupt(Duration::from_secs(60)).code(), Some(130));
     std::fs::write(folder.path().join("kept/tracker.jsonl"), "{}\n").unwrap();
     run(folder.path(), ["tracker", "--dir", "kept", "--listen", "127.0.0.1:0"])
         .expect(2)

@@ -9,15 +9,8 @@ use serde_json::{Value, json};
 use crate::resp::Client;
 use crate::store::Store;
 use crate::support::http::request;
-use crate::support::processes::{alive, signal};
+use crate::support::processes::{all_gone, signal};
 use crate::support::{eventually, folder, run};
-
-#[track_caller]
-fn all_gone(pids: &[u32]) {
-    let left = || pids.iter().copied().filter(|&pid| alive(pid)).collect::<Vec<_>>();
-    let gone = eventually(Duration::from_secs(10), || left().is_empty().then_some(()));
-    assert!(gone.is_some(), "left: {:?}", left());
-}
 
 fn numbers(list: &Value) -> Vec<u64> {
     list.as_array().unwrap().iter().map(|one| one["number"].as_u64().unwrap()).collect()
@@ -63,7 +56,7 @@ fn a_folder_keeps_the_store_and_its_addresses() {
     assert_eq!(Client::to(&first.redis(0)).ask(&["SET", "kept", "yes"]), "+OK");
     let (line, pids) = (first.line.clone(), first.processes());
     assert_eq!(first.stop().code(), Some(130));
-    all_gone(&pids);
+    all_gone(&pids, 10);
     let second = Store::up(folder.path(), &["--dir", "shop"]);
     assert_eq!(Client::to(&second.redis(0)).ask(&["GET", "kept"]), "yes");
     for part in ["http", "redis", "address"] {
@@ -154,11 +147,11 @@ fn no_process_outlives_the_store_after_any_signal() {
         let pids = store.processes();
         assert_eq!(pids.len(), 3);
         match by {
-            "KILL" => store.kill(),
+            "KILL" => store.child.kill(),
             "INT" => assert_eq!(store.stop().code(), Some(130)),
             other => signal(store.pid(), other),
         }
-        all_gone(&pids);
+        all_gone(&pids, 10);
     }
 }
 

@@ -7,19 +7,19 @@ use std::ffi::OsStr;
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
 use super::processes::children;
-use super::{Said, finish, folder};
+use super::{Running, Said, finish, folder};
 
 /// Dropping it kills all processes of the hosts and removes the namespaces.
 pub struct Hosts {
     /// The network namespaces: that of the bridge, then those of the hosts.
     namespaces: Vec<String>,
     /// The parent of each running host's first process.
-    booted: Vec<Option<Child>>,
+    booted: Vec<Option<Running>>,
     folder: tempfile::TempDir,
 }
 
@@ -68,9 +68,8 @@ impl Hosts {
             command.args(["--time", &format!("--monotonic={}", host * 1_000)]);
         }
         command.args(["--fork", "--kill-child", "bash", "-c", &script]).current_dir(self.folder());
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let said = BufReader::new(child.stdout.as_mut().unwrap()).lines().next();
-        assert_eq!(said.transpose().unwrap().as_deref(), Some("up"), "h{host} does not boot");
+        let mut child = Running::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
+        assert_eq!(child.lines().next().as_deref(), Some("up"), "h{host} does not boot");
         self.booted[host - 1] = Some(child);
         self.connect(host, true);
     }
@@ -78,9 +77,7 @@ impl Hosts {
     /// Simulates a power failure: the host's processes die without closing their connections.
     pub fn power_off(&mut self, host: usize) {
         self.connect(host, false);
-        if let Some(mut child) = self.booted[host - 1].take() {
-            let _ = (child.kill(), child.wait());
-        }
+        self.booted[host - 1] = None;
     }
 
     /// Connects a host to the bridge, or disconnects it.

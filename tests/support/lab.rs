@@ -1,23 +1,19 @@
-//! A per-test lab on its own port, terminated on drop.
+//! A per-test lab on its own port, killed on drop.
 
-use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
-use std::process::{Child, ExitStatus};
-use std::sync::mpsc;
-use std::thread;
+use std::process::ExitStatus;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::http::{Answer, request};
-use super::processes::signal;
-use super::{eventually, rumormill};
+use super::{Running, eventually, rumormill};
 
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// A running lab.
 pub struct Lab {
-    child: Child,
+    child: Running,
     /// Host and port.
     pub address: String,
     token: String,
@@ -27,16 +23,10 @@ impl Lab {
     /// Starts a lab in this folder.
     pub fn start(folder: &Path, arguments: &[&str]) -> Self {
         let mut command = rumormill(folder);
-        let mut child = command.args(["lab", "--no-open", "--listen", "127.0.0.1:0"]).args(arguments).spawn().unwrap();
-        let (found, address) = mpsc::channel();
-        watch(child.stdout.take().unwrap(), found.clone());
-        watch(child.stderr.take().unwrap(), found);
-        let mut lab = Self { child, address: String::new(), token: String::new() };
-        let url: String = address.recv_timeout(LIMIT).expect("the lab prints its address");
-        let (address, token) = url.trim_start_matches("http://").split_once("/?token=").unwrap();
-        lab.address = address.to_string();
-        lab.token = token.to_string();
-        lab
+        command.args(["lab", "--no-open", "--listen", "127.0.0.1:0"]).args(arguments);
+        let mut child = Running::spawn(&mut command).logged();
+        let (address, token) = child.lines().find_map(|line| address_and_token(&line)).expect("the lab prints its URL");
+        Self { child, address, token }
     }
 
     /// The lab's process id.
@@ -73,33 +63,13 @@ impl Lab {
 
     /// Sends SIGINT, and waits for the lab to exit.
     pub fn stop(&mut self) -> ExitStatus {
-        signal(self.child.id(), "INT");
-        eventually(LIMIT, || self.child.try_wait().unwrap()).expect("the lab ends when asked")
-    }
-
-    /// Kills the lab with SIGKILL.
-    pub fn kill(&mut self) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
+        self.child.interrupt(LIMIT)
     }
 }
 
-impl Drop for Lab {
-    fn drop(&mut self) {
-        // Errors mean that it has already exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-/// Copies the lab's output to the test's, and sends each URL in it to `found`.
-fn watch(output: impl Read + Send + 'static, found: mpsc::Sender<String>) {
-    thread::spawn(move || {
-        for line in BufReader::new(output).lines().map_while(Result::ok) {
-            println!("lab: {line}");
-            if let Some(address) = line.split_whitespace().find(|word| word.starts_with("http://")) {
-                let _ = found.send(address.to_string()); // only the first URL is received
-            }
-        }
-    });
+/// Finds the lab's URL in a line of its output.
+pub fn address_and_token(line: &str) -> Option<(String, String)> {
+    let (address, token) =
+        line.split_whitespace().find_map(|word| word.strip_prefix("http://")?.split_once("/?token="))?;
+    Some((address.into(), token.into()))
 }

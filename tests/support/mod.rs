@@ -6,6 +6,7 @@ pub mod hosts;
 pub mod http;
 pub mod lab;
 pub mod processes;
+mod running;
 
 use std::ffi::OsStr;
 use std::io::Read;
@@ -14,6 +15,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+pub use running::Running;
 use serde_json::Value;
 
 /// The timeout after which a command is considered hung.
@@ -41,6 +43,13 @@ impl Said {
     pub fn expect(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{self:#?}");
         self
+    }
+
+    /// Asserts that standard output contains all of `words`, and no traceback frame of our Python package.
+    #[track_caller]
+    pub fn prints(self, words: &[&str]) {
+        assert!(words.iter().all(|word| self.out.contains(word)), "no {words:?} in {self:#?}");
+        assert!(!self.out.contains("<rumormill"), "{self:#?}");
     }
 
     /// Asserts that standard error contains all of `words` and no panic.
@@ -110,6 +119,12 @@ pub fn eventually<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) ->
         }
         thread::sleep(Duration::from_millis(20));
     }
+}
+
+/// Whether `condition` becomes true before `limit` has passed.
+#[must_use]
+pub fn within(limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
+    eventually(limit, || condition().then_some(())).is_some()
 }
 
 /// Creates a temporary directory that is removed on drop.

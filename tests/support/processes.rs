@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::process::Command;
+use std::time::Duration;
 
 /// Returns the child processes of `pid`.
 pub fn children(pid: u32) -> Vec<u32> {
@@ -21,6 +22,13 @@ pub fn alive(pid: u32) -> bool {
     // The state follows the program's name, which is in parentheses and may contain any character.
     let state = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().next());
     !matches!(state, Some("Z" | "X") | None)
+}
+
+/// Asserts that all these processes exit within `seconds`.
+#[track_caller]
+pub fn all_gone(pids: &[u32], seconds: u64) {
+    let left = || pids.iter().filter(|&&pid| alive(pid)).collect::<Vec<_>>();
+    assert!(super::within(Duration::from_secs(seconds), || left().is_empty()), "left after {seconds} s: {:?}", left());
 }
 
 /// Whether the process was started with the subcommand `peer`.

@@ -207,10 +207,6 @@ mod tests {
             let drawn = cx.rng.next_u64();
             cx.indicate(drawn);
         }
-
-        fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-            match request {}
-        }
     }
 
     /// Embeds a counter, and uses the same disk key as the counter.
@@ -234,10 +230,6 @@ mod tests {
                 let own = cx.rng.next_u64();
                 cx.indicate((drawn, own));
             }
-        }
-
-        fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-            match request {}
         }
     }
 

@@ -445,10 +445,6 @@ mod tests {
         type Indication = ();
 
         fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Nothing) {}
-
-        fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-            match request {}
-        }
     }
 
     struct Numbers(Vec<Number>);

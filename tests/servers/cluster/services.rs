@@ -4,7 +4,7 @@ use std::fs;
 
 use super::LIMIT;
 use crate::support::hosts::Hosts;
-use crate::support::{Said, eventually, folder, root};
+use crate::support::{Said, folder, root, within};
 
 const GUIDE: &str = include_str!("../../../docs/deploy.md");
 
@@ -25,8 +25,8 @@ fn start(hosts: &Hosts, host: usize, service: &str, environment: &str) {
 fn until(hosts: &Hosts, host: usize, line: &str, out: &str) {
     let mut last: Option<Said> = None;
     let is_done = |said: &Said| said.code == Some(0) && said.out.contains(out);
-    let done = eventually(LIMIT, || is_done(last.insert(hosts.run(host, line))).then_some(()));
-    assert!(done.is_some(), "{line} on h{host}: {last:#?}\n{}", hosts.read(&format!("log{host}")));
+    let done = within(LIMIT, || is_done(last.insert(hosts.run(host, line))));
+    assert!(done, "{line} on h{host}: {last:#?}\n{}", hosts.read(&format!("log{host}")));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rumormill_dht_service::drizzle::{DrizzleError, LocalPort};
 
-use crate::support::{eventually, folder, root, run};
+use crate::support::{eventually, folder, root, run, within};
 use nodes::{Ours, Theirs, tell};
 
 /// The time allowed for the ring to repair itself after a node crashes.
@@ -123,9 +123,8 @@ fn mixed_ring(source: &Path) {
     let left: Vec<_> = left.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[1].port()).collect();
     drop(theirs.remove(1));
     counts(&ours[0], 3);
-    let copied = eventually(HEALED_WITHIN, || is_copied(&ours[1], &left).then_some(()));
-    assert!(copied.is_some(), "the next node does not get its copies");
-    ours.remove(1).kill();
+    assert!(within(HEALED_WITHIN, || is_copied(&ours[1], &left)), "the next node does not get its copies");
+    drop(ours.remove(1));
     counts(&ours[0], 2);
     // BitDrizzle keeps using the node through which it joined. Searching for the network again selects a live one.
     assert!(theirs[0].say("FN").starts_with("Found network at: 127.0.0.1,"));
@@ -161,8 +160,8 @@ fn is_copied(node: &Ours, values: &[(&String, &String)]) -> bool {
 #[track_caller]
 fn counts(node: &Ours, count: usize) {
     let expected = format!("Total nodes in network: {count}");
-    let counted = eventually(HEALED_WITHIN, || (tell(node.local(), "NETWORK_SIZE|") == expected).then_some(()));
-    assert!(counted.is_some(), "not {expected}: {}", tell(node.local(), "NETWORK_SIZE|"));
+    let counted = within(HEALED_WITHIN, || tell(node.local(), "NETWORK_SIZE|") == expected);
+    assert!(counted, "not {expected}: {}", tell(node.local(), "NETWORK_SIZE|"));
 }
 
 #[track_caller]

@@ -1,18 +1,17 @@
 //! Ring nodes as processes: ours, and BitDrizzle's with its command line. They are terminated on drop.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::processes::signal;
-use crate::support::{eventually, folder, rumormill};
+use crate::support::{Running, folder, rumormill, within};
 
 /// The timeout after which a node is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
@@ -38,7 +37,7 @@ pub fn md5(value: &str) -> String {
 
 /// A Rumormill node.
 pub struct Ours {
-    child: Child,
+    child: Running,
     /// The JSON line that it printed when ready.
     pub line: Value,
 }
@@ -49,11 +48,8 @@ impl Ours {
         let mut command = rumormill(folder);
         command.args(["ring", "node", "--wire", "bitdrizzle", "--json", "--listen", &format!("127.0.0.1:{port}")]);
         command.args(join.map(|port| format!("--join=127.0.0.1:{port}")));
-        let mut child = command.stderr(Stdio::inherit()).spawn().unwrap();
-        let mut line = String::new();
-        // A node that cannot join exits within seconds, so this read does not hang.
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Self { child, line: serde_json::from_str(&line).expect("a node that is ready") }
+        let mut child = Running::spawn(&mut command).logged();
+        Self { line: child.json_line(), child }
     }
 
     /// The port for other nodes.
@@ -68,25 +64,13 @@ impl Ours {
 
     /// Asks the node to leave, and waits for it to exit.
     pub fn stop(mut self) -> ExitStatus {
-        signal(self.child.id(), "INT");
-        eventually(LIMIT, || self.child.try_wait().unwrap()).expect("it ends")
-    }
-
-    /// Kills the node by dropping it.
-    pub fn kill(self) {}
-}
-
-impl Drop for Ours {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.interrupt(LIMIT)
     }
 }
 
 /// A BitDrizzle node, driven through its command line.
 pub struct Theirs {
-    child: Child,
-    input: ChildStdin,
+    child: Running,
     said: mpsc::Receiver<String>,
     port: u16,
     _folder: tempfile::TempDir,
@@ -105,15 +89,14 @@ impl Theirs {
         fs::write(folder.path().join("config.py"), settings).unwrap();
         let mut command = Command::new("python3");
         command.args(["-u", "-W", "ignore", "bit_drizzle_cmd_line.py"]).current_dir(folder.path());
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let (input, output) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+        let mut child = Running::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()));
+        let output = child.stdout.take().unwrap();
         let (tell, said) = mpsc::channel();
         thread::spawn(move || answers(output, &tell));
-        let mut node = Self { child, input, said, port: 0, _folder: folder };
+        let mut node = Self { child, said, port: 0, _folder: folder };
         node.answer("");
         // Its command line crashes if it queries the node before the node listens.
-        let is_listening = eventually(LIMIT, || node.say("LL").contains("is listening").then_some(()));
-        assert!(is_listening.is_some(), "a node of BitDrizzle starts");
+        assert!(within(LIMIT, || node.say("LL").contains("is listening")), "a node of BitDrizzle starts");
         node.port = node.say("RI CSV").split(',').next().unwrap().parse().unwrap();
         node
     }
@@ -131,20 +114,13 @@ impl Theirs {
     /// Types a command, and returns what is printed before the next prompt.
     #[track_caller]
     pub fn say(&mut self, command: &str) -> String {
-        writeln!(self.input, "{command}").unwrap();
+        writeln!(self.child.stdin.as_mut().unwrap(), "{command}").unwrap();
         self.answer(command)
     }
 
     #[track_caller]
     fn answer(&self, command: &str) -> String {
         self.said.recv_timeout(LIMIT).unwrap_or_else(|_| panic!("BitDrizzle hangs in {command:?}"))
-    }
-}
-
-impl Drop for Theirs {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
+use std::process::Stdio;
 use std::time::Duration;
 
 use rumormill_core::{Launch as _, Parameters, Value};
@@ -16,7 +17,7 @@ use super::Node;
 use crate::support::disk::SmallDisk;
 use crate::support::http::request;
 use crate::support::processes::signal;
-use crate::support::{eventually, finish, folder, rumormill, run};
+use crate::support::{eventually, finish, folder, rumormill, run, within};
 
 const KEYS: usize = 40;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(90);
@@ -43,7 +44,7 @@ pub(super) fn await_ring(nodes: &[Node]) {
         let about = request(node.address(), "", "GET", "/v1/ring", None).json();
         about["successors"].as_array().unwrap().len() == nodes.len() - 1
     };
-    assert!(eventually(TIMEOUT, || nodes.iter().all(knows_all).then_some(())).is_some(), "the ring does not form");
+    assert!(within(TIMEOUT, || nodes.iter().all(knows_all)), "the ring does not form");
 }
 
 /// Reads every key, retrying while it is unavailable. A key must never be reported missing.
@@ -108,19 +109,13 @@ fn leaving_nodes_hand_all_keys_to_the_last_one_and_its_backup_restores() {
     check(&restart(folder.path(), 9).ready(), "from the backup");
 }
 
-/// A node whose standard error the test reads.
-fn logging(folder: &Path, number: usize) -> Node {
-    let arguments = ["ring", "node", "--json", "--listen", "127.0.0.1:0", "--dir", &number.to_string()];
-    Node { child: rumormill(folder).args(arguments).spawn().unwrap(), line: json!(null) }.ready()
-}
-
 #[test]
 fn a_full_disk_stops_a_node_with_advice_and_loses_nothing() {
     let folder = folder();
     let Some(disk) = SmallDisk::mount(folder.path(), "8m") else { return };
     drop(filled(disk.0, 1));
     fs::write(disk.0.join("file"), vec![7; 100_000]).unwrap();
-    let mut node = logging(disk.0, 0);
+    let mut node = Node::with_stderr(disk.0, &["--dir", "0"], Stdio::piped()).ready();
     disk.while_full(|| {
         run(disk.0, ["ring", "put", "file", "--server", node.http()]).expect(1);
         let log = std::io::read_to_string(node.child.stderr.take().unwrap()).unwrap();
@@ -132,7 +127,7 @@ fn a_full_disk_stops_a_node_with_advice_and_loses_nothing() {
 #[test]
 fn a_node_of_a_newer_version_is_refused_with_advice() {
     let folder = folder();
-    let mut node = logging(folder.path(), 0);
+    let mut node = Node::with_stderr(folder.path(), &["--dir", "0"], Stdio::piped()).ready();
     let contact: Contact = node.line["contact"].as_str().unwrap().parse().unwrap();
     let mut settings = NodeSettings::new("ring 2", folder.path().join("newer"), 1, ([127, 0, 0, 1], 0).into());
     settings.version = 9;
@@ -152,7 +147,7 @@ fn get_warns_of_values_that_were_written_in_separate_rings() {
     assert_eq!([put(&one, 1), put(&restart(folder.path(), 1).ready(), 2)], [200, 200]);
     let _two = Node::start(folder.path(), &["--dir", "1", "--join", one.address()]);
     let get = |nth: &str| run(folder.path(), ["ring", "get", "key", "--nth", nth, "--server", one.http()]);
-    assert!(eventually(TIMEOUT, || get("0").err.contains("2 conflicting values").then_some(())).is_some());
+    assert!(within(TIMEOUT, || get("0").err.contains("2 conflicting values")));
     assert_eq!([get("0").out, get("1").out], ["1", "2"]);
     assert_eq!((put(&one, 3), get("0").expect(0).err.contains("conflicting")), (200, false));
 }

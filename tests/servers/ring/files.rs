@@ -5,17 +5,16 @@ use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};
 use std::process::Command;
 
 use super::Node;
-use crate::support::{folder, run};
+use crate::support::folder;
 
 #[test]
 fn get_preserves_the_type_and_mode_of_its_output_file() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
     let node = Node::start(folder.path(), &[]);
-    let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--server", node.http()]].concat());
-    let get = |name: &str| ring(&["get", "key", "-o", name]).expect(0);
+    let get = |name: &str| node.run(&["get", "key", "-o", name]).expect(0);
     fs::write(path("in"), "value").unwrap();
-    ring(&["put", "in", "--key", "key"]).expect(0);
+    node.run(&["put", "in", "--key", "key"]).expect(0);
 
     fs::write(path("secret"), "old").unwrap();
     fs::write(path("secret.part"), "unrelated").unwrap();
@@ -50,8 +49,8 @@ fn get_writes_into_a_device() {
     }
     let node = Node::start(folder.path(), &[]);
     fs::write(folder.path().join("in"), "value").unwrap();
-    run(folder.path(), ["ring", "put", "in", "--key", "key", "--server", node.http()]).expect(0);
-    run(folder.path(), ["ring", "get", "key", "-o", "null", "--server", node.http()]).expect(0);
+    node.run(&["put", "in", "--key", "key"]).expect(0);
+    node.run(&["get", "key", "-o", "null"]).expect(0);
     assert!(null.metadata().unwrap().file_type().is_char_device());
 }
 
@@ -60,21 +59,20 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
     let node = Node::start(folder.path(), &[]);
-    let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--server", node.http()]].concat());
     fs::create_dir(path("tree")).unwrap();
     let files = [("empty", String::new()), ("short", "short".into()), ("long", "long".repeat(50_000))];
     files.iter().for_each(|(name, text)| fs::write(path("tree").join(name), text).unwrap());
     fs::write(path("other"), "other").unwrap();
     symlink("short", path("tree/link")).unwrap();
-    ring(&["put", "tree", "--key", "tree"]).expect(0).complains(&["skipped tree/link"]);
+    node.run(&["put", "tree", "--key", "tree"]).expect(0).complains(&["skipped tree/link"]);
 
     for (name, _) in &files {
-        let hash = ring(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();
-        ring(&["put", "other", "--key", &hash]).expect(1).complains(&["is the hash of other content"]);
-        ring(&["delete", &hash]).expect(0);
-        ring(&["delete", &hash]).expect(1).complains(&["was already deleted"]);
+        let hash = node.run(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();
+        node.run(&["put", "other", "--key", &hash]).expect(1).complains(&["is the hash of other content"]);
+        node.run(&["delete", &hash]).expect(0);
+        node.run(&["delete", &hash]).expect(1).complains(&["was already deleted"]);
     }
-    ring(&["get", "tree", "-o", "copy"]).expect(0);
+    node.run(&["get", "tree", "-o", "copy"]).expect(0);
     for (name, text) in &files {
         assert_eq!(fs::read_to_string(path("copy").join(name)).unwrap(), *text);
     }
@@ -82,7 +80,7 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     // A link inside the output folder may lead anywhere.
     fs::remove_file(path("copy/short")).unwrap();
     symlink("../other", path("copy/short")).unwrap();
-    ring(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is not a regular file"]);
+    node.run(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is not a regular file"]);
     assert_eq!(fs::read(path("other")).unwrap(), b"other");
 }
 
@@ -90,8 +88,6 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
 fn a_folder_of_many_files_is_stored_completely() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
-    let ring =
-        |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--json", "--server", node.http()]].concat());
     // More files than connections, and one that is too large to be among the concurrent ones.
     let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
     let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
@@ -99,8 +95,8 @@ fn a_folder_of_many_files_is_stored_completely() {
         let path = folder.path().join("in").join(name);
         fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, text)).unwrap();
     }
-    assert_eq!(ring(&["put", "in", "--key", "many"]).expect(0).json()["files"], files.len());
-    ring(&["get", "many", "-o", "out"]).expect(0);
+    assert_eq!(node.run_json(&["put", "in", "--key", "many"]).expect(0).json()["files"], files.len());
+    node.run_json(&["get", "many", "-o", "out"]).expect(0);
     assert!(
         files.iter().all(|(name, text)| fs::read_to_string(folder.path().join("out").join(name)).unwrap() == *text)
     );

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 use rumormill_core::Rng;
@@ -10,14 +9,10 @@ use serde_json::{Value, json};
 
 use super::Node;
 use crate::support::processes::signal;
-use crate::support::{Said, eventually, folder, root, run};
+use crate::support::{folder, root, run};
 
 fn word_count() -> String {
     root().join("examples/jobs/word-count.wat").display().to_string()
-}
-
-fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
-    run(folder, [&["ring"], arguments, &["--json", "--server", node.http()]].concat())
 }
 
 /// Text with words and lines that cross the pieces, and one word that is longer than two of them.
@@ -46,12 +41,10 @@ fn the_result_equals_a_local_run_even_when_nodes_hang_or_crash() {
     // The node that receives the job runs no task itself.
     let asked = Node::start(folder, &[]);
     let mut workers = [(); 2].map(|()| Some(Node::start(folder, &["--allow-jobs", "--join", asked.address()])));
-    let is_whole = |node: &Node| ring(folder, node, &["size"]).json()["nodes"] == 3;
-    eventually(Duration::from_secs(30), || workers.iter().flatten().chain([&asked]).all(is_whole).then_some(()))
-        .unwrap();
-    ring(folder, &asked, &["put", "text", "--key", "text"]).expect(0);
+    workers.iter().flatten().chain([&asked]).for_each(|node| node.await_size(3));
+    asked.run_json(&["put", "text", "--key", "text"]).expect(0);
     let map = || {
-        let result = ring(folder, &asked, &["map", &job, "text"]).expect(0).json();
+        let result = asked.run_json(&["map", &job, "text"]).expect(0).json();
         assert_eq!((&result["results"], &result["pieces"]), (&counts(&text), &text.len().div_ceil(32_768).into()));
         result["nodes"].as_object().unwrap().clone()
     };
@@ -76,20 +69,20 @@ fn only_a_node_that_allows_it_runs_a_job() {
     fs::write(folder.join("short"), "b\na \x1b[2J b\nb").unwrap();
     for (options, code) in [(&[][..], 1), (&["--allow-jobs"], 0)] {
         let node = Node::start(folder, options);
-        ring(folder, &node, &["put", "short", "--key", "short"]).expect(0);
+        node.run_json(&["put", "short", "--key", "short"]).expect(0);
         let said = run(folder, ["ring", "map", &job, "short", "--server", node.http()]).expect(code);
         if code == 1 {
             said.complains(&["--allow-jobs"]);
             continue;
         }
         assert_eq!(said.out, "1\t[2J\n1\ta\n3\tb\n");
-        ring(folder, &node, &["map", &job, "absent"]).expect(1).complains(&["absent has no value"]);
+        node.run_json(&["map", &job, "absent"]).expect(1).complains(&["absent has no value"]);
         fs::create_dir(folder.join("directory")).unwrap();
-        ring(folder, &node, &["put", "directory", "--key", "directory"]).expect(0);
-        ring(folder, &node, &["map", &job, "directory"]).expect(1).complains(&["is a folder"]);
+        node.run_json(&["put", "directory", "--key", "directory"]).expect(0);
+        node.run_json(&["map", &job, "directory"]).expect(1).complains(&["is a folder"]);
         fs::write(folder.join("loop.wat"), module("", "(loop (br 0))")).unwrap();
         let endless = ["map", "loop.wat", "short", "--split=pieces", "--fuel=10000"];
-        ring(folder, &node, &endless).expect(1).complains(&["ran out of fuel"]);
+        node.run_json(&endless).expect(1).complains(&["ran out of fuel"]);
     }
 }
 

@@ -12,8 +12,8 @@ mod sync;
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::path::Path;
-use std::process::{Child, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::Duration;
 
 use rumormill_core::Rng;
@@ -23,9 +23,9 @@ use rumormill_dht_service::ring::{self, Access, Contact, Content, RingError, Set
 use rumormill_net::{Identity, Refusal};
 use serde_json::Value;
 
-use crate::support::http::request;
-use crate::support::processes::{alive, signal};
-use crate::support::{eventually, finish, folder, rumormill, run};
+use crate::support::http::{request, send};
+use crate::support::processes::{all_gone, signal};
+use crate::support::{Running, Said, finish, folder, rumormill, run, within};
 use prompt::Prompt;
 
 /// Edge-case values that have broken other systems: empty, long, with field separators, and multi-byte text.
@@ -80,12 +80,11 @@ fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
 
     assert!(prompt.say("LN").0.ends_with("has left the ring"));
     all_are_there(&mut prompt, "after a node has left");
-    let size = eventually(Duration::from_secs(30), || (prompt.say("SZ").0 == "21 nodes").then_some(()));
-    assert!(size.is_some(), "the ring does not remove the dead nodes");
+    let size = within(Duration::from_secs(30), || prompt.say("SZ").0 == "21 nodes");
+    assert!(size, "the ring does not remove the dead nodes");
 
     assert!(prompt.leave().success());
-    let left = eventually(Duration::from_secs(10), || pids.iter().all(|&pid| !alive(pid)).then_some(()));
-    assert!(left.is_some(), "nodes stay behind");
+    all_gone(&pids, 10);
 }
 
 /// Checks the lookups of 1,000 random keys against the owners computed from the full membership.
@@ -130,26 +129,9 @@ fn a_prompt_script_sizes_small_rings_and_stores_a_file_in_pieces() {
 
 /// A ring node process.
 struct Node {
-    child: Child,
+    child: Running,
+    folder: PathBuf,
     line: Value,
-}
-
-/// A node that cannot join.
-struct Joining(Node);
-
-impl Joining {
-    fn start(folder: &Path, seed: &str) -> Self {
-        let child =
-            rumormill(folder).args(["ring", "node", "--listen", "127.0.0.1:0", "--join", seed]).spawn().unwrap();
-        Self(Node { child, line: Value::Null })
-    }
-
-    /// Checks the first line of its standard error, and that it still runs.
-    fn retries_because(mut self, words: &[&str]) {
-        let line = BufReader::new(self.0.child.stderr.as_mut().unwrap()).lines().next().unwrap().unwrap();
-        assert!(words.iter().chain(&["retrying"]).all(|word| line.contains(word)), "{line}");
-        assert!(self.0.child.try_wait().unwrap().is_none());
-    }
 }
 
 impl Node {
@@ -158,16 +140,34 @@ impl Node {
     }
 
     fn spawn(folder: &Path, arguments: &[&str]) -> Self {
+        Self::with_stderr(folder, arguments, Stdio::inherit())
+    }
+
+    fn with_stderr(folder: &Path, arguments: &[&str], stderr: impl Into<Stdio>) -> Self {
         let mut command = rumormill(folder);
-        command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0"]).args(arguments).stderr(Stdio::inherit());
-        Self { child: command.spawn().unwrap(), line: Value::Null }
+        command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0"]).args(arguments).stderr(stderr);
+        Self { child: Running::spawn(&mut command), folder: folder.into(), line: Value::Null }
     }
 
     fn ready(mut self) -> Self {
-        let mut line = String::new();
-        BufReader::new(self.child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        self.line = serde_json::from_str(&line).unwrap();
+        self.line = self.child.json_line();
         self
+    }
+
+    /// Runs a `ring` subcommand against this node, in its working directory.
+    fn run(&self, arguments: &[&str]) -> Said {
+        run(&self.folder, [&["ring"], arguments, &["--server", self.http()]].concat())
+    }
+
+    fn run_json(&self, arguments: &[&str]) -> Said {
+        self.run(&[arguments, &["--json"]].concat())
+    }
+
+    /// Waits until this node counts `nodes` nodes on its ring.
+    #[track_caller]
+    fn await_size(&self, nodes: u64) {
+        let size = || self.run_json(&["size"]).json();
+        assert!(within(Duration::from_secs(30), || size()["nodes"] == nodes), "not {nodes} nodes: {}", size());
     }
 
     fn http(&self) -> &str {
@@ -179,50 +179,37 @@ impl Node {
     }
 }
 
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 #[test]
 fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one"]);
     let two = Node::start(folder.path(), &["--dir", "two", "--join", one.address()]);
     let three = Node::start(folder.path(), &["--dir", "three", "--join", one.line["contact"].as_str().unwrap()]);
-    let here = |server: &Node, arguments: &[&str]| {
-        run(folder.path(), [&["ring"], arguments, &["--json", "--server", server.http()]].concat())
-    };
-    let size = eventually(Duration::from_secs(20), || (here(&two, &["size"]).json()["nodes"] == 3).then_some(()));
-    assert!(size.is_some());
+    two.await_size(3);
 
     let photos = folder.path().join("photos");
     fs::create_dir_all(photos.join("more/empty")).unwrap();
     for (nth, value) in values().iter().enumerate() {
         fs::write(photos.join(format!("more/{nth} ž")), value).unwrap();
     }
-    let put = here(&one, &["put", "photos"]).expect(0).json();
+    let put = one.run_json(&["put", "photos"]).expect(0).json();
     assert_eq!((&put["files"], &put["hash"]), (&7.into(), &put["key"]));
     let key = put["key"].as_str().unwrap();
 
     drop(three);
     let three = Node::start(folder.path(), &["--dir", "three"]);
     // A restarted node takes no calls until it has met a read quorum.
-    assert!(
-        eventually(Duration::from_secs(20), || (here(&three, &["size"]).json()["nodes"] == 3).then_some(())).is_some()
-    );
-    let got = here(&three, &["get", key, "--output", "copy"]).expect(0).json();
+    three.await_size(3);
+    let got = three.run_json(&["get", key, "--output", "copy"]).expect(0).json();
     assert_eq!((&got["files"], &got["hash"]), (&7.into(), &put["hash"]));
     let same = std::process::Command::new("diff").args(["-r", "photos", "copy"]).current_dir(folder.path()).status();
     assert!(same.unwrap().success());
 
     // A second put finds the blocks, and a second get keeps the files.
-    let again = here(&two, &["put", "photos"]).expect(0).json();
+    let again = two.run_json(&["put", "photos"]).expect(0).json();
     assert_eq!(again["hash"], put["hash"]);
     assert!(again["found"].as_u64() > Some(30), "{again}");
-    assert_eq!(here(&two, &["get", key, "--output", "copy"]).expect(0).json()["files"], 0);
+    assert_eq!(two.run_json(&["get", key, "--output", "copy"]).expect(0).json()["files"], 0);
 }
 
 #[test]
@@ -262,31 +249,27 @@ fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
 fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one", "--closed"]);
-    let ring = |server: &Node, arguments: &[&str]| {
-        run(folder.path(), [&["ring"], arguments, &["--json", "--server", server.http()]].concat())
-    };
-    let invited = ring(&one, &["invite", "--for", "1h"]).expect(0).json();
+    let invited = one.run_json(&["invite", "--for", "1h"]).expect(0).json();
     let two = Node::start(folder.path(), &["--dir", "two", "--join", invited["invitation"].as_str().unwrap()]);
-    let size = |server: &Node| ring(server, &["size"]).json()["nodes"].clone();
-    assert!(eventually(Duration::from_secs(20), || (size(&one) == 2).then_some(())).is_some());
+    one.await_size(2);
     for refused in [&["invite"][..], &["revoke", invited["key"].as_str().unwrap()]] {
-        ring(&two, refused).expect(1).complains(&["grants write permission, but this needs admin permission"]);
+        two.run_json(refused).expect(1).complains(&["grants write permission, but this needs admin permission"]);
     }
 
     // Another node can read a signed value, but cannot overwrite it.
     fs::write(folder.path().join("page"), "signed").unwrap();
-    let put = ring(&one, &["put", "page", "--sign", "page"]).expect(0).json();
+    let put = one.run_json(&["put", "page", "--sign", "page"]).expect(0).json();
     let key = put["key"].as_str().unwrap();
     assert_eq!(run(folder.path(), ["ring", "get", key, "--server", two.http()]).expect(0).out, "signed");
-    ring(&two, &["get", key, "--output", "copy"]).expect(0);
-    ring(&two, &["put", "page", "--key", key]).expect(1).complains(&["only the key's author can write it"]);
+    two.run_json(&["get", key, "--output", "copy"]).expect(0);
+    two.run_json(&["put", "page", "--key", key]).expect(1).complains(&["only the key's author can write it"]);
 
     // A restarted node needs no new invitation, and stays a member until its invitation is revoked.
     drop(two);
     let two = Node::start(folder.path(), &["--dir", "two"]);
-    assert!(eventually(Duration::from_secs(20), || (size(&two) == 2).then_some(())).is_some());
-    ring(&one, &["revoke", invited["key"].as_str().unwrap()]).expect(0);
-    assert!(eventually(Duration::from_secs(30), || (size(&one) == 1).then_some(())).is_some(), "it is still there");
+    two.await_size(2);
+    one.run_json(&["revoke", invited["key"].as_str().unwrap()]).expect(0);
+    one.await_size(1);
 }
 
 #[test]
@@ -323,26 +306,26 @@ fn invalid_commands_and_cross_site_requests_are_rejected() {
     ring(&["node", "--join", "rmi1.nothing"]).expect(2).complains(&["invalid invitation"]);
     ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).complains(&["does not support --closed"]);
     ring(&["node", "--allow", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    Joining::start(folder.path(), "127.0.0.1:1").retries_because(&["is a node running there?", "KEY@HOST:PORT"]);
+    let unreachable = ["ring", "node", "--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"];
+    let mut joining = Running::spawn(rumormill(folder.path()).args(unreachable));
+    let line = BufReader::new(joining.stderr.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    assert!(["is a node running there?", "KEY@HOST:PORT", "retrying"].iter().all(|word| line.contains(word)), "{line}");
+    assert!(joining.try_wait().unwrap().is_none());
+    drop(joining);
     ring(&["size", "--server", "127.0.0.1:1"]).expect(1).complains(&["is a node running there?"]);
     ring(&["size", "--server", "https://127.0.0.1"]).expect(2).complains(&["http://127.0.0.1:7300"]);
 
     let node = Node::start(folder.path(), &["--dir", "node"]);
-    let ring = |arguments: &[&str]| ring(&[arguments, &["--server", node.http()]].concat());
-    ring(&["put", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    ring(&["get", "nothing"]).expect(1).complains(&["nothing has no value"]);
-    ring(&["get", "nothing", "--json"]).expect(2).complains(&["--output"]);
-    ring(&["delete", "nothing"]).expect(1).complains(&["nothing has no value"]);
-    ring(&["invite"]).expect(1).complains(&["this ring is open"]);
-    ring(&["revoke", "key"]).expect(2).complains(&["a key is 64 hexadecimal digits"]);
+    node.run(&["put", "no such file"]).expect(2).complains(&["cannot read no such file"]);
+    node.run(&["get", "nothing"]).expect(1).complains(&["nothing has no value"]);
+    node.run(&["get", "nothing", "--json"]).expect(2).complains(&["--output"]);
+    node.run(&["delete", "nothing"]).expect(1).complains(&["nothing has no value"]);
+    node.run(&["invite"]).expect(1).complains(&["this ring is open"]);
+    node.run(&["revoke", "key"]).expect(2).complains(&["a key is 64 hexadecimal digits"]);
 
     // Cross-origin writes and DNS rebinding are rejected.
-    let ask = |host: &str, origin: &str| {
-        let mut stream = std::net::TcpStream::connect(node.address()).unwrap();
-        write!(stream, "PUT /v1/keys/a HTTP/1.0\r\nHost: {host}\r\n{origin}Content-Length: 1\r\n\r\nb").unwrap();
-        std::io::read_to_string(stream).unwrap().split(' ').nth(1).unwrap().to_string()
-    };
-    assert_eq!(ask(node.address(), ""), "200");
-    assert_eq!(ask("shop.example", ""), "403");
-    assert_eq!(ask(node.address(), "Origin: http://shop.example\r\n"), "403");
+    let put = |headers: &[&str]| send(node.address(), "PUT", "/v1/keys/a", headers, "b").status;
+    assert_eq!(put(&[]), 200);
+    assert_eq!(put(&["Host: shop.example"]), 403);
+    assert_eq!(put(&["Origin: http://shop.example"]), 403);
 }

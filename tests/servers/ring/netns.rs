@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::support::eventually;
 use crate::support::hosts::Hosts;
+use crate::support::within;
 
 #[test]
 fn nodes_on_two_hosts_discover_each_other_and_share_a_file() {
@@ -20,8 +20,7 @@ fn nodes_on_two_hosts_discover_each_other_and_share_a_file() {
     }
     for host in [1, 2] {
         let size = || hosts.run(host, "rumormill ring size").expect(0).out;
-        let all = eventually(Duration::from_secs(30), || (size().trim() == "3").then_some(()));
-        assert!(all.is_some(), "the nodes are not one ring");
+        assert!(within(Duration::from_secs(30), || size().trim() == "3"), "the nodes are not one ring");
     }
     let bytes: Vec<u8> = (0..300_000_u32).flat_map(|number| (number * 7).to_le_bytes()).collect();
     std::fs::write(hosts.folder().join("file"), &bytes).unwrap();

@@ -8,16 +8,13 @@ use rumormill_net::Identity;
 
 use super::Node;
 use crate::support::http::request;
-use crate::support::{Said, eventually, folder, rumormill, run};
+use crate::support::{Said, eventually, folder, run, within};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// A node whose standard error goes to the file `log`.
 fn logging(folder: &Path, arguments: &[&str]) -> Node {
-    let mut command = rumormill(folder);
-    command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0"]).args(arguments);
-    let child = command.stderr(File::create(folder.join("log")).unwrap()).spawn().unwrap();
-    Node { child, line: serde_json::Value::Null }.ready()
+    Node::with_stderr(folder, arguments, File::create(folder.join("log")).unwrap()).ready()
 }
 
 /// Starts a node that must be refused.
@@ -33,17 +30,13 @@ fn is_counted_and_logged(folder: &Path, node: &Node, name: &str, words: &str) {
     assert!(log.lines().any(|line| line.contains("refused") && line.contains(words)), "{log}");
 }
 
-fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
-    run(folder, [&["ring"], arguments, &["--json", "--server", node.http()]].concat())
-}
-
 #[test]
 fn a_refused_join_gets_its_reason() {
     let folder = folder();
     let folder = folder.path();
     let one = logging(folder, &["--closed"]);
     let contact = one.line["contact"].as_str().unwrap();
-    let invite = |more: &[&str]| ring(folder, &one, &[&["invite"], more].concat()).expect(0).json();
+    let invite = |more: &[&str]| one.run_json(&[&["invite"], more].concat()).expect(0).json();
     let short = invite(&["--for", "1s"]);
 
     join(folder, contact, &[]).complains(&["not invited", "needs an invitation"]);
@@ -54,7 +47,7 @@ fn a_refused_join_gets_its_reason() {
     is_counted_and_logged(folder, &one, "wrong_key", "wrong key");
 
     let revoked = invite(&[]);
-    ring(folder, &one, &["revoke", revoked["key"].as_str().unwrap()]).expect(0);
+    one.run_json(&["revoke", revoked["key"].as_str().unwrap()]).expect(0);
     join(folder, revoked["invitation"].as_str().unwrap(), &[]).complains(&["revoked"]);
     is_counted_and_logged(folder, &one, "revoked", "revoked");
 
@@ -66,7 +59,7 @@ fn a_refused_join_gets_its_reason() {
         join(folder, invitation["invitation"].as_str().unwrap(), &["--dir", "two"]).complains(&[why]);
     }
     let two = Node::start(folder, &["--dir", "two"]);
-    assert!(eventually(LIMIT, || (ring(folder, &two, &["size"]).json()["nodes"] == 2).then_some(())).is_some());
+    two.await_size(2);
 }
 
 #[test]
@@ -85,19 +78,19 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     let folder = folder.path();
     fs::write(folder.join("file"), "text").unwrap();
     let one = Node::start(folder, &["--closed", "--replication-factor", "1"]);
-    let invite = |span| ring(folder, &one, &["invite", "--for", span]).expect(0).json();
+    let invite = |span| one.run_json(&["invite", "--for", span]).expect(0).json();
     let (long, short) = (invite("1h"), invite("15s"));
     let start =
         |dir, more: &[&str]| Node::start(folder, &[&["--replication-factor", "1", "--dir", dir], more].concat());
     let expiring = start("expiring", &["--join", short["invitation"].as_str().unwrap()]);
     // These two still accept each other after their invitation is revoked.
     let [two, three] = ["two", "three"].map(|dir| start(dir, &["--join", long["invitation"].as_str().unwrap()]));
-    assert!(eventually(LIMIT, || ring(folder, &two, &["put", "file"]).code.filter(|code| *code == 0)).is_some());
+    assert!(eventually(LIMIT, || two.run_json(&["put", "file"]).code.filter(|code| *code == 0)).is_some());
 
-    ring(folder, &one, &["revoke", long["key"].as_str().unwrap()]).expect(0);
+    one.run_json(&["revoke", long["key"].as_str().unwrap()]).expect(0);
     let refuses = |node: &Node, why: &str| {
-        let put = || ring(folder, node, &["put", "file", "--key", "late"]);
-        assert!(eventually(LIMIT, || put().err.contains(why).then_some(())).is_some(), "{:#?}", put());
+        let put = || node.run_json(&["put", "file", "--key", "late"]);
+        assert!(within(LIMIT, || put().err.contains(why)), "{:#?}", put());
         put().expect(1).complains(&["no longer part of its ring", why]);
     };
     refuses(&two, "revoked");
@@ -108,5 +101,5 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     drop((two, three));
     let again = run(folder, ["ring", "node", "--listen", "127.0.0.1:0", "--dir", "two"]);
     again.expect(1).complains(&["revoked"]);
-    assert!(eventually(LIMIT, || ring(folder, &one, &["put", "file"]).code.filter(|code| *code == 0)).is_some());
+    assert!(eventually(LIMIT, || one.run_json(&["put", "file"]).code.filter(|code| *code == 0)).is_some());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rumormill_core::Rng;
 
 use super::Node;
-use crate::support::{eventually, folder, run};
+use crate::support::{folder, within};
 
 #[test]
 fn a_node_shares_the_content_that_it_downloads() {
@@ -20,16 +20,12 @@ fn a_node_shares_the_content_that_it_downloads() {
     let first = Node::start(folder.path(), &["--dir", "first", "--upload-limit", "50000"]);
     let join = |name: &str| Node::start(folder.path(), &["--dir", name, "--join", first.address()]);
     let (second, third, fourth) = (join("second"), join("third"), join("fourth"));
-    let here = |server: &Node, arguments: &[&str]| {
-        run(folder.path(), [&["ring"], arguments, &["--json", "--server", server.http()]].concat())
-    };
-    let size = eventually(Duration::from_secs(20), || (here(&third, &["size"]).json()["nodes"] == 4).then_some(()));
-    assert!(size.is_some());
+    third.await_size(4);
 
-    let put = here(&first, &["share", "films"]).expect(0).json();
+    let put = first.run_json(&["share", "films"]).expect(0).json();
     let hash = put["hash"].as_str().unwrap();
     let get = |server: &Node, to: &str| {
-        let got = here(server, &["get", hash, "--output", to]).expect(0).json();
+        let got = server.run_json(&["get", hash, "--output", to]).expect(0).json();
         assert_eq!((&got["files"], &got["hash"]), (&2.into(), &put["hash"]));
         assert!(fs::read(folder.path().join(to).join("one.mp4")).unwrap() == film, "{to} has other bytes");
     };
@@ -40,12 +36,12 @@ fn a_node_shares_the_content_that_it_downloads() {
     // A restarted node resumes sharing, and `unshare` stops it.
     drop(third);
     let third = Node::start(folder.path(), &["--dir", "third"]);
-    let shares = |node: &Node| here(node, &["shared"]).expect(0).json()["shared"][0]["is_complete"] == true;
-    assert!(eventually(Duration::from_secs(20), || shares(&third).then_some(())).is_some());
-    here(&second, &["unshare", hash]).expect(0);
-    assert_eq!(here(&second, &["shared"]).expect(0).json()["shared"], serde_json::json!([]));
+    let shares = |node: &Node| node.run_json(&["shared"]).expect(0).json()["shared"][0]["is_complete"] == true;
+    assert!(within(Duration::from_secs(20), || shares(&third)));
+    second.run_json(&["unshare", hash]).expect(0);
+    assert_eq!(second.run_json(&["shared"]).expect(0).json()["shared"], serde_json::json!([]));
     get(&fourth, "four");
 
     let unshared = "00".repeat(32);
-    here(&fourth, &["get", &unshared, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
+    fourth.run_json(&["get", &unshared, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
 }

@@ -13,11 +13,7 @@ use rumormill_test_kit::{is_full, scaled};
 
 use super::Node;
 use super::durability::{TIMEOUT, await_ring, restart};
-use crate::support::{Said, eventually, folder, run};
-
-fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
-    run(folder, [&["ring"], arguments, &["--server", node.http()]].concat())
-}
+use crate::support::{eventually, folder, run, within};
 
 fn write_random(path: &Path, seed: u64, bytes: u64) {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -30,9 +26,9 @@ fn are_equal(folder: &Path, names: [&str; 2]) -> bool {
 }
 
 /// Collects garbage once the ring has settled, and returns the bytes that were removed.
-fn collect(folder: &Path, node: &Node, options: &[&str]) -> u64 {
+fn collect(node: &Node, options: &[&str]) -> u64 {
     let attempt = || {
-        let said = ring(folder, node, &[&["gc", "--json"], options].concat());
+        let said = node.run(&[&["gc", "--json"], options].concat());
         assert!(said.code == Some(0) || said.err.contains("try again"), "{said:?}");
         (said.code == Some(0)).then(|| said.json()["bytes"].as_u64().unwrap())
     };
@@ -46,19 +42,19 @@ fn values_stay_on_disk_and_their_space_is_reclaimed() {
     let node = restart(path, 0).ready();
     for (seed, name) in [(1, "one"), (2, "two")] {
         write_random(&path.join(name), seed, size);
-        ring(path, &node, &["put", name, "--key", name]).expect(0);
+        node.run(&["put", name, "--key", name]).expect(0);
     }
-    ring(path, &node, &["get", "one", "-o", "copy"]).expect(0);
+    node.run(&["get", "one", "-o", "copy"]).expect(0);
     assert!(are_equal(path, ["one", "copy"]));
 
-    ring(path, &node, &["delete", "one"]).expect(0);
-    assert!((size..size + size / 100).contains(&collect(path, &node, &[])));
+    node.run(&["delete", "one"]).expect(0);
+    assert!((size..size + size / 100).contains(&collect(&node, &[])));
     let kilobytes = |text: &str| text.split_whitespace().next().unwrap().parse::<u64>().unwrap() * 1024;
     let used = || {
         let du = Command::new("du").args(["-sk", "0/disk/keyspaces"]).current_dir(path).output().unwrap();
         kilobytes(&String::from_utf8(du.stdout).unwrap())
     };
-    assert!(eventually(TIMEOUT, || (used() < size * 3 / 2).then_some(())).is_some(), "{} bytes remain", used());
+    assert!(within(TIMEOUT, || used() < size * 3 / 2), "{} bytes remain", used());
     if is_full() {
         let status = fs::read_to_string(format!("/proc/{}/status", node.child.id())).unwrap();
         let peak = kilobytes(status.split_once("VmHWM:").unwrap().1);
@@ -67,7 +63,7 @@ fn values_stay_on_disk_and_their_space_is_reclaimed() {
     }
 
     drop(node);
-    ring(path, &restart(path, 0).ready(), &["get", "two", "-o", "copy"]).expect(0);
+    restart(path, 0).ready().run(&["get", "two", "-o", "copy"]).expect(0);
     assert!(are_equal(path, ["two", "copy"]));
 }
 
@@ -87,19 +83,19 @@ fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
     }
     // Its listing takes several blocks.
     (0..120).for_each(|nth| write_random(&path.join(format!("b/{nth:0250}")), 3 + nth % 3, 8));
-    ring(path, &nodes[0], &["put", "a", "--key", "a"]).expect(0);
-    let b = ring(path, &nodes[1], &["put", "b", "--sign", "b", "--json"]).expect(0).json();
-    assert_eq!(collect(path, &nodes[2], &[]), 0);
+    nodes[0].run(&["put", "a", "--key", "a"]).expect(0);
+    let b = nodes[1].run(&["put", "b", "--sign", "b", "--json"]).expect(0).json();
+    assert_eq!(collect(&nodes[2], &[]), 0);
 
-    ring(path, &nodes[0], &["delete", "a"]).expect(0);
-    let removed = collect(path, &nodes[2], &[]);
+    nodes[0].run(&["delete", "a"]).expect(0);
+    let removed = collect(&nodes[2], &[]);
     assert!((2 * 80_000..3 * 81_000).contains(&removed), "{removed} bytes, and not the copies of a/sub/own");
-    ring(path, &nodes[3], &["get", b["key"].as_str().unwrap(), "-o", "copy"]).expect(0);
+    nodes[3].run(&["get", b["key"].as_str().unwrap(), "-o", "copy"]).expect(0);
     assert!(are_equal(path, ["b", "copy"]));
 
     nodes.truncate(2);
     await_ring(&nodes);
-    let refused = || ring(path, &nodes[0], &["gc"]).expect(1).err.contains("lacks 2 of its former nodes").then_some(());
+    let refused = || nodes[0].run(&["gc"]).expect(1).err.contains("lacks 2 of its former nodes").then_some(());
     assert!(eventually(TIMEOUT, refused).is_some());
 }
 
@@ -136,12 +132,12 @@ fn a_quota_refuses_writes_until_there_is_room() {
     for (name, seed, bytes) in [("one", 1, 600_000), ("two", 2, 600_000), ("huge", 3, 20_000_000)] {
         write_random(&path.join(name), seed, bytes);
     }
-    ring(path, &node, &["put", "one", "--key", "one"]).expect(0);
+    node.run(&["put", "one", "--key", "one"]).expect(0);
     for name in ["huge", "two"] {
-        ring(path, &node, &["put", name]).expect(1).complains(&["reached its storage quota"]);
+        node.run(&["put", name]).expect(1).complains(&["reached its storage quota"]);
     }
-    ring(path, &node, &["get", "one", "-o", "copy"]).expect(0);
-    ring(path, &node, &["delete", "one"]).expect(0);
-    assert!(collect(path, &node, &[]) > 950_000);
-    ring(path, &node, &["put", "two"]).expect(0);
+    node.run(&["get", "one", "-o", "copy"]).expect(0);
+    node.run(&["delete", "one"]).expect(0);
+    assert!(collect(&node, &[]) > 950_000);
+    node.run(&["put", "two"]).expect(0);
 }

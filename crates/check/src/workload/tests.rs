@@ -18,8 +18,6 @@ impl Protocol for Nothing {
     type Indication = Never;
 
     fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, _: Never) {}
 }
 
 /// A model that no checker knows: each call takes the next ticket.

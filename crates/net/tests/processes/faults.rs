@@ -6,6 +6,7 @@ use rumormill_core::plan::{Churn, Conditions, DiskFate, Fault, Peers, Timed};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Outcome, Parameters, PeerId, Value};
 use rumormill_net::{LaunchConfig, Supervisor};
+use rumormill_test_kit::world::one;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::harness::{assert_completed, finish, finish_after, flood, launch, of, run, until};
@@ -28,10 +29,6 @@ fn probes(pongs: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
 
 fn at(seconds: f64, fault: Fault) -> Timed {
     Timed { at: Duration::from_secs_f64(seconds), fault }
-}
-
-fn peer(number: u32) -> Peers {
-    Peers::Numbers(vec![number])
 }
 
 fn moment(seconds: f64) -> Instant {
@@ -79,8 +76,8 @@ async fn crashed_peers_restart_with_a_kept_or_an_empty_disk() {
     // The boot note is emitted only once the boot's write is durable.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
     supervisor.inject(Fault::Crash { peers: Peers::Numbers(vec![2, 3]) }).await;
-    supervisor.inject(Fault::Restart { peers: peer(2), disk: DiskFate::Kept }).await;
-    supervisor.inject(Fault::Restart { peers: peer(3), disk: DiskFate::Lost }).await;
+    supervisor.inject(Fault::Restart { peers: one(2), disk: DiskFate::Kept }).await;
+    supervisor.inject(Fault::Restart { peers: one(3), disk: DiskFate::Lost }).await;
     let (report, trace) = finish_after(trace, supervisor).await;
     assert_completed(&report);
     assert_eq!(notes(&trace, 1, "boot "), ["1"]);
@@ -127,7 +124,7 @@ async fn a_run_survives_the_kill_of_a_peer_and_completes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_process_is_stopped_until_it_is_resumed() {
     let supervisor = Supervisor::start(probes(60, |launch| {
-        launch.plan.faults = vec![at(0.3, Fault::Pause { peers: peer(2) }), at(1.3, Fault::Resume { peers: peer(2) })];
+        launch.plan.faults = vec![at(0.3, Fault::Pause { peers: one(2) }), at(1.3, Fault::Resume { peers: one(2) })];
     }))
     .await
     .unwrap();
@@ -178,7 +175,7 @@ async fn datagrams_and_long_messages_arrive() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn numbers_map_to_ids_and_a_send_to_an_unknown_id_says_why_it_is_dropped() {
-    let request = at(0.1, Fault::Request { peers: peer(1), text: "numbers".into() });
+    let request = at(0.1, Fault::Request { peers: one(1), text: "numbers".into() });
     let (_, trace) = run(probes(30, |launch| launch.plan.faults.push(request))).await;
     assert!(by(&trace, 1).any(|event| (event.value, event.text.as_str()) == (7, "[Some(2), None]")));
     assert!(of(&trace, Kind::Dropped).iter().any(|event| event.text.ends_with("use cx.peer_id")));
@@ -200,7 +197,7 @@ async fn an_oversized_message_is_dropped_at_the_sender() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_late_peer_joins_and_the_run_waits_for_it() {
     let (report, trace) = run(flood(4, 20, |launch| {
-        launch.plan.faults = vec![at(1.0, Fault::Join { peers: peer(4) })];
+        launch.plan.faults = vec![at(1.0, Fault::Join { peers: one(4) })];
     }))
     .await;
     assert_completed(&report);
@@ -216,8 +213,8 @@ async fn slowdowns_and_clock_skew_take_effect() {
         launch.until_time_limit = true;
         launch.time_limit = 2 * SECOND;
         launch.plan.faults = vec![
-            at(0.0, Fault::Clock { peers: peer(2), offset_ns: 3_600_000_000_000, drift_ppm: 0 }),
-            at(0.0, Fault::Slow { peers: peer(3), by: Duration::from_millis(100) }),
+            at(0.0, Fault::Clock { peers: one(2), offset_ns: 3_600_000_000_000, drift_ppm: 0 }),
+            at(0.0, Fault::Slow { peers: one(3), by: Duration::from_millis(100) }),
         ];
     }))
     .await;
@@ -237,12 +234,12 @@ async fn peers_of_a_shared_process_can_be_crashed_paused_and_restarted() {
     let mut supervisor = Supervisor::start(probes(100, |launch| launch.peers_per_process = 3)).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
-    remote.inject(Fault::Crash { peers: peer(2) }).await;
-    remote.inject(Fault::Pause { peers: peer(3) }).await;
+    remote.inject(Fault::Crash { peers: one(2) }).await;
+    remote.inject(Fault::Pause { peers: one(3) }).await;
     remote.request(1, "tea".into()).await;
     tokio::time::sleep(SECOND / 2).await;
-    remote.inject(Fault::Restart { peers: peer(2), disk: DiskFate::Kept }).await;
-    remote.inject(Fault::Resume { peers: peer(3) }).await;
+    remote.inject(Fault::Restart { peers: one(2), disk: DiskFate::Kept }).await;
+    remote.inject(Fault::Resume { peers: one(3) }).await;
     let (report, trace) = finish_after(trace, supervisor).await;
     assert_completed(&report);
     assert_eq!(report.pids.len(), 1, "the process was not restarted");
@@ -262,7 +259,7 @@ async fn injected_faults_take_effect_at_the_returned_time() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
-    let cut = remote.inject(Fault::Cut { from: peer(1), to: peer(2), both: false }).await.unwrap();
+    let cut = remote.inject(Fault::Cut { from: one(1), to: one(2), both: false }).await.unwrap();
     tokio::time::sleep(SECOND / 2).await;
     let healed = remote.inject(Fault::Heal).await.unwrap();
     let tea = Fault::Request { peers: Peers::Numbers(vec![1, 3]), text: "tea".into() };
@@ -328,7 +325,7 @@ async fn a_run_completes_after_scheduled_churn() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_does_not_wait_for_permanently_crashed_peers() {
     let (report, trace) = run(flood(4, 30, |launch| {
-        launch.plan.faults = vec![at(0.2, Fault::Crash { peers: peer(4) })];
+        launch.plan.faults = vec![at(0.2, Fault::Crash { peers: one(4) })];
     }))
     .await;
     assert_completed(&report);

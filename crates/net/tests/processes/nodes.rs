@@ -9,7 +9,7 @@ use rumormill_test_kit::reserve_address;
 use tokio::time::timeout;
 
 use crate::ping::{Indication, Ping, Request};
-use crate::system::{FOLDER, Process, System, TestNode, local};
+use crate::system::{FOLDER, System, TestNode, local};
 
 #[test]
 fn three_nodes_exchange_messages_pairwise() {
@@ -111,15 +111,15 @@ fn a_killed_node_keeps_acknowledged_writes_and_is_reachable_again() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
-        let mut two = Process::start(&system).0;
+        let mut two = system.spawn_second().0;
         for round in 1..=4 {
             let answered = one.reach(system.id(2), 1_000 * round).await;
             // Pings that timed out may have been answered too, so the count is only a lower bound.
             for number in 500..504 {
                 assert!(one.ping(system.id(2), 1_000 * round + number).await > Some(answered), "round {round}");
             }
-            two.kill();
-            let (again, remembered) = Process::start(&system);
+            drop(two);
+            let (again, remembered) = system.spawn_second();
             assert!(remembered >= answered + 4, "round {round}: a reply was sent before its write was durable");
             two = again;
         }
@@ -133,10 +133,10 @@ fn a_killed_node_that_cannot_dial_is_reconnected_after_its_restart() {
         let mut one = system.start(1).await;
         // The child has a wrong address for node 1, so only node 1 can connect.
         system.members[0].addresses = vec!["127.0.0.1:1".parse().unwrap()];
-        let (mut two, _) = Process::start(&system);
+        let (two, _) = system.spawn_second();
         let before = one.reach(system.id(2), 1).await;
-        two.kill();
-        let (_again, _) = Process::start(&system);
+        drop(two);
+        let (_again, _) = system.spawn_second();
         // The first packet goes to the dead connection and triggers a stateless reset.
         let after = one.reach(system.id(2), 1_000).await;
         assert!(after > before, "{after} pings were answered after the restart, {before} before it");
@@ -254,9 +254,9 @@ fn a_member_that_lost_its_folder_rejoins_with_a_new_key() {
 fn a_folder_in_use_is_refused_with_its_owners_process_id() {
     local(async {
         let system = System::new(2);
-        let (_two, _) = Process::start(&system);
+        let (two, _) = system.spawn_second();
         let error = Node::<Ping>::start(system.settings(2), ()).await.err().unwrap();
-        let process = _two.0.id().to_string();
+        let process = two.child.id().to_string();
         assert!(matches!(&error, NodeError::InUse { process: user, .. } if *user == process), "{error}");
         assert!(error.to_string().contains(&format!("is in use by process {process}; stop that process")), "{error}");
     });

@@ -1,10 +1,11 @@
 //! A test cluster of nodes: directories, ports, indications, and a node in its own process.
 
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use rumormill_core::{Link, PeerId};
+use rumormill_fs::process::Process;
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings};
 use rumormill_test_kit::reserve_address;
 use tempfile::TempDir;
@@ -56,6 +57,21 @@ impl System {
 
     pub async fn start(&self, number: u32) -> TestNode {
         TestNode::start(self.settings(number)).await
+    }
+
+    /// Starts node 2 in a child process and waits until it has booted. Also returns its stored count of answered pings.
+    pub fn spawn_second(&self) -> (Process, u64) {
+        let folder = self.folder.path().join("2");
+        let line = |member: &Member| format!("{} {} {}\n", member.number, member.key, member.addresses[0]);
+        std::fs::write(folder.join("members"), self.members.iter().map(line).collect::<String>()).unwrap();
+        std::fs::write(folder.join("listen"), self.member(2).addresses[0].to_string()).unwrap();
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.args(["nodes::node_process", "--exact", "--ignored", "--nocapture"]);
+        command.env(FOLDER, &folder).stdout(Stdio::piped());
+        let mut process = Process::spawn(command).unwrap();
+        let mut lines = BufReader::new(process.child.stdout.take().unwrap()).lines().map(Result::unwrap);
+        let answered = lines.find_map(|line| line.split_once("booted ").and_then(|(_, count)| count.parse().ok()));
+        (process, answered.expect("the child ended before it booted"))
     }
 }
 
@@ -123,39 +139,4 @@ impl TestNode {
 pub fn local(test: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, test);
-}
-
-/// A child process that runs node 2 of a system, and is killed on drop.
-pub struct Process(pub Child);
-
-impl Process {
-    /// Starts the process and waits until it has booted. Also returns the count of answered pings on its disk.
-    pub fn start(system: &System) -> (Self, u64) {
-        let folder = system.folder.path().join("2");
-        let line = |member: &Member| format!("{} {} {}\n", member.number, member.key, member.addresses[0]);
-        std::fs::write(folder.join("members"), system.members.iter().map(line).collect::<String>()).unwrap();
-        std::fs::write(folder.join("listen"), system.member(2).addresses[0].to_string()).unwrap();
-        let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["nodes::node_process", "--exact", "--ignored", "--nocapture"])
-            .env(FOLDER, &folder)
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
-        let answered = lines.find_map(|line| line.split_once("booted ").and_then(|(_, count)| count.parse().ok()));
-        (Self(child), answered.expect("the child ended before it booted"))
-    }
-
-    /// Kills the process with SIGKILL.
-    pub fn kill(&mut self) {
-        self.0.kill().unwrap();
-        self.0.wait().unwrap();
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }

@@ -75,10 +75,6 @@ impl Protocol for Ledger {
         cx.send(SERVER, Message::Write(self.next));
         cx.set_timer(Duration::from_millis(1), ());
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Launch for Ledger {

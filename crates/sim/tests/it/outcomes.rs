@@ -9,15 +9,11 @@ use rumormill_core::{
 use rumormill_sim::{Settings, SettingsError, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
-use crate::beacon::{Beacon, settings};
+use crate::beacon::{Beacon, peers, settings};
 use crate::determinism::run;
 
 fn at(millis: u64, fault: Fault) -> Timed {
     Timed { at: Duration::from_millis(millis), fault }
-}
-
-fn peers(numbers: &[u32]) -> Peers {
-    Peers::Numbers(numbers.to_vec())
 }
 
 #[test]
@@ -32,8 +28,8 @@ fn a_run_completes_when_its_last_peer_is_done() {
 fn a_run_does_not_wait_for_permanently_crashed_peers() {
     let mut settings = Settings::new(1, 20);
     // Peer 3 has spread its number before it crashes.
-    settings.plan.faults = vec![at(900, Fault::Crash { peers: peers(&[3]) })];
-    settings.plan.faults.push(at(500, Fault::Partition { groups: vec![peers(&[7])] }));
+    settings.plan.faults = vec![at(900, Fault::Crash { peers: peers([3]) })];
+    settings.plan.faults.push(at(500, Fault::Partition { groups: vec![peers([7])] }));
     settings.plan.faults.push(at(1_500, Fault::Heal));
     let report = run(settings);
     assert_eq!((report.outcome, report.done, report.up), (Outcome::Completed, 19, 19));
@@ -43,12 +39,12 @@ fn a_run_does_not_wait_for_permanently_crashed_peers() {
 #[test]
 fn a_run_waits_for_peers_that_restart_or_join_later() {
     let mut settings = Settings::new(1, 20);
-    let restart = Fault::Restart { peers: peers(&[3]), disk: DiskFate::Lost };
-    settings.plan.faults = vec![at(100, Fault::Crash { peers: peers(&[3]) }), at(9_000, restart)];
+    let restart = Fault::Restart { peers: peers([3]), disk: DiskFate::Lost };
+    settings.plan.faults = vec![at(100, Fault::Crash { peers: peers([3]) }), at(9_000, restart)];
     let report = run(settings.clone());
     assert_eq!((report.outcome, report.done), (Outcome::Completed, 20));
     assert!(report.virtual_time > Duration::from_secs(9));
-    settings.plan.faults = vec![at(9_000, Fault::Join { peers: peers(&[3]) })];
+    settings.plan.faults = vec![at(9_000, Fault::Join { peers: peers([3]) })];
     let report = run(settings);
     assert_eq!((report.outcome, report.done), (Outcome::Completed, 20));
     assert!(report.virtual_time > Duration::from_secs(9));

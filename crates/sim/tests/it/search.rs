@@ -37,10 +37,6 @@ impl<const LIMIT: u8> Protocol for Ladder<LIMIT> {
     }
 
     fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Beat) {}
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl<const LIMIT: u8> Launch for Ladder<LIMIT> {

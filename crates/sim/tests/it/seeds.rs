@@ -64,10 +64,6 @@ impl Protocol for Rumor {
             cx.set_timer(ms(200), ());
         }
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Launch for Rumor {

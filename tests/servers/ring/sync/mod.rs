@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Command;
 use std::time::Duration;
 
 use rumormill_core::Rng;
@@ -18,7 +18,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::Node;
-use crate::support::{Said, eventually, folder, rumormill, run};
+use crate::support::{Running, Said, eventually, folder, rumormill, within};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -26,15 +26,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Setup {
     node: Node,
     root: TempDir,
-}
-
-/// A running `ring sync`, which is killed when this is dropped.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        _ = (self.0.kill(), self.0.wait());
-    }
 }
 
 impl Setup {
@@ -45,7 +36,7 @@ impl Setup {
     }
 
     fn restart_node(&mut self, options: &[&str]) {
-        _ = (self.node.child.kill(), self.node.child.wait());
+        self.node.child.kill();
         self.node = Node::start(self.root.path(), &[&["--dir", "node"], options].concat());
     }
 
@@ -59,7 +50,7 @@ impl Setup {
     }
 
     fn ring(&self, arguments: &[&str]) -> Said {
-        run(self.root.path(), [&["ring"], arguments, &["--json", "--server", self.node.http()]].concat())
+        self.node.run_json(arguments)
     }
 
     fn once(&self, folder: &str, options: &[&str]) -> Said {
@@ -73,7 +64,7 @@ impl Setup {
 
     fn watch(&self, folder: &str) -> Running {
         let arguments = ["ring", "sync", folder, "--name=shared", "--rescan-every=1h", "--server", self.node.http()];
-        Running(rumormill(self.root.path()).args(arguments).spawn().unwrap())
+        Running::spawn(rumormill(self.root.path()).args(arguments))
     }
 
     /// Every path of a folder, with its content unless it is a directory.
@@ -225,7 +216,7 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     setup.once("a", &[]).expect(2).complains(&["another `rumormill ring sync`"]);
     fs::rename(setup.at("a"), setup.at("unmounted")).unwrap();
     fs::create_dir(setup.at("a")).unwrap();
-    assert_eq!(eventually(TIMEOUT, || running.0.try_wait().unwrap()).unwrap().code(), Some(1));
+    assert_eq!(running.exits_within(TIMEOUT).code(), Some(1));
     setup.sync("a b");
     setup.assert_equal("a", "unmounted");
     setup.assert_equal("b", "unmounted");
@@ -282,7 +273,7 @@ fn watchers_follow_edits_also_when_the_node_has_restarted() {
     let _running = [setup.watch("a"), setup.watch("b")];
     let arrives = |setup: &Setup, text: &str, from: &str, to: &str| {
         setup.write(format!("{from}/new/directory/file"), text);
-        assert!(eventually(TIMEOUT, || (setup.texts(to) == [text]).then_some(())).is_some(), "{text}");
+        assert!(within(TIMEOUT, || setup.texts(to) == [text]), "{text}");
     };
     arrives(&setup, "one", "a", "b");
     arrives(&setup, "two", "b", "a");
