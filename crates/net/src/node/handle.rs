@@ -138,10 +138,7 @@ impl<P: Protocol> NodeHandle<P> {
     /// # Errors
     /// When the node has stopped.
     pub async fn admit(&self, member: Member) -> Result<(), Stopped> {
-        let (answer, answered) = oneshot::channel();
-        let command = Command::Admit { number: member.number, contact: member.contact(), answer };
-        self.commands.send(command).await.map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        self.execute(|answer| Command::Admit { number: member.number, contact: member.contact(), answer }).await
     }
 
     /// Removes the member with `key` and closes the connection to it. Returns whether it was a member. An open node
@@ -150,9 +147,7 @@ impl<P: Protocol> NodeHandle<P> {
     /// # Errors
     /// When the node has stopped.
     pub async fn expel(&self, key: PeerKey) -> Result<bool, Stopped> {
-        let (answer, answered) = oneshot::channel();
-        self.commands.send(Command::Expel { key, answer }).await.map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        self.execute(|answer| Command::Expel { key, answer }).await
     }
 
     /// Returns the node's status.
@@ -160,9 +155,7 @@ impl<P: Protocol> NodeHandle<P> {
     /// # Errors
     /// When the node has stopped.
     pub async fn status(&self) -> Result<NodeStatus, Stopped> {
-        let (answer, answered) = oneshot::channel();
-        self.commands.send(Command::Status { answer }).await.map_err(|_| Stopped)?;
-        answered.await.map_err(|_| Stopped)
+        self.execute(|answer| Command::Status { answer }).await
     }
 
     /// Returns the known key and addresses of each of these peers, in the same order. For the node's own id, it returns
@@ -171,8 +164,13 @@ impl<P: Protocol> NodeHandle<P> {
     /// # Errors
     /// When the node has stopped.
     pub async fn contacts(&self, peers: Vec<PeerId>) -> Result<Vec<Option<Contact>>, Stopped> {
+        self.execute(|answer| Command::Contacts { peers, answer }).await
+    }
+
+    /// Sends the node a command, and waits for its answer.
+    async fn execute<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, Stopped> {
         let (answer, answered) = oneshot::channel();
-        self.commands.send(Command::Contacts { peers, answer }).await.map_err(|_| Stopped)?;
+        self.commands.send(command(answer)).await.map_err(|_| Stopped)?;
         answered.await.map_err(|_| Stopped)
     }
 
