@@ -39,6 +39,25 @@ pub struct Settings {
     pub check_codec: bool,
 }
 
+/// The encoding of [`Settings`] in saved runs and shards. The order of the fields is part of both formats, and the
+/// reader supplies the skipped ones.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Settings")]
+pub(crate) struct StoredSettings {
+    seed: u64,
+    peers: u32,
+    topology: Topology,
+    plan: Plan,
+    parameters: Parameters,
+    #[serde(skip)]
+    threads: u32,
+    time_limit: Duration,
+    stop: StopRule,
+    #[serde(skip)]
+    community: &'static str,
+    check_codec: bool,
+}
+
 /// The condition that ends a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use rumormill_core::coverage::Probe;
-use rumormill_core::plan::Plan;
-use rumormill_core::{Parameters, Topology};
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Covered};
@@ -13,7 +11,7 @@ use super::{Activity, Finding, Findings, Search, shrinker};
 use crate::lock_step::wire::REFUSED;
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
-use crate::{Digest, Settings, StopRule};
+use crate::{Digest, Settings};
 
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
@@ -73,44 +71,25 @@ pub(super) struct FailedRun {
     cause: String,
     digest: [u64; 2],
     branched_at: Option<Duration>,
-    seed: u64,
-    peers: u32,
-    topology: Topology,
-    plan: Plan,
-    parameters: Parameters,
-    time_limit: Duration,
-    stop: StopRule,
-    check_codec: bool,
+    #[serde(with = "crate::settings::StoredSettings")]
+    settings: Settings,
 }
 
 impl Failed {
     pub(super) fn of(run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
-        let Settings { seed, peers, topology, parameters, time_limit, stop, check_codec, .. } = run.settings.clone();
         let (report, plan) = (run.report(), run.concrete_plan());
         let mut texts = report.violations.iter().map(|violation| &violation.text).chain(&report.failure);
         if let Some(text) = texts.find_map(|text| text.split_once(REFUSED)).map(|(_, why)| why.into()) {
-            return Self::Invalid { seed, text };
+            return Self::Invalid { seed: run.settings.seed, text };
         }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
-        let digest = report.digest.0;
-        Self::Run(Box::new(FailedRun {
-            cause,
-            digest,
-            branched_at,
-            seed,
-            peers,
-            topology,
-            plan,
-            parameters,
-            time_limit,
-            stop,
-            check_codec,
-        }))
+        let settings = Settings { plan, ..run.settings.clone() };
+        Self::Run(Box::new(FailedRun { cause, digest: report.digest.0, branched_at, settings }))
     }
 
     pub(super) fn cause(&self) -> Cause {
         let (cause, seed) = match self {
-            Self::Run(run) => (run.cause.as_str(), run.seed),
+            Self::Run(run) => (run.cause.as_str(), run.settings.seed),
             Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
             Self::Invalid { seed, .. } => ("invalid", *seed),
         };
@@ -145,33 +124,9 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
     }
     let finding = failure.and_then(|failure| match failure {
         Failed::Run(run) => {
-            let FailedRun {
-                digest,
-                branched_at,
-                seed,
-                peers,
-                topology,
-                plan,
-                parameters,
-                time_limit,
-                stop,
-                check_codec,
-                ..
-            } = *run;
-            let community = search.settings_of(seed).community;
-            let settings = Settings {
-                seed,
-                peers,
-                topology,
-                plan,
-                parameters,
-                threads: 1,
-                time_limit,
-                stop,
-                community,
-                check_codec,
-            };
-            shrinker::confirm(search, settings, Digest(digest), summary.events, branched_at)
+            let community = search.settings_of(run.settings.seed).community;
+            let settings = Settings { threads: 1, community, ..run.settings };
+            shrinker::confirm(search, settings, Digest(run.digest), summary.events, run.branched_at)
         }
         Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
         Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),

@@ -67,7 +67,8 @@ fn restore(
 ) -> Result<Box<dyn Machine<Dynamic>>, LoadError> {
     let settings = settings(&head, threads)?;
     let parameters = Validators::with::<Dynamic, _>(&config, |protocol| parameters(&head, protocol))?;
-    let changed = (parameters != head.parameters).then(|| Dynamic::reconfigure(&config, &parameters).ok()).flatten();
+    let changed =
+        (parameters != head.settings.parameters).then(|| Dynamic::reconfigure(&config, &parameters).ok()).flatten();
     check::<Dynamic>(&head, &body, &settings)?;
     let mut engine = Engine::<Dynamic, ErasedLayout<Silent>>::without_plan(changed.unwrap_or(config), settings);
     engine.scheduler = head.scheduler;
@@ -92,16 +93,8 @@ fn restore(
 }
 
 fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
-    let settings = Settings {
-        topology: head.topology,
-        plan: head.plan.clone(),
-        parameters: head.parameters.clone(),
-        threads: if head.timeline.iter().any(|(_, fault, _)| needs_one_shard(fault)) { 1 } else { threads },
-        time_limit: head.time_limit,
-        stop: head.stop,
-        check_codec: head.check_codec,
-        ..Settings::new(head.seed, head.peers)
-    };
+    let threads = if head.timeline.iter().any(|(_, fault, _)| needs_one_shard(fault)) { 1 } else { threads };
+    let settings = Settings { threads, ..head.settings.clone() };
     settings.validate()?;
     head.timeline.iter().try_for_each(|(_, fault, _)| settings.check_fault("timeline", fault))?;
     Ok(settings)
@@ -112,15 +105,15 @@ fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadE
     let mut timeline: Vec<&(u64, Fault, bool)> = head.timeline.iter().collect();
     timeline.sort_by_key(|(at, ..)| *at);
     let all = timeline.iter().map(|(_, fault, _)| ("timeline".to_string(), fault));
-    protocol.check(&head.parameters, all)?;
+    protocol.check(&head.settings.parameters, all)?;
     let past = timeline.iter().filter(|(_, _, happened)| *happened);
-    Ok(protocol.check(&head.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
+    Ok(protocol.check(&head.settings.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
 }
 
 /// Checks that the parts are consistent, so that the run can continue without a panic.
 fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> Result<(), LoadError> {
     let ensure = |holds: bool, why| if holds { Ok(()) } else { Err(LoadError::Inconsistent(why)) };
-    let peers = head.peers;
+    let peers = head.settings.peers;
     let exists = |peer: u32| (1..=peers).contains(&peer);
     ensure(body.states.len() == peers as usize && head.books.len() == peers as usize, "peers are missing")?;
     ensure(head.scheduler.is_consistent_with(settings), "its windows do not match its settings")?;
@@ -163,7 +156,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
 }
 
 fn restore_head<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, head: Head, parameters: &Parameters) {
-    let (seed, peers) = (head.seed, head.peers);
+    let (seed, peers) = (head.settings.seed, head.settings.peers);
     let scheduled =
         |(at, fault, _): &(u64, _, bool)| Arc::new(ScheduledFault::new(*at, Clone::clone(fault), seed, peers));
     let timeline: Vec<Arc<ScheduledFault>> = head.timeline.iter().map(scheduled).collect();

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, Fault, Plan};
-use rumormill_core::{Parameters, PeerId, Protocol, Topology};
+use rumormill_core::plan::{Conditions, Fault};
+use rumormill_core::{PeerId, Protocol};
 use serde::{Deserialize, Serialize};
 
 use crate::engine::{Engine, Scheduler};
@@ -17,7 +16,7 @@ use crate::peers::backlog::Backlog;
 use crate::peers::clock::Clock;
 use crate::peers::disk::{Behind, Disk, FaultState, Held};
 use crate::peers::targets::TargetState;
-use crate::settings::{SettingsError, StopRule};
+use crate::settings::{Settings, SettingsError};
 use crate::shard::buffer::Effect;
 use crate::shard::{HeldEffect, Shard, Tally};
 
@@ -78,14 +77,8 @@ pub enum LoadError {
 /// The protocol-independent part of a saved run. The body, with peer states and events, follows it.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Head {
-    pub(super) seed: u64,
-    pub(super) peers: u32,
-    pub(super) topology: Topology,
-    pub(super) plan: Plan,
-    pub(super) parameters: Parameters,
-    pub(super) time_limit: Duration,
-    pub(super) stop: StopRule,
-    pub(super) check_codec: bool,
+    #[serde(with = "crate::settings::StoredSettings")]
+    pub(super) settings: Settings,
     pub(super) scheduler: Scheduler,
     pub(super) tally: Tally,
     pub(super) begun: bool,
@@ -242,14 +235,7 @@ fn head<P: Simulable, F: Layout<P>>(engine: &Engine<P, F>) -> Head {
         pending.intercepts.extend(shard.intercepts.iter().map(|(&index, it)| (shard.number(index), it.rules.clone())));
     }
     Head {
-        seed: settings.seed,
-        peers: settings.peers,
-        topology: settings.topology,
-        plan: settings.plan.clone(),
-        parameters: settings.parameters.clone(),
-        time_limit: settings.time_limit,
-        stop: settings.stop,
-        check_codec: settings.check_codec,
+        settings: settings.clone(),
         scheduler: engine.scheduler,
         tally: engine.shards.iter().fold(Tally::default(), |sum, shard| sum.join(shard.tally)),
         begun: leader.begun,
