@@ -5,16 +5,16 @@ use std::sync::atomic::AtomicBool;
 use rumormill_core::Outcome;
 use rumormill_flood_protocol::Flood;
 use rumormill_sim::testing::check_seeds;
-use rumormill_sim::{Report, Verdict, explore, lighter_plans, shrink};
+use rumormill_sim::{Report, SeedResult, explore, lighter_plans, shrink};
 use serde_json::json;
 
 use crate::case::{Case, seeds};
 
 /// Holds if the run completed.
-fn completed(report: &Report) -> Verdict {
+fn completed(report: &Report) -> SeedResult {
     match report.outcome {
-        Outcome::Completed => Verdict::Holds,
-        outcome => Verdict::Fails(format!("{outcome} after {:?}: {:?}", report.virtual_time, report.targets)),
+        Outcome::Completed => SeedResult::Holds,
+        outcome => SeedResult::Fails(format!("{outcome} after {:?}: {:?}", report.virtual_time, report.targets)),
     }
 }
 
@@ -28,7 +28,7 @@ fn flood_completes_under_loss_partition_and_crashes() {
 #[test]
 fn an_injected_bug_is_found_and_shrunk() {
     let values = json!({"anti_entropy": false});
-    let fails = |case: &Case| completed(&case.run()) != Verdict::Holds;
+    let fails = |case: &Case| completed(&case.run()) != SeedResult::Holds;
     let check = |seed| completed(&Case::of("flood-faults", seed, values.clone()).run());
     let found = explore(1..=20, 2, check, |_| {}, &AtomicBool::new(false));
     let (seed, _) = found.failing.expect("without anti-entropy, a partition is not survived");

@@ -1,7 +1,7 @@
 //! Client histories of a replicated store, and checkers that decide whether a history satisfies a consistency model.
 //!
-//! A [`History`] consists of operations in sessions and is independent of the store's implementation. It may also
-//! include the calls that each replica executed and the replicas' final states, which have their own checkers. A
+//! A [`SessionHistory`] consists of operations in sessions and is independent of the store's implementation. It may
+//! also include the calls that each replica executed and the replicas' final states, which have their own checkers. A
 //! checker returns a [`Verdict`]: the guarantee holds, it is violated (with a witness), or the history does not decide
 //! it (with the reason). A checker always reports what it could not decide.
 //!
@@ -46,7 +46,7 @@ use thiserror::Error;
 /// All times are on the run's clock. For transactions and failed operations, see [`crate::jepsen::History`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct History {
+pub struct SessionHistory {
     /// The operations, in any order. Their ids define the order within a session.
     pub operations: Vec<Operation>,
     /// Information about each replica, or empty if there is none.
@@ -57,6 +57,10 @@ pub struct History {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Instant>,
 }
+
+/// The former name of [`SessionHistory`].
+#[deprecated(note = "renamed to `SessionHistory`")]
+pub type History = SessionHistory;
 
 /// Information about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +109,7 @@ pub enum Malformed {
     Source(OperationId, OperationId),
 }
 
-impl History {
+impl SessionHistory {
     /// Starts building a history by hand, mainly for tests.
     #[must_use]
     pub fn build() -> Builder {

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::history::linear::{Model, Timed, linearizability_of};
-use crate::history::{History, Kind, Operation, OperationId, Verdict};
+use crate::history::{Kind, Operation, OperationId, SessionHistory, Verdict};
 
 mod models;
 mod recorder;
@@ -113,7 +113,10 @@ pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
 /// A property that applies a checker of [`history`](crate::history), such as
 /// [`read_your_writes`](crate::history::session::read_your_writes), to a workload that implements [`Workload::kind`].
 #[must_use]
-pub fn checked_by<P: Protocol, W: Workload>(name: &'static str, checker: fn(&History) -> Verdict) -> Property<P> {
+pub fn checked_by<P: Protocol, W: Workload>(
+    name: &'static str,
+    checker: fn(&SessionHistory) -> Verdict,
+) -> Property<P> {
     on_history(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
         match to_history(records) {
             Some(history) => checker(&history).naming(|id| Some(id.number)),
@@ -127,7 +130,7 @@ pub fn checked_by<P: Protocol, W: Workload>(name: &'static str, checker: fn(&His
 
 /// A property of the typed history, checked at the end of a run.
 #[must_use]
-pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::Verdict>(
+pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::CheckResult>(
     name: &'static str,
     about: &'static str,
     check: impl Fn(&[Record<W>]) -> V + Send + Sync + 'static,
@@ -136,13 +139,16 @@ pub fn on_history<P: Protocol, W: Workload, V: rumormill_core::property::Verdict
     Property::on_trace(name, about, move || recorder::Recorder::new(check.clone()))
 }
 
-fn to_history<W: Workload>(records: &[Record<W>]) -> Option<History> {
+fn to_history<W: Workload>(records: &[Record<W>]) -> Option<SessionHistory> {
     let operation = |record: &Record<W>| {
         let (returned, reply) = record.completed.as_ref().map(|(time, reply)| (*time, reply)).unzip();
         let kind = W::kind(&record.operation, reply)?;
         Some(Operation { returned, ..Operation::new(record.id.session, record.id.number, kind, record.invoked) })
     };
-    Some(History { operations: records.iter().map(operation).collect::<Option<_>>()?, ..History::default() })
+    Some(SessionHistory {
+        operations: records.iter().map(operation).collect::<Option<_>>()?,
+        ..SessionHistory::default()
+    })
 }
 
 /// A workload as a model, with its initial state.

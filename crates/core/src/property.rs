@@ -141,7 +141,7 @@ pub trait Monitor {
 impl<P: Protocol> Property<P> {
     /// An invariant of the global state.
     #[must_use]
-    pub fn always<V: Verdict>(
+    pub fn always<V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
@@ -154,7 +154,7 @@ impl<P: Protocol> Property<P> {
 
     /// An invariant of each peer's state. It is cheap, because only the activated peer is checked.
     #[must_use]
-    pub fn always_each<V: Verdict>(
+    pub fn always_each<V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&Peer<'_, P>) -> V + Send + Sync + 'static,
@@ -168,7 +168,7 @@ impl<P: Protocol> Property<P> {
     /// An invariant of the global state whose check also gets the peer that was just activated, and a memory that
     /// survives crashes. It can state facts about the whole run so far, and need not check again what has not changed.
     #[must_use]
-    pub fn incremental<S: Clone + Default + Send + Sync + 'static, V: Verdict>(
+    pub fn incremental<S: Clone + Default + Send + Sync + 'static, V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
@@ -209,7 +209,7 @@ impl<P: Protocol> Property<P> {
 
     /// A condition on the global state that must hold when the run completes or reaches its time limit.
     #[must_use]
-    pub fn eventually<V: Verdict>(
+    pub fn eventually<V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
@@ -222,7 +222,7 @@ impl<P: Protocol> Property<P> {
 
     /// A condition that must hold at the end of the run for every peer that is up.
     #[must_use]
-    pub fn eventually_each<V: Verdict>(
+    pub fn eventually_each<V: CheckResult>(
         name: &'static str,
         about: &'static str,
         check: impl Fn(&Peer<'_, P>) -> V + Send + Sync + 'static,
@@ -297,7 +297,7 @@ impl<P: Protocol> Clone for Rule<P> {
 }
 
 /// The return type of a check: `bool`, or a `Result` whose error explains the violation.
-pub trait Verdict {
+pub trait CheckResult {
     /// Converts to a result. An empty error text selects the property's default message.
     ///
     /// # Errors
@@ -305,13 +305,16 @@ pub trait Verdict {
     fn verdict(self) -> Result<(), String>;
 }
 
-impl Verdict for bool {
+#[doc(hidden)] // The former name. A trait cannot have a deprecated alias.
+pub use CheckResult as Verdict;
+
+impl CheckResult for bool {
     fn verdict(self) -> Result<(), String> {
         if self { Ok(()) } else { Err(String::new()) }
     }
 }
 
-impl<E: fmt::Display> Verdict for Result<(), E> {
+impl<E: fmt::Display> CheckResult for Result<(), E> {
     fn verdict(self) -> Result<(), String> {
         self.map_err(|why| why.to_string())
     }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The result of one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum SeedResult {
     /// The run passed.
     Holds,
     /// The run failed, for this reason.
@@ -42,7 +42,7 @@ pub struct Explored {
 pub fn explore(
     seeds: std::ops::RangeInclusive<u64>,
     threads: u32,
-    run: impl Fn(u64) -> Verdict + Sync,
+    run: impl Fn(u64) -> SeedResult + Sync,
     progress: impl Fn(Explored) + Sync,
     cancel: &AtomicBool,
 ) -> Exploration {
@@ -56,7 +56,7 @@ pub fn explore(
             if step >= total || step > lowest.load(Ordering::Acquire) {
                 return;
             }
-            if let Verdict::Fails(why) = run(first + step) {
+            if let SeedResult::Fails(why) = run(first + step) {
                 let mut failing = failing.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
                 if failing.as_ref().is_none_or(|&(seed, _)| first + step < seed) {
                     *failing = Some((first + step, why));
@@ -90,8 +90,8 @@ pub(crate) fn available_threads() -> u32 {
 mod tests {
     use super::*;
 
-    fn check_seed(seed: u64) -> Verdict {
-        if seed % 100 == 37 { Verdict::Fails(format!("seed {seed}")) } else { Verdict::Holds }
+    fn check_seed(seed: u64) -> SeedResult {
+        if seed % 100 == 37 { SeedResult::Fails(format!("seed {seed}")) } else { SeedResult::Holds }
     }
 
     #[test]
@@ -122,7 +122,7 @@ mod tests {
     fn cancellation_stops_before_the_next_seed() {
         let cancel = AtomicBool::new(false);
         let stop_at_five = |at: Explored| cancel.store(at.tried >= 5, Ordering::Relaxed);
-        let found = explore(100..=u64::MAX, 1, |_| Verdict::Holds, stop_at_five, &cancel);
+        let found = explore(100..=u64::MAX, 1, |_| SeedResult::Holds, stop_at_five, &cancel);
         assert_eq!(found, Exploration { failing: None, held: 5, cancelled: true });
     }
 }

@@ -52,7 +52,9 @@ pub mod tree;
 
 pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};
-pub use explore::{Exploration, Explored, Verdict, explore};
+#[doc(hidden)] // The former name. Variants cannot be imported through a type alias.
+pub use explore::SeedResult as Verdict;
+pub use explore::{Exploration, Explored, SeedResult, explore};
 pub use inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
 pub use monitor::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use network::LATENCY_MIN;

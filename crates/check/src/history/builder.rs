@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
 
-use super::{History, Key, Kind, Label, Operation, OperationId, Order, Replica, Step, Value, Version};
+use super::{Key, Kind, Label, Operation, OperationId, Order, Replica, SessionHistory, Step, Value, Version};
 
 /// Builds a history. Each operation lasts one second and the next starts one second after it returns, unless
 /// [`Session::during`] sets other times.
 ///
 /// ```
-/// use rumormill_check::history::History;
+/// use rumormill_check::history::SessionHistory;
 ///
-/// let mut build = History::build();
+/// let mut build = SessionHistory::build();
 /// build.session(1).write("x", 1).write("y", 2);
 /// build.session(2).read("y", 2).read("x", 1);
 /// let history = build.history();
@@ -20,7 +20,7 @@ use super::{History, Key, Kind, Label, Operation, OperationId, Order, Replica, S
 /// ```
 #[derive(Clone, Debug, Default)]
 pub struct Builder {
-    history: History,
+    history: SessionHistory,
     next: BTreeMap<u64, u64>,
     /// In seconds.
     clock: u64,
@@ -57,7 +57,7 @@ impl Builder {
 
     /// Returns the history built so far.
     #[must_use]
-    pub fn history(&self) -> History {
+    pub fn history(&self) -> SessionHistory {
         self.history.clone()
     }
 }

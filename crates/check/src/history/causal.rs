@@ -27,31 +27,31 @@ pub(super) use self::ambiguous::{resolve, undecided};
 use self::relation::{NoOrder, Relation};
 pub(super) use self::sets::before;
 use super::index::{Index, Node, Source};
-use super::{History, Verdict};
+use super::{SessionHistory, Verdict};
 
 /// Checks causal consistency: a write is seen only after its causal past. The patterns are CyclicCO, ThinAirRead,
 /// WriteCOInitRead and WriteCORead.
 #[must_use]
-pub fn consistency(history: &History) -> Verdict {
+pub fn consistency(history: &SessionHistory) -> Verdict {
     check(history, |_| Ok(()))
 }
 
 /// Checks causal convergence: causal consistency, and all sessions agree on an order of concurrent writes. Adds the
 /// pattern CyclicCF.
 #[must_use]
-pub fn convergence(history: &History) -> Verdict {
+pub fn convergence(history: &SessionHistory) -> Verdict {
     check(history, convergence::find)
 }
 
 /// Checks causal memory: causal consistency, and no session sees concurrent writes first in one order and then in
 /// another. Adds the patterns WriteHBInitRead and CyclicHB.
 #[must_use]
-pub fn memory(history: &History) -> Verdict {
+pub fn memory(history: &SessionHistory) -> Verdict {
     check(history, memory::find)
 }
 
 /// Searches for the bad patterns of causal consistency, and then for those of `further`.
-fn check(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
+fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),

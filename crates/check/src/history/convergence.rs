@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{History, Kind, Operation, OperationId, Replica, Step, Verdict};
+use super::{Kind, Operation, OperationId, Replica, SessionHistory, Step, Verdict};
 
 /// Checks that in quiescence all live replicas have the same state and all sessions read the same values.
 ///
 /// The check uses the digests of the replicas' states, and the reads that were invoked between the start of quiescence
-/// ([`History::quiet`]) and the next update.
+/// ([`SessionHistory::quiet`]) and the next update.
 #[must_use]
-pub fn convergence(history: &History) -> Verdict {
+pub fn convergence(history: &SessionHistory) -> Verdict {
     let operations = match history.sorted() {
         Ok(operations) => operations,
         Err(malformed) => return malformed.into(),
@@ -36,7 +36,7 @@ pub fn convergence(history: &History) -> Verdict {
 }
 
 /// Returns the reads that were invoked in quiescence and returned before the next update.
-fn last_reads<'a>(history: &History, operations: &[&'a Operation]) -> Vec<&'a Operation> {
+fn last_reads<'a>(history: &SessionHistory, operations: &[&'a Operation]) -> Vec<&'a Operation> {
     let Some(quiet) = history.quiet else { return Vec::new() };
     let late = |operation: &&&Operation| operation.returned.map_or(operation.invoked >= quiet, |at| at > quiet);
     let updates = operations.iter().filter(|operation| operation.is_update()).filter(late);
@@ -64,7 +64,7 @@ fn answer(kind: &Kind) -> Kind {
     }
 }
 
-fn differ(history: &History, one: &Replica, two: &Replica) -> Verdict {
+fn differ(history: &SessionHistory, one: &Replica, two: &Replica) -> Verdict {
     let names = (one.replica, two.replica);
     let (ours, theirs) = (one.has(), two.has());
     let find_operation = |call: OperationId| history.operations.iter().find(|operation| operation.id == call);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::causal::{self, relation::Relation};
 use super::index::{Index, Node, Source};
-use super::{History, OperationId, Replica, Step, Verdict};
+use super::{OperationId, Replica, SessionHistory, Step, Verdict};
 
 /// The updates that a replica must execute before an update of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(super) enum Needs {
 /// This is stricter than what sessions can observe ([`causal::consistency`]), and it covers every update, not only
 /// writes of keys.
 #[must_use]
-pub fn causal_delivery(history: &History) -> Verdict {
+pub fn causal_delivery(history: &SessionHistory) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),
@@ -37,7 +37,7 @@ pub fn causal_delivery(history: &History) -> Verdict {
 }
 
 /// Searches for an update that a replica executed before one of its dependencies.
-pub(super) fn check(history: &History, index: &Index<'_>, needs: Needs) -> Result<(), Verdict> {
+pub(super) fn check(history: &SessionHistory, index: &Index<'_>, needs: Needs) -> Result<(), Verdict> {
     let order = match needs {
         Needs::Everything => Some(causal::order(index)?),
         _ => None,

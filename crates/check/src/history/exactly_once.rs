@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_core::Instant;
 
 use super::sets::{Knowledge, Reason, Sets, Update};
-use super::{History, Kind, Operation, OperationId, Replica, Step, Value, Verdict};
+use super::{Kind, Operation, OperationId, Replica, SessionHistory, Step, Value, Verdict};
 
 /// Checks that no update is applied more than once, however often it was retried.
 ///
 /// - No replica executes a call twice, or a call that no client made.
 /// - A counter stays within the bounds given by applying once the updates that were invoked before the read returned.
-///   In quiescence ([`History::quiet`]) it equals the sum of the acknowledged updates, give or take the unacknowledged
-///   ones.
+///   In quiescence ([`SessionHistory::quiet`]) it equals the sum of the acknowledged updates, give or take the
+///   unacknowledged ones.
 /// - A set contains only members that were inserted. In quiescence it contains every member that was not removed later,
 ///   and none that was. Repeating an insert or a removal has no effect unless another update came between.
 /// - In quiescence a register holds the value of the newest write, if the store reports which that is
 ///   ([`Operation::version`]).
 #[must_use]
-pub fn exactly_once(history: &History) -> Verdict {
+pub fn exactly_once(history: &SessionHistory) -> Verdict {
     let operations = match history.sorted() {
         Ok(operations) => operations,
         Err(malformed) => return malformed.into(),
@@ -34,9 +34,9 @@ pub fn exactly_once(history: &History) -> Verdict {
 }
 
 /// Checks that no acknowledged update is lost: at the end, every live replica has executed, or received by state
-/// transfer, every update that was acknowledged before quiescence ([`History::quiet`]).
+/// transfer, every update that was acknowledged before quiescence ([`SessionHistory::quiet`]).
 #[must_use]
-pub fn nothing_lost(history: &History) -> Verdict {
+pub fn nothing_lost(history: &SessionHistory) -> Verdict {
     let Some(quiet) = history.quiet else {
         let why = "the start of quiescence is unknown; record it";
         return Verdict::Undecided { why: why.into() };

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::{History, Verdict, causal, linear, session};
+use super::{SessionHistory, Verdict, causal, linear, session};
 use super::{causal_delivery, convergence, exactly_once, nothing_lost, one_order};
 
 /// A guarantee of a store against which a history can be checked.
@@ -113,13 +113,13 @@ impl Promise {
     /// The former name of [`Promise::check`].
     #[deprecated(note = "renamed to `check`")]
     #[must_use]
-    pub fn judge(self, history: &History) -> Verdict {
+    pub fn judge(self, history: &SessionHistory) -> Verdict {
         self.check(history)
     }
 
     /// Checks whether the history satisfies this guarantee.
     #[must_use]
-    pub fn check(self, history: &History) -> Verdict {
+    pub fn check(self, history: &SessionHistory) -> Verdict {
         match self {
             Self::ReadYourWrites => session::read_your_writes(history),
             Self::MonotonicReads => session::monotonic_reads(history),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::sets::Sets;
-use super::{History, Kind, Malformed, Operation, OperationId, Value};
+use super::{Kind, Malformed, Operation, OperationId, SessionHistory, Value};
 
 /// The index of an operation.
 pub(super) type Node = u32;
@@ -56,7 +56,7 @@ pub(super) struct Index<'a> {
 type Writers<'a> = BTreeMap<(&'a str, Option<&'a Value>), Vec<&'a Operation>>;
 
 impl<'a> Index<'a> {
-    pub fn new(history: &'a History) -> Result<Self, Malformed> {
+    pub fn new(history: &'a SessionHistory) -> Result<Self, Malformed> {
         let sorted = history.sorted()?;
         let mut writers = Writers::new();
         for operation in &sorted {

@@ -31,7 +31,7 @@ pub use self::model::Model;
 pub use self::search::REMEMBERED_MAX;
 use self::search::search;
 pub(crate) use self::search::{Found, search_within};
-use super::{History, Kind, Operation, OperationId, Order, Value, Verdict};
+use super::{Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict};
 
 /// An operation on a model, with its invocation and response times.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
 
 /// Checks the linearizability of a whole history, separately for each register, counter and set.
 #[must_use]
-pub fn linearizability(history: &History) -> Verdict {
+pub fn linearizability(history: &SessionHistory) -> Verdict {
     match history.sorted() {
         Ok(operations) => of_keys(&operations),
         Err(malformed) => malformed.into(),
@@ -87,7 +87,7 @@ pub fn linearizability(history: &History) -> Verdict {
 /// Checks the linearizability of the operations for which it is guaranteed: immediate operations on keys that no other
 /// operations change.
 #[must_use]
-pub fn immediate_linearizability(history: &History) -> Verdict {
+pub fn immediate_linearizability(history: &SessionHistory) -> Verdict {
     let operations = match history.sorted() {
         Ok(operations) => operations,
         Err(malformed) => return malformed.into(),

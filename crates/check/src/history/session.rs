@@ -19,7 +19,7 @@
 
 use super::delivery::{self, Needs};
 use super::index::{Index, Node, Source};
-use super::{History, Kind, Label, Verdict, causal};
+use super::{Kind, Label, SessionHistory, Verdict, causal};
 
 mod observed;
 mod sets;
@@ -34,29 +34,29 @@ enum Guarantee {
 
 /// Checks that a session's reads reflect its earlier writes.
 #[must_use]
-pub fn read_your_writes(history: &History) -> Verdict {
+pub fn read_your_writes(history: &SessionHistory) -> Verdict {
     check(history, Guarantee::ReadYourWrites)
 }
 
 /// Checks that a session's reads reflect everything that it read earlier.
 #[must_use]
-pub fn monotonic_reads(history: &History) -> Verdict {
+pub fn monotonic_reads(history: &SessionHistory) -> Verdict {
     check(history, Guarantee::MonotonicReads)
 }
 
 /// Checks that an observer of a write also observes the earlier writes of the same session.
 #[must_use]
-pub fn monotonic_writes(history: &History) -> Verdict {
+pub fn monotonic_writes(history: &SessionHistory) -> Verdict {
     check(history, Guarantee::MonotonicWrites)
 }
 
 /// Checks that an observer of a write also observes everything that the writer's session read before it.
 #[must_use]
-pub fn writes_follow_reads(history: &History) -> Verdict {
+pub fn writes_follow_reads(history: &SessionHistory) -> Verdict {
     check(history, Guarantee::WritesFollowReads)
 }
 
-fn check(history: &History, guarantee: Guarantee) -> Verdict {
+fn check(history: &SessionHistory, guarantee: Guarantee) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),
@@ -67,7 +67,7 @@ fn check(history: &History, guarantee: Guarantee) -> Verdict {
 
 impl Guarantee {
     /// Runs the checks that do not depend on the sources of ambiguous reads.
-    fn certain(self, history: &History, index: &Index<'_>) -> Result<(), Verdict> {
+    fn certain(self, history: &SessionHistory, index: &Index<'_>) -> Result<(), Verdict> {
         match self {
             Self::ReadYourWrites | Self::MonotonicReads => self.labels(index)?,
             Self::MonotonicWrites => delivery::check(history, index, Needs::OwnUpdates)?,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::index::Index;
-use super::{History, Operation, OperationId, Order, Replica, Step, Verdict, Version, causal};
+use super::{Operation, OperationId, Order, Replica, SessionHistory, Step, Verdict, Version, causal};
 
 /// Checks that forced updates are totally ordered: the sequences that any two replicas executed are prefixes of one
 /// sequence, no update in it precedes a dependency, and the later of two updates wins ([`Operation::version`]).
@@ -11,7 +11,7 @@ use super::{History, Operation, OperationId, Order, Replica, Step, Verdict, Vers
 /// The check uses the replicas' executions. Immediate updates are part of the sequence, because they are ordered
 /// relative to all operations.
 #[must_use]
-pub fn one_order(history: &History) -> Verdict {
+pub fn one_order(history: &SessionHistory) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),

@@ -67,7 +67,7 @@ impl Verdict {
     /// Unless the guarantee holds.
     pub fn naming(self, id_in_trace: impl Fn(OperationId) -> Option<u64>) -> Result<(), String> {
         let Self::Violated(Witness { pattern, text, operations }) = self else {
-            return property::Verdict::verdict(self);
+            return property::CheckResult::verdict(self);
         };
         let name = |&id: &OperationId| id_in_trace(id).map_or_else(|| id.to_string(), |id| format!("#{id}"));
         Err(format!("{pattern}: {text} (operations {})", operations.iter().map(name).collect::<Vec<_>>().join(", ")))
@@ -104,7 +104,7 @@ impl fmt::Display for Witness {
 }
 
 /// Lets a property return a checker's verdict. An undecided verdict counts as a violation.
-impl property::Verdict for Verdict {
+impl property::CheckResult for Verdict {
     fn verdict(self) -> Result<(), String> {
         match self {
             Self::Holds { .. } => Ok(()),

@@ -99,7 +99,7 @@ pub struct BadInput {
 
 /// The operations of all clients, with any function and value, ordered by the indexes of their events.
 ///
-/// For sessions, replicas and causal consistency, see [`crate::history::History`].
+/// For sessions, replicas and causal consistency, see [`crate::history::SessionHistory`].
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// The operations in the order of their invocations.

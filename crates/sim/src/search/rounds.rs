@@ -19,7 +19,7 @@ use crate::director::log_uniform;
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
 use crate::testing::Summary;
-use crate::{Settings, Verdict, explore};
+use crate::{SeedResult, Settings, explore};
 
 /// The numbers of seeds and of branch points in one round of a guided search.
 const SEEDS_PER_ROUND: u64 = 8;
@@ -111,7 +111,7 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
     let run = |index: u64| {
         let mut output = JobOutput::default();
         let (seed, result) = match &jobs[index as usize] {
-            _ if is_over() => return Verdict::Holds,
+            _ if is_over() => return SeedResult::Holds,
             &Job::Seed(seed) => (seed, guarded(|| search.run_seed(seed, &mut output, is_over))),
             Job::Branches { path, point, rng, events } => {
                 (path.seed, guarded(|| search.branch(path, point, rng.clone(), *events, &mut output, is_over)))
@@ -123,7 +123,7 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
         }
         let stops = output.failure.is_some() && !search.tries_all_seeds;
         results.lock().unwrap_or_else(PoisonError::into_inner).push((index, output));
-        if stops { Verdict::Fails(String::new()) } else { Verdict::Holds }
+        if stops { SeedResult::Fails(String::new()) } else { SeedResult::Holds }
     };
     let threads = search.threads.min(jobs.len() as u32);
     let last =

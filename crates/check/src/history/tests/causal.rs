@@ -4,16 +4,16 @@ use proptest::prelude::*;
 
 use super::naive::Naive;
 use super::random::{reads_and_writes, with_versions};
-use crate::history::{Builder, History, Verdict, causal};
+use crate::history::{Builder, SessionHistory, Verdict, causal};
 
-fn history(write: impl FnOnce(&mut Builder)) -> History {
-    let mut build = History::build();
+fn history(write: impl FnOnce(&mut Builder)) -> SessionHistory {
+    let mut build = SessionHistory::build();
     write(&mut build);
     build.history()
 }
 
 /// Returns the bad patterns that the consistency, convergence and memory checkers find; `""` for none.
-fn found(history: &History) -> [&'static str; 3] {
+fn found(history: &SessionHistory) -> [&'static str; 3] {
     [causal::consistency(history), causal::convergence(history), causal::memory(history)].map(|verdict| match verdict {
         Verdict::Holds { .. } => "",
         Verdict::Violated(witness) => witness.pattern,
@@ -189,7 +189,7 @@ fn a_malformed_history_is_undecided_with_a_reason() {
 
 #[test]
 fn a_verdict_converts_to_a_property_result() {
-    use rumormill_core::property::Verdict as _;
+    use rumormill_core::property::CheckResult as _;
     let fine = history(|build| _ = build.session(1).write("x", 1));
     assert_eq!(causal::consistency(&fine).verdict(), Ok(()));
     let wrong = history(|build| _ = build.session(1).read("x", 1));
@@ -205,7 +205,7 @@ fn a_history_round_trips_through_json() {
         build.replica(1, &[(1, 0)], "abc").received(&[(1, 0), (2, 0)], &[(2, 1)]).quiet();
     });
     let text = serde_json::to_string(&written).unwrap();
-    assert_eq!(serde_json::from_str::<History>(&text).unwrap(), written, "{text}");
+    assert_eq!(serde_json::from_str::<SessionHistory>(&text).unwrap(), written, "{text}");
 }
 
 /// Guards the differential tests against a generator that misses a pattern.

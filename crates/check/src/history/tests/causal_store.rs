@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use rumormill_core::{Instant, Rng};
 
 use crate::history::{
-    History, Kind, Label, Operation, OperationId, Order, Promise, Replica, Step, Value, Verdict, Version,
+    Kind, Label, Operation, OperationId, Order, Promise, Replica, SessionHistory, Step, Value, Verdict, Version,
 };
 
 /// An injected bug.
@@ -78,7 +78,7 @@ pub(super) struct Store {
     forced: usize,
     sessions: Vec<(u64, Vec<u64>)>,
     time: u64,
-    history: History,
+    history: SessionHistory,
 }
 
 fn covers(large: &[u64], small: &[u64]) -> bool {
@@ -103,7 +103,7 @@ impl Node {
 
 impl Store {
     /// Generates a history.
-    pub fn history(bug: Bug, recording: Recording, seed: u64, operations: usize, sessions: usize) -> History {
+    pub fn history(bug: Bug, recording: Recording, seed: u64, operations: usize, sessions: usize) -> SessionHistory {
         const REPLICAS: usize = 3;
         let node = || Node { label: vec![0; REPLICAS], ..Node::default() };
         let mut store = Self {
@@ -115,7 +115,7 @@ impl Store {
             forced: 0,
             sessions: vec![(0, vec![0; REPLICAS]); sessions],
             time: 0,
-            history: History::default(),
+            history: SessionHistory::default(),
         };
         for _ in 0..operations {
             store.gossip();

@@ -7,10 +7,10 @@ use stateright::semantics::{ConsistencyTester, LinearizabilityTester, Sequential
 
 use super::random::reads_and_writes;
 use crate::history::linear::{Model, Timed, immediate_linearizability, linearizability, linearizability_of};
-use crate::history::{Builder, History, Kind, Operation, OperationId, Order, Value, Verdict, causal};
+use crate::history::{Builder, Kind, Operation, OperationId, Order, SessionHistory, Value, Verdict, causal};
 
 fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     write(&mut build);
     linearizability(&build.history())
 }
@@ -108,7 +108,7 @@ fn counters_sets_and_deletes_are_checked() {
 
 #[test]
 fn immediate_linearizability_checks_only_immediate_operations() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).write("x", 1).order(Order::Immediate).write("y", 1);
     build.session(2).absent("y").absent("x");
     assert!(linearizability(&build.history()).is_violated());
@@ -197,9 +197,9 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 }
 
 /// Returns Stateright's verdict on these steps, and the equivalent history for our checker.
-fn both(moves: &[Move]) -> (bool, History) {
+fn both(moves: &[Move]) -> (bool, SessionHistory) {
     let mut other = LinearizabilityTester::new(Machine::default());
-    let (mut states, mut history) = (vec![Machine::default()], History::default());
+    let (mut states, mut history) = (vec![Machine::default()], SessionHistory::default());
     let mut open: [Option<(Request, Option<Response>, usize)>; 4] = Default::default();
     for (time, (session, invocation, early, age)) in (0_u64..).zip(moves) {
         let now = Instant::from_nanos(time * 1_000_000_000);

@@ -2,7 +2,7 @@
 //! 3), for small histories in which every value is written once and every operation returns. If the store reports the
 //! winner of two writes, that is part of the conflict order.
 
-use crate::history::{History, Kind, Operation};
+use crate::history::{Kind, Operation, SessionHistory};
 
 type Matrix = Vec<Vec<bool>>;
 
@@ -17,7 +17,7 @@ pub(super) struct Naive {
 }
 
 impl Naive {
-    pub fn new(history: &History) -> Self {
+    pub fn new(history: &SessionHistory) -> Self {
         let mut operations = history.operations.clone();
         operations.sort_by_key(|operation| operation.id);
         let count = operations.len();

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use crate::history::{History, OperationId, Version};
+use crate::history::{OperationId, SessionHistory, Version};
 
 const KEYS: [&str; 3] = ["x", "y", "z"];
 
@@ -43,7 +43,7 @@ fn some(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Operation>> 
 }
 
 /// Generates a few sessions that write and read three keys. Some histories embed a litmus history.
-pub(super) fn reads_and_writes() -> impl Strategy<Value = History> {
+pub(super) fn reads_and_writes() -> impl Strategy<Value = SessionHistory> {
     let parts = prop_oneof![
         2 => (some(1..17), Just(vec![]), Just(vec![])).boxed(),
         1 => (some(0..4), litmus(), some(0..5)).boxed(),
@@ -55,7 +55,7 @@ pub(super) fn reads_and_writes() -> impl Strategy<Value = History> {
 }
 
 /// Like `reads_and_writes`, with reported versions on some writes. They are often inconsistent.
-pub(super) fn with_versions() -> impl Strategy<Value = History> {
+pub(super) fn with_versions() -> impl Strategy<Value = SessionHistory> {
     let clocks = prop::collection::vec(prop::option::weighted(0.7, 0..8_u64), 32);
     (reads_and_writes(), clocks, any::<bool>()).prop_map(|(mut history, clocks, in_time)| {
         for (place, (operation, clock)) in history.operations.iter_mut().zip(clocks).enumerate() {
@@ -68,8 +68,8 @@ pub(super) fn with_versions() -> impl Strategy<Value = History> {
     })
 }
 
-fn to_history(start: usize, operations: &[Operation]) -> History {
-    let mut build = History::build();
+fn to_history(start: usize, operations: &[Operation]) -> SessionHistory {
+    let mut build = SessionHistory::build();
     let written = |key: usize, upto: usize| -> Vec<u64> {
         let writes = |operation: &Operation| operation.1 == key && matches!(operation.2, Act::Write);
         (0_u64..).zip(&operations[..upto]).filter(|(_, one)| writes(one)).map(|(value, _)| value).collect()

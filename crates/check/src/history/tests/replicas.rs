@@ -1,9 +1,9 @@
 //! Total order, exactly-once, no lost updates and convergence, each violated in isolation.
 
-use crate::history::{Builder, History, Order, Promise, Verdict};
+use crate::history::{Builder, Order, Promise, SessionHistory, Verdict};
 
 fn check(promise: Promise, write: impl FnOnce(&mut Builder)) -> Verdict {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     write(&mut build);
     promise.check(&build.history())
 }
@@ -266,7 +266,7 @@ fn causal_delivery_is_transitive() {
 
 #[test]
 fn a_history_can_be_restricted_to_one_ordering_class() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     forced(&mut build);
     build.replica(1, &[(4, 0), (1, 0)], "").received(&[(4, 0), (1, 0)], &[(2, 0)]);
     let only = build.history().only(Order::Forced);
@@ -281,7 +281,7 @@ fn each_guarantee_parses_from_its_name() {
         assert_eq!(promise.name().parse(), Ok(promise));
         assert!(promise.about().ends_with('.'));
         assert!(
-            promise.check(&History::default()).holds()
+            promise.check(&SessionHistory::default()).holds()
                 || promise == Promise::NothingLost
                 || promise == Promise::Convergence
         );

@@ -1,13 +1,13 @@
 //! The four session guarantees, each violated in isolation.
 
-use crate::history::{Builder, History, Promise, Verdict};
+use crate::history::{Builder, Promise, SessionHistory, Verdict};
 
 const FOUR: [Promise; 4] =
     [Promise::ReadYourWrites, Promise::MonotonicReads, Promise::MonotonicWrites, Promise::WritesFollowReads];
 
 /// Returns the guarantees that a history violates, and the explanation of the first.
 fn broken(write: impl FnOnce(&mut Builder)) -> (Vec<&'static str>, String) {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     write(&mut build);
     let verdicts = FOUR.map(|promise| promise.check(&build.history()));
     assert!(!verdicts.iter().any(|verdict| matches!(verdict, Verdict::Undecided { .. })), "{verdicts:?}");
@@ -148,7 +148,7 @@ fn a_replica_must_not_execute_a_write_before_its_session_dependencies() {
 
 #[test]
 fn a_cyclic_causal_order_makes_session_guarantees_undecided() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).read("x", 1).write("x", 1);
     let verdict = Promise::ReadYourWrites.check(&build.history());
     assert!(matches!(&verdict, Verdict::Undecided { why } if why.contains("CyclicCO")), "{verdict}");

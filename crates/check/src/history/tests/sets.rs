@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use rumormill_core::Rng;
 
 use crate::history::linear::linearizability;
-use crate::history::{History, Kind, Operation, OperationId, Order, Promise, Value, Verdict, Version, causal};
+use crate::history::{Kind, Operation, OperationId, Order, Promise, SessionHistory, Value, Verdict, Version, causal};
 
 const MEMBERS: [&str; 2] = ["a", "b"];
 
@@ -12,9 +12,9 @@ const MEMBERS: [&str; 2] = ["a", "b"];
 struct Update(Kind, Version, u16);
 
 /// Generates a small history in which sessions observe random updates, and some reads are corrupted.
-fn small(seed: u64) -> History {
+fn small(seed: u64) -> SessionHistory {
     let mut rng = Rng::new(seed);
-    let (mut build, mut updates) = (History::build(), Vec::new());
+    let (mut build, mut updates) = (SessionHistory::build(), Vec::new());
     let (tells, is_wrong) = (rng.below(3), rng.below(2) == 0);
     // Each session's causal past and operation count, and the total number of reads.
     let (mut knows, mut did, mut reads) = ([0_u16; 3], [0_u64; 3], 0);
@@ -70,7 +70,7 @@ fn member_of(kind: &Kind) -> &str {
 
 /// Searches exhaustively for an explanation: the updates that each read observed, and a total order of the updates that
 /// agrees with their versions and their causal pasts.
-fn is_explained(history: &History) -> bool {
+fn is_explained(history: &SessionHistory) -> bool {
     let mut operations = history.operations.clone();
     operations.sort_by_key(|operation| operation.id);
     let places = |is_update: bool| {
@@ -170,7 +170,7 @@ fn nearly_all_invalid_set_histories_are_detected() {
 
 #[test]
 fn a_lost_removal_is_detected_and_explained() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).insert("s", "a").remove("s", "a").members("s", &["a"]);
     for promise in [Promise::ReadYourWrites, Promise::CausalConsistency] {
         let verdict = promise.check(&build.history());
@@ -178,11 +178,11 @@ fn a_lost_removal_is_detected_and_explained() {
         assert!(verdict.to_string().contains("taken a out of s") || verdict.to_string().contains("took a out of s"));
     }
     // Another session may have inserted the member again, unless that insert is known to be older.
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(5).members("s", &["a"]);
     build.session(2).insert("s", "a").version(7);
     assert!(Promise::CausalConvergence.check(&build.history()).holds());
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(5).members("s", &["a"]);
     build.session(2).insert("s", "a").version(4);
     assert!(Promise::ReadYourWrites.check(&build.history()).is_violated());
@@ -190,7 +190,7 @@ fn a_lost_removal_is_detected_and_explained() {
 
 #[test]
 fn a_removal_that_undoes_a_later_insert_is_detected() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(2).insert("s", "a").version(3);
     build.session(2).remove("s", "a").version(2);
     build.session(1).members("s", &[]);
@@ -204,7 +204,7 @@ fn a_removal_that_undoes_a_later_insert_is_detected() {
 /// A read that finds a member gone has its removal in its causal past, and with it the removal's own past.
 #[test]
 fn a_set_read_causally_follows_the_updates_that_it_reflects() {
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(1).insert("s", "a");
     build.session(2).members("s", &["a"]).write("x", 1).remove("s", "a");
     build.session(1).members("s", &[]).absent("x");
@@ -212,7 +212,7 @@ fn a_set_read_causally_follows_the_updates_that_it_reflects() {
     assert_eq!(witness.pattern, "WriteCOInitRead");
     assert!(witness.operations.contains(&OperationId { session: 2, number: 1 }), "{witness}");
     // Likewise, a read that finds a member has observed its insert.
-    let mut build = History::build();
+    let mut build = SessionHistory::build();
     build.session(2).write("x", 1).insert("s", "a");
     build.session(1).members("s", &["a"]).absent("x");
     assert!(causal::consistency(&build.history()).is_violated());
@@ -221,7 +221,7 @@ fn a_set_read_causally_follows_the_updates_that_it_reflects() {
 #[test]
 fn a_final_set_read_must_reflect_the_newest_update_of_each_member() {
     let history = |members: &[&str]| {
-        let mut build = History::build();
+        let mut build = SessionHistory::build();
         build.session(1).insert("s", "a").version(3).insert("s", "b").version(4);
         build.session(2).remove("s", "a").version(5).remove("s", "b").version(2);
         build.session(2).insert("s", "c").version(6).lost();
@@ -237,7 +237,7 @@ fn a_final_set_read_must_reflect_the_newest_update_of_each_member() {
 #[test]
 fn a_linearizable_set_omits_removed_members() {
     let history = |members: &[&str]| {
-        let mut build = History::build();
+        let mut build = SessionHistory::build();
         build.session(1).insert("s", "a").order(Order::Immediate).remove("s", "a").order(Order::Immediate);
         build.session(2).members("s", members).order(Order::Immediate);
         linearizability(&build.history())

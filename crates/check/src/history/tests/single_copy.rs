@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use rumormill_core::{Instant, Rng};
 
 use crate::history::linear::{Keys, Timed, linearizability, linearizability_of};
-use crate::history::{History, Kind, Operation, Promise, Value, causal};
+use crate::history::{Kind, Operation, Promise, SessionHistory, Value, causal};
 
 /// The progress of a session's current operation.
 enum Stage {
@@ -22,14 +22,14 @@ pub(super) struct SingleCopy {
     totals: Vec<i64>,
     /// The percentage of reads that return an older value.
     stale: u64,
-    history: History,
+    history: SessionHistory,
 }
 
 impl SingleCopy {
     /// Generates a history. Some of its operations never return.
-    pub fn history(seed: u64, operations: usize, sessions: usize, keys: usize, stale: u64) -> History {
+    pub fn history(seed: u64, operations: usize, sessions: usize, keys: usize, stale: u64) -> SessionHistory {
         let (values, totals) = (vec![Vec::new(); keys], vec![0]);
-        let mut store = Self { rng: Rng::new(seed), values, totals, stale, history: History::default() };
+        let mut store = Self { rng: Rng::new(seed), values, totals, stale, history: SessionHistory::default() };
         let mut stages: Vec<Stage> = (0..sessions).map(|_| Stage::Idle).collect();
         let mut time = 0;
         while store.history.operations.len() < operations {
