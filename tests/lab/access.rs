@@ -7,13 +7,11 @@ async fn the_page_requires_the_token_and_then_accepts_its_cookie() {
     let lab = Lab::new().await;
     let (host, token) = (lab.host(), lab.token.clone());
     let get = |path: &str, more: &str| format!("GET {path} HTTP/1.1\r\nHost: {host}{more}");
-    let without = lab.raw(&get("/", ""), "").await;
-    assert_eq!(without.status, 401);
+    let without = lab.raw(&get("/", ""), "").await.expect(401);
     assert!(without.body.contains("Open the address that the lab printed"), "{}", without.body);
     assert_eq!(lab.raw(&get("/?token=0123", ""), "").await.status, 401);
 
-    let page = lab.raw(&get(&format!("/?token={token}"), ""), "").await;
-    assert_eq!(page.status, 200);
+    let page = lab.raw(&get(&format!("/?token={token}"), ""), "").await.expect(200);
     assert!(page.body.contains("<title>Rumormill</title>"));
     let cookie = page.header("set-cookie").unwrap();
     assert!(cookie.contains("HttpOnly") && cookie.contains("SameSite=Strict"), "{cookie}");
@@ -28,8 +26,7 @@ async fn the_page_requires_the_token_and_then_accepts_its_cookie() {
 async fn a_request_without_a_token_gets_401_with_a_hint() {
     let lab = Lab::new().await;
     let host = lab.host();
-    let refused = lab.raw(&format!("GET /api/runs HTTP/1.1\r\nHost: {host}"), "").await;
-    assert_eq!(refused.status, 401);
+    let refused = lab.raw(&format!("GET /api/runs HTTP/1.1\r\nHost: {host}"), "").await.expect(401);
     assert_eq!(refused.json()["error"]["next"], "open the address that the lab printed when it started");
     let health = lab.raw(&format!("GET /api/health HTTP/1.1\r\nHost: {host}"), "").await;
     assert_eq!((health.status, health.json()["ok"].as_bool()), (200, Some(true)));
@@ -65,8 +62,7 @@ async fn files_are_public_cached_and_hardened() {
     assert_eq!(script.status, 200, "{asset}");
     assert!(script.header("cache-control").unwrap().contains("immutable"));
     let etag = script.header("etag").unwrap();
-    let again = lab.raw(&format!("GET {asset} HTTP/1.1\r\nHost: {host}\r\nIf-None-Match: {etag}"), "").await;
-    assert_eq!(again.status, 304);
+    lab.raw(&format!("GET {asset} HTTP/1.1\r\nHost: {host}\r\nIf-None-Match: {etag}"), "").await.expect(304);
     let packed = lab.raw(&format!("GET {asset} HTTP/1.1\r\nHost: {host}\r\nAccept-Encoding: gzip"), "").await;
     assert_eq!(packed.header("content-encoding"), Some("gzip"));
     for missing in ["/assets/../Cargo.toml", "/nothing", "/assets/nothing.js"] {
@@ -86,8 +82,7 @@ async fn malformed_requests_get_the_matching_error_status() {
     let head = format!(
         "POST /api/check HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json"
     );
-    let broken = lab.raw(&head, "{\"experiment\":").await;
-    assert_eq!(broken.status, 400);
+    let broken = lab.raw(&head, "{\"experiment\":").await.expect(400);
     assert!(broken.json()["error"]["message"].as_str().unwrap().contains("JSON"), "{}", broken.body);
     assert_eq!(lab.raw(&head, &format!("\"{}\"", "x".repeat(1 << 20))).await.status, 413);
 }

@@ -90,8 +90,7 @@ impl Lab {
 
     /// Starts a small, fast flood run with these fields overridden, and returns its ID.
     pub async fn start(&self, more: Value) -> String {
-        let answer = self.order(more).await;
-        assert_eq!(answer.status, 201, "{}", answer.body);
+        let answer = self.order(more).await.expect(201);
         answer.json()["run"].as_str().unwrap().to_owned()
     }
 

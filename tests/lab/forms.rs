@@ -6,9 +6,7 @@ use crate::client::Lab;
 
 async fn check(lab: &Lab, experiment: &str, values: Value) -> Value {
     let form = json!({ "experiment": experiment, "values": values, "as": "sim" });
-    let answer = lab.ask("POST", "/api/check", Some(form)).await;
-    assert_eq!(answer.status, 200, "{}", answer.body);
-    answer.json()
+    lab.ask("POST", "/api/check", Some(form)).await.expect(200).json()
 }
 
 #[tokio::test(flavor = "multi_thread")]

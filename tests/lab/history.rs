@@ -93,8 +93,7 @@ async fn a_cone_contains_an_events_causal_past() {
         ids(&lab.get(&format!("{run}/events?ids={},{}", last.id.0, path[0].0)).await["events"]),
         [last.id, path[0]]
     );
-    let missing = lab.ask("GET", &format!("{run}/cone?event=1"), None).await;
-    assert_eq!(missing.status, 404, "{}", missing.body);
+    lab.ask("GET", &format!("{run}/cone?event=1"), None).await.expect(404);
     assert_eq!(lab.ask("GET", &format!("{run}/cone?event=one"), None).await.status, 400);
 }
 

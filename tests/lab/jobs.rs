@@ -14,8 +14,7 @@ async fn wait_for_job(lab: &Lab, address: &str) -> Value {
 }
 
 async fn start(lab: &Lab, kind: &str, order: Value) -> String {
-    let answer = lab.ask("POST", &format!("/api/{kind}"), Some(order)).await;
-    assert_eq!(answer.status, 201, "{}", answer.body);
+    let answer = lab.ask("POST", &format!("/api/{kind}"), Some(order)).await.expect(201);
     format!("/api/{kind}/{}", answer.json()["job"].as_str().unwrap())
 }
 
@@ -139,8 +138,7 @@ async fn a_sweep_agrees_with_individual_runs() {
 async fn invalid_jobs_are_rejected_before_they_start() {
     let lab = Lab::new().await;
     let wrong = async |kind: &str, order: Value, field: &str, says: &str| {
-        let answer = lab.ask("POST", &format!("/api/{kind}"), Some(order)).await;
-        assert_eq!(answer.status, 400, "{}", answer.body);
+        let answer = lab.ask("POST", &format!("/api/{kind}"), Some(order)).await.expect(400);
         let error = &answer.json()["error"];
         assert_eq!(error["field"], field, "{error}");
         assert!(error["message"].as_str().unwrap().contains(says), "{error}");

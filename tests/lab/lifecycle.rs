@@ -38,8 +38,7 @@ async fn a_folder_that_cannot_be_written_is_an_error_when_a_run_starts() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("runs"), "a file").unwrap();
     let lab = Lab::with(options(&folder), folder).await;
-    let answer = lab.order(json!({})).await;
-    assert_eq!(answer.status, 409, "{}", answer.body);
+    let answer = lab.order(json!({})).await.expect(409);
     assert!(answer.json()["error"]["message"].as_str().unwrap().contains("runs"), "{}", answer.body);
     assert_eq!(lab.get("/api/runs").await["runs"], json!([]), "the failed run is not listed");
     let run = lab.start(json!({ "record": false })).await;

@@ -58,8 +58,7 @@ async fn a_saved_run_reproduces_its_manual_faults() {
     assert_eq!(broken["outcome"], "completed", "{broken}");
 
     let body = json!({ "name": "by-hand", "title": "Broken by hand" });
-    let saved = lab.ask("POST", &format!("/api/runs/{run}/save"), Some(body.clone())).await;
-    assert_eq!(saved.status, 201, "{}", saved.body);
+    let saved = lab.ask("POST", &format!("/api/runs/{run}/save"), Some(body.clone())).await.expect(201);
     let source = saved.json()["source"].as_str().unwrap().to_owned();
     assert!(source.contains("peerid % 4") && source.contains("seed = 11"), "{source}");
     let listed = lab.get("/api/experiments").await;
@@ -68,8 +67,7 @@ async fn a_saved_run_reproduces_its_manual_faults() {
     let again = lab.start(json!({ "experiment": "by-hand", "values": {}, "seed": 11 })).await;
     assert_eq!(lab.end(&again).await["digest"], broken["digest"], "{source}");
 
-    let twice = lab.ask("POST", &format!("/api/runs/{run}/save"), Some(body.clone())).await;
-    assert_eq!(twice.status, 409, "{}", twice.body);
+    lab.ask("POST", &format!("/api/runs/{run}/save"), Some(body.clone())).await.expect(409);
     let mut over = body;
     over["overwrite"] = json!(true);
     assert_eq!(lab.ask("POST", &format!("/api/runs/{run}/save"), Some(over)).await.status, 201);
@@ -155,8 +153,7 @@ async fn saving_a_real_run_preserves_its_plan() {
     let name = recorder.folder().file_name().unwrap().to_str().unwrap().to_owned();
     recorder.finish(file.clone()).unwrap();
 
-    let saved = lab.ask("POST", &format!("/api/runs/{name}/save"), Some(json!({ "name": "real" }))).await;
-    assert_eq!(saved.status, 201, "{}", saved.body);
+    let saved = lab.ask("POST", &format!("/api/runs/{name}/save"), Some(json!({ "name": "real" }))).await.expect(201);
     let experiment = crate::client::options(&lab.folder).workbench.gallery.find("real").unwrap();
     let setup = experiment.resolve(&Default::default()).unwrap();
     assert_eq!(setup.plan, file.plan, "{}", saved.json()["source"].as_str().unwrap());

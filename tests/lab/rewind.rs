@@ -43,8 +43,7 @@ async fn a_branch_records_its_parent_and_diverges_only_if_changed() {
     let lab = Lab::new().await;
     let (run, parent) = faults_run(&lab).await;
     let branch = async |order: Value| {
-        let answer = lab.ask("POST", &format!("/api/runs/{run}/branch"), Some(order)).await;
-        assert_eq!(answer.status, 201, "{}", answer.body);
+        let answer = lab.ask("POST", &format!("/api/runs/{run}/branch"), Some(order)).await.expect(201);
         lab.end(answer.json()["run"].as_str().unwrap()).await
     };
     let same = branch(json!({ "at_s": 2.25, "speed": "max" })).await;

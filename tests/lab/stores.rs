@@ -50,8 +50,7 @@ async fn service_mode_and_gossip_requests_are_forwarded() {
     assert!(requests[0].ends_with("{\"service\":\"offline\"}"), "{}", requests[0]);
     assert!(requests[1].starts_with("POST /v1/replicas/1/gossip HTTP/1.1\r\n"), "{}", requests[1]);
     for body in [json!({ "service": "gone" }), json!({}), json!({ "service": "online", "more": 1 })] {
-        let refused = lab.ask("PUT", &format!("{path}/service"), Some(body)).await;
-        assert_eq!(refused.status, 422, "{}", refused.body);
+        lab.ask("PUT", &format!("{path}/service"), Some(body)).await.expect(422);
     }
     for number in ["x", "-1", "1%2F..%2F..%2Fkeys", "99999999999"] {
         let path = format!("{}/replicas/{number}/gossip", status(&front.address));
@@ -136,8 +135,7 @@ async fn an_unreachable_store_is_a_status_rather_than_an_error() {
     assert_eq!(reply["answers"], false);
     assert!(reply["why"].as_str().unwrap().contains("connection refused"), "{reply}");
     let path = format!("{}/replicas/1/gossip", status(&unused.to_string()));
-    let refused = lab.ask("POST", &path, None).await;
-    assert_eq!(refused.status, 504);
+    lab.ask("POST", &path, None).await.expect(504);
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let path = status(&silent.local_addr().unwrap().to_string());
     let reply = tokio::time::timeout(Duration::from_secs(15), lab.get(&path)).await.unwrap();
@@ -149,8 +147,7 @@ async fn a_front_ends_error_message_is_forwarded() {
     let lab = Lab::new().await;
     let body = json!({ "error": { "message": "no replica \"9\"; they are numbered 1 to 3", "field": null } });
     let front = Service::with_response(http("404 Not Found", &body.to_string())).await;
-    let refused = lab.ask("POST", &format!("{}/replicas/9/gossip", status(&front.address)), None).await;
-    assert_eq!(refused.status, 400);
+    let refused = lab.ask("POST", &format!("{}/replicas/9/gossip", status(&front.address)), None).await.expect(400);
     assert_eq!(refused.json()["error"]["message"], body["error"]["message"]);
     let body = json!({ "error": { "message": "replica 2 does not answer; is it running?", "field": null } });
     let front = Service::with_response(http("502 Bad Gateway", &body.to_string())).await;

@@ -39,7 +39,6 @@ async fn the_tree_of_first_deliveries_matches_the_recording() {
 async fn a_run_that_is_not_recorded_has_no_tree() {
     let lab = Lab::new().await;
     let (run, _) = lab.complete(json!({ "record": false })).await;
-    let answer = lab.ask("GET", &format!("/api/runs/{run}/tree"), None).await;
-    assert_eq!(answer.status, 409);
+    let answer = lab.ask("GET", &format!("/api/runs/{run}/tree"), None).await.expect(409);
     assert!(answer.json()["error"]["next"].as_str().unwrap().contains("recording on"), "{}", answer.body);
 }

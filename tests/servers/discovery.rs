@@ -55,8 +55,7 @@ fn the_lab_discovers_inspects_and_controls_a_store() {
     assert_eq!(replicas(&lab, &address)[1]["service"], "offline");
     let gossip = lab.post(&format!("/api/stores/{address}/replicas/1/gossip"), &json!({}));
     assert_eq!((gossip.status, &gossip.json()["replica"]), (200, &json!(1)));
-    let absent = lab.post(&format!("/api/stores/{address}/replicas/9/gossip"), &json!({}));
-    assert_eq!(absent.status, 400);
+    lab.post(&format!("/api/stores/{address}/replicas/9/gossip"), &json!({})).expect(400);
 }
 
 #[test]

@@ -96,8 +96,7 @@ fn a_token_carries_a_session_to_another_front_end() {
         let value = json!({ "value": nth.to_string() });
         // The first request has no session token.
         let headers = &[header.as_str()][usize::from(nth == 0)..];
-        let written = send(&here, "PUT", "/v1/keys/news", headers, &value.to_string());
-        assert_eq!(written.status, 200, "{written:#?}");
+        let written = send(&here, "PUT", "/v1/keys/news", headers, &value.to_string()).expect(200);
         header = format!("Rumormill-Session: {}", written.header("rumormill-session").unwrap());
         let read = send(&there, "GET", "/v1/keys/news", &[&header], "");
         assert_eq!(read.json()["value"], json!(nth.to_string()), "{read:#?}");

@@ -331,8 +331,7 @@ fn an_oversized_response_is_replaced_by_an_error() {
         (cursor, scanned) = (page.split(',').next().unwrap().into(), scanned + page.matches(',').count());
     }
     assert_eq!(scanned, MEMBERS);
-    let answer = send(&store.http(0), "GET", "/v1/keys/crowd/members", &[], "");
-    assert_eq!(answer.status, 422, "{answer:?}");
+    let answer = send(&store.http(0), "GET", "/v1/keys/crowd/members", &[], "").expect(422);
     assert!(answer.body.contains("request less at once"), "{answer:?}");
 }
 

@@ -37,9 +37,7 @@ impl Tracker {
     /// Returns the body of a successful GET request.
     pub fn get(&self, path: &str) -> String {
         let address = self.ready["http"].as_str().unwrap().trim_start_matches("http://");
-        let answer = send(address, "GET", path, &[], "");
-        assert_eq!(answer.status, 200, "{answer:?}");
-        answer.body
+        send(address, "GET", path, &[], "").expect(200).body
     }
 }
 

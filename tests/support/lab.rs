@@ -46,8 +46,7 @@ impl Lab {
 
     /// Starts a run and returns its id.
     pub fn launch(&self, order: &Value) -> String {
-        let answer = self.post("/api/runs", order);
-        assert_eq!(answer.status, 201, "{answer:#?}");
+        let answer = self.post("/api/runs", order).expect(201);
         answer.json()["run"].as_str().unwrap().to_string()
     }
 

@@ -212,37 +212,34 @@ fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
     assert_eq!(two.run_json(&["get", key, "--output", "copy"]).expect(0).json()["files"], 0);
 }
 
-#[test]
-fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
+#[tokio::test]
+async fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
     let folder = folder();
     let settings = |name: &str| Settings::new(folder.path().join(name), ([127, 0, 0, 1], 0).into());
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let one = ring::Node::start(settings("one")).await.unwrap();
-        let mut other = settings("other");
-        other.join.push(one.contact());
-        let other = ring::Node::start(other).await.unwrap();
-        let keys: Vec<Id> = (0..50).map(|nth| key_of(&format!("key {nth}"))).collect();
-        for &key in &keys {
-            other.put(key, "value".into()).await.unwrap();
-        }
-        let mut writing = other.writing(Kind::File);
-        let bytes: Vec<u8> = (0..100_000_u32).map(|nth| (nth / 400) as u8).collect();
-        writing.push(&bytes).await.unwrap();
-        let stored = writing.finish().await.unwrap();
-        assert_eq!((stored.length, stored.blocks, stored.found), (100_000, 5, 0));
+    let one = ring::Node::start(settings("one")).await.unwrap();
+    let mut other = settings("other");
+    other.join.push(one.contact());
+    let other = ring::Node::start(other).await.unwrap();
+    let keys: Vec<Id> = (0..50).map(|nth| key_of(&format!("key {nth}"))).collect();
+    for &key in &keys {
+        other.put(key, "value".into()).await.unwrap();
+    }
+    let mut writing = other.writing(Kind::File);
+    let bytes: Vec<u8> = (0..100_000_u32).map(|nth| (nth / 400) as u8).collect();
+    writing.push(&bytes).await.unwrap();
+    let stored = writing.finish().await.unwrap();
+    assert_eq!((stored.length, stored.blocks, stored.found), (100_000, 5, 0));
 
-        assert_eq!(other.leave().await.unwrap(), 0, "keys that were not handed off");
-        assert_eq!(one.peers().await.unwrap().len(), 1);
-        for &key in &keys {
-            let Content::Values { values, .. } = one.get(key).await.unwrap() else { panic!("{key:?} is lost") };
-            assert_eq!(values, ["value".into()]);
-        }
-        let mut reading = one.reading(stored.root, 99_999).await.unwrap().unwrap();
-        assert_eq!((reading.length(), reading.next().await.unwrap()), (100_000, Some(vec![249])));
-        assert_eq!(reading.next().await.unwrap(), None);
-        assert!(one.reading(key_of("nothing"), 0).await.unwrap().is_none());
-    });
+    assert_eq!(other.leave().await.unwrap(), 0, "keys that were not handed off");
+    assert_eq!(one.peers().await.unwrap().len(), 1);
+    for &key in &keys {
+        let Content::Values { values, .. } = one.get(key).await.unwrap() else { panic!("{key:?} is lost") };
+        assert_eq!(values, ["value".into()]);
+    }
+    let mut reading = one.reading(stored.root, 99_999).await.unwrap().unwrap();
+    assert_eq!((reading.length(), reading.next().await.unwrap()), (100_000, Some(vec![249])));
+    assert_eq!(reading.next().await.unwrap(), None);
+    assert!(one.reading(key_of("nothing"), 0).await.unwrap().is_none());
 }
 
 #[test]
@@ -272,29 +269,26 @@ fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
     one.await_size(1);
 }
 
-#[test]
-fn an_allow_list_admits_only_the_listed_nodes() {
+#[tokio::test]
+async fn an_allow_list_admits_only_the_listed_nodes() {
     let folder = folder();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let key = |name| Identity::load_or_create(&folder.path().join(name)).unwrap().key();
-        let listed = Access::Listed(vec![key("one"), key("two")]);
-        let settings = |name: &str, access: &Access, join: &[Contact]| {
-            let mut settings = Settings::new(folder.path().join(name), ([127, 0, 0, 1], 0).into());
-            (settings.access, settings.join) = (access.clone(), join.to_vec());
-            settings
-        };
-        let one = ring::Node::start(settings("one", &listed, &[])).await.unwrap();
-        let stranger = ring::Node::start(settings("stranger", &Access::Open, &[one.contact()]));
-        let two = async {
-            let two = ring::Node::start(settings("two", &listed, &[one.contact()])).await.unwrap();
-            two.put(key_of("key"), "value".into()).await.unwrap();
-            assert_eq!(one.peers().await.unwrap().len(), 2);
-            two
-        };
-        let (stranger, _two) = tokio::join!(stranger, two);
-        assert!(matches!(stranger, Err(RingError::JoinRefused { why: Refusal::NotListed, .. })));
-    });
+    let key = |name| Identity::load_or_create(&folder.path().join(name)).unwrap().key();
+    let listed = Access::Listed(vec![key("one"), key("two")]);
+    let settings = |name: &str, access: &Access, join: &[Contact]| {
+        let mut settings = Settings::new(folder.path().join(name), ([127, 0, 0, 1], 0).into());
+        (settings.access, settings.join) = (access.clone(), join.to_vec());
+        settings
+    };
+    let one = ring::Node::start(settings("one", &listed, &[])).await.unwrap();
+    let stranger = ring::Node::start(settings("stranger", &Access::Open, &[one.contact()]));
+    let two = async {
+        let two = ring::Node::start(settings("two", &listed, &[one.contact()])).await.unwrap();
+        two.put(key_of("key"), "value".into()).await.unwrap();
+        assert_eq!(one.peers().await.unwrap().len(), 2);
+        two
+    };
+    let (stranger, _two) = tokio::join!(stranger, two);
+    assert!(matches!(stranger, Err(RingError::JoinRefused { why: Refusal::NotListed, .. })));
 }
 
 #[test]

@@ -99,27 +99,24 @@ fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
     assert!(eventually(TIMEOUT, refused).is_some());
 }
 
-#[test]
-fn collection_waits_for_an_upload_that_has_no_key_yet() {
+#[tokio::test]
+async fn collection_waits_for_an_upload_that_has_no_key_yet() {
     let folder = folder();
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
-        let node = ring::Node::start(Settings::new(folder.path(), ([127, 0, 0, 1], 0).into())).await.unwrap();
-        let write = async |byte: u8| {
-            let mut writing = node.writing(Kind::File);
-            writing.push(&[byte; 10_000]).await.unwrap();
-            writing.finish().await.unwrap().root
-        };
-        let (garbage, upload) = (write(1).await, node.begin_upload());
-        let root = write(2).await;
-        let finish = async {
-            tokio::time::sleep(Duration::from_millis(500)).await;
-            node.put(key_of("key"), Value::Content { root, length: 10_000 }).await.unwrap();
-            drop(upload);
-        };
-        assert_eq!(tokio::join!(node.collect_garbage(false), finish).0.unwrap().blocks, 1);
-        assert!(node.reading(root, 0).await.unwrap().is_some() && node.reading(garbage, 0).await.unwrap().is_none());
-    });
+    let node = ring::Node::start(Settings::new(folder.path(), ([127, 0, 0, 1], 0).into())).await.unwrap();
+    let write = async |byte: u8| {
+        let mut writing = node.writing(Kind::File);
+        writing.push(&[byte; 10_000]).await.unwrap();
+        writing.finish().await.unwrap().root
+    };
+    let (garbage, upload) = (write(1).await, node.begin_upload());
+    let root = write(2).await;
+    let finish = async {
+        tokio::time::sleep(Duration::from_millis(500)).await;
+        node.put(key_of("key"), Value::Content { root, length: 10_000 }).await.unwrap();
+        drop(upload);
+    };
+    assert_eq!(tokio::join!(node.collect_garbage(false), finish).0.unwrap().blocks, 1);
+    assert!(node.reading(root, 0).await.unwrap().is_some() && node.reading(garbage, 0).await.unwrap().is_none());
 }
 
 #[test]

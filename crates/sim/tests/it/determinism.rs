@@ -53,7 +53,7 @@ pub fn run(settings: Settings) -> Report {
     Simulation::<Gossip>::new(config(&settings), settings).unwrap().run()
 }
 
-fn run_recorded(settings: Settings) -> (Report, Vec<Event>) {
+pub fn run_recorded(settings: Settings) -> (Report, Vec<Event>) {
     let mut simulation = Simulation::<Gossip, _>::recorded(config(&settings), settings, Vec::new()).unwrap();
     (simulation.run(), simulation.into_sink())
 }

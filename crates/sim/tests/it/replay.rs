@@ -4,14 +4,12 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Rng, Wire};
 use rumormill_sim::{PeerStatus, Retrace, Settings, Simulation, What};
 
-use crate::determinism::chaotic;
+use crate::determinism::{chaotic, run_recorded};
 use crate::gossip::{Gossip, Message, config};
 use crate::snapshots::slow_disk;
 
 fn recorded(settings: &Settings) -> Vec<Event> {
-    let mut run = Simulation::<Gossip, _>::recorded(config(settings), settings.clone(), Vec::new()).unwrap();
-    run.run();
-    run.into_sink()
+    run_recorded(settings.clone()).1
 }
 
 fn retrace(settings: &Settings) -> Retrace<Gossip> {
