@@ -1,7 +1,7 @@
 //! The time that the checkers take on a history of 10,000 operations:
 //! `cargo bench -p rumormill-benches --bench histories`.
 
-use rumormill_check::history::{Builder, History, Promise};
+use rumormill_check::history::{Builder, Promise, SessionHistory};
 use rumormill_core::Rng;
 
 /// The number of distinct keys.
@@ -13,7 +13,7 @@ fn main() {
 
 /// Generates a causally consistent history. Each session reads from its own, possibly stale, prefix of one global
 /// sequence of writes, and appends its writes to that sequence.
-fn history(operations: u64, sessions: u64) -> History {
+fn history(operations: u64, sessions: u64) -> SessionHistory {
     let mut rng = Rng::new(operations ^ sessions);
     let mut build = Builder::default();
     let mut written: Vec<u64> = Vec::new();

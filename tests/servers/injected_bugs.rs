@@ -24,7 +24,6 @@ async fn a_node_that_embeds_raft_refuses_an_injected_bug() {
 
 #[tokio::test]
 async fn a_community_node_refuses_an_injected_bug() {
-    #[derive(Clone, Default)]
     struct Idle;
     impl Application for Idle {
         const TYPES: &'static [MessageType] = &[];

@@ -48,7 +48,8 @@ impl Playback {
             move || playback.read()
         });
         if let Err(error) = started {
-            playback.view
+            playback
+                .view
                 .lock()
                 .set_run(|run| run.error = Some(format!("cannot start a thread to read the recording: {error}")));
         }

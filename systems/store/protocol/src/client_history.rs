@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rumormill_check::history::{self, History, Kind, Label, Operation, OperationId, Step, Version};
+use rumormill_check::history::{self, Kind, Label, Operation, OperationId, SessionHistory, Step, Version};
 use rumormill_core::Instant;
 use rumormill_core::property::World;
 
@@ -14,7 +14,7 @@ const SURVEY: u64 = 1 << 60;
 
 /// Returns the history of the clients' calls, the replicas' executions and their final states, together with each
 /// operation's id in the trace.
-pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (History, BTreeMap<OperationId, u64>) {
+pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (SessionHistory, BTreeMap<OperationId, u64>) {
     let fronts = world.all().filter_map(|peer| match peer.state {
         Store::FrontEnd(front) => Some(front.history()),
         Store::Replica(_) => None,
@@ -70,7 +70,7 @@ struct Writer<'a, A: Workload> {
     calls: BTreeMap<CallId, OperationId>,
     /// The latest time in the history so far.
     last: Instant,
-    history: History,
+    history: SessionHistory,
     ids_in_trace: BTreeMap<OperationId, u64>,
 }
 
@@ -84,7 +84,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         let slots = slots.into_iter().zip(0..).collect();
         let executed = replicas.iter().flat_map(|replica| replica.executed()).flat_map(Executed::updates);
         let times = executed.map(|stamp| (stamp.call, stamp.time)).collect();
-        let (calls, last, history) = (BTreeMap::new(), Instant::ZERO, History::default());
+        let (calls, last, history) = (BTreeMap::new(), Instant::ZERO, SessionHistory::default());
         Self { entries, ended, slots, times, calls, last, history, ids_in_trace: BTreeMap::new() }
     }
 

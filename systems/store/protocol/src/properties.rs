@@ -1,11 +1,11 @@
 //! The store's consistency properties, checked against the histories of its synthetic clients and its replicas.
 
-use rumormill_check::history::{self, History, Verdict, causal, linear, session};
+use rumormill_check::history::{self, SessionHistory, Verdict, causal, linear, session};
 use rumormill_core::property::{Property, World};
 
 use super::{Store, Workload, client_history};
 
-type Check = fn(&History) -> Verdict;
+type Check = fn(&SessionHistory) -> Verdict;
 
 /// The name, description and checker of each guarantee.
 const GUARANTEES: [(&str, &str, Check); 11] = [
