@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use rumormill_lab_server::server::status::agent_config;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use ureq::http::{Response, StatusCode};
@@ -17,7 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for probing one port during server discovery.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The timeout of each read or write while a body is transferred.
+/// The minimum timeout of each read or write while a body is transferred.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The maximum size of a JSON response.
@@ -57,6 +58,15 @@ impl From<ClientError> for Failure {
     }
 }
 
+/// Creates an HTTP client that sends the token of this process, and waits `within` for each response.
+#[must_use]
+pub fn agent(within: Duration) -> Agent {
+    let config = agent_config().timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
+    // The read timeout also applies to the wait for the response, so it must not be shorter.
+    let config = config.timeout_per_read(Some(IDLE_TIMEOUT.max(within))).timeout_per_write(Some(IDLE_TIMEOUT));
+    config.middleware(crate::token::send).build().into()
+}
+
 /// An HTTP client bound to one running server.
 #[derive(Clone)]
 pub struct Server {
@@ -77,10 +87,7 @@ impl Server {
         if !parsed.is_some_and(|uri| is_address(&uri)) {
             return Err(Failure::Input(anyhow!("{address}: write a node's address, such as http://127.0.0.1:7300")));
         }
-        let config = Agent::config_builder().http_status_as_error(false).proxy(None);
-        let config = config.timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
-        let config = config.timeout_per_read(Some(IDLE_TIMEOUT)).timeout_per_write(Some(IDLE_TIMEOUT));
-        Ok(Self { url, agent: config.middleware(crate::token::send).build().into() })
+        Ok(Self { url, agent: agent(within) })
     }
 
     /// Creates a client for the `named` server or, without a name, for the first loopback port in `ports` whose server

@@ -91,6 +91,12 @@ struct Reason {
     message: String,
 }
 
+/// The configuration of every client of a Rumormill server. It contacts only the given address, without the environment's
+/// proxy or redirects, and returns error responses, whose bodies give the reason.
+pub fn agent_config() -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
+    ureq::Agent::config_builder().proxy(None).max_redirects(0).http_status_as_error(false)
+}
+
 /// The HTTP client of status views. It contacts only addresses of this machine.
 pub struct Client {
     agent: ureq::Agent,
@@ -99,15 +105,8 @@ pub struct Client {
 
 impl Client {
     fn new() -> Self {
-        let config = ureq::Agent::config_builder()
-            .http_status_as_error(false)
-            .timeout_global(Some(TIMEOUT))
-            // Contact only the given address: ignore proxies from the environment, and follow no redirects.
-            .proxy(None)
-            .max_redirects(0)
-            // A pooled connection may lead to a process that has since died.
-            .max_idle_connections(0)
-            .build();
+        // A pooled connection may lead to a process that has since died.
+        let config = agent_config().timeout_global(Some(TIMEOUT)).max_idle_connections(0).build();
         Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
     }
 

@@ -1,6 +1,5 @@
 //! A ratings client for a running store, over a front end's HTTP API.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use rumormill_store_protocol::Service;
@@ -9,7 +8,7 @@ use serde_json::{Value, json};
 use ureq::http::{Method, Request};
 
 use super::servers::{Servers, ServersError};
-use rumormill_cli::client::escaped;
+use rumormill_cli::client::{agent, escaped};
 
 /// The header that carries the session token.
 const SESSION: &str = "rumormill-session";
@@ -36,10 +35,7 @@ impl Remote {
             let why = format!("{url}: a server's address begins with http://, as `rumormill store up` prints it");
             return Err(ServersError::Other(why));
         }
-        let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
-        // Bypass the environment's proxy for loopback addresses, which would mean the proxy's own machine.
-        let config = if is_local(&base) { config.proxy(None) } else { config };
-        Ok(Self { agent: config.middleware(rumormill_cli::token::send).build().into(), base, token: None })
+        Ok(Self { agent: agent(TIMEOUT), base, token: None })
     }
 
     fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {
@@ -134,13 +130,6 @@ impl Servers for Remote {
     }
 }
 
-/// Returns whether the URL's host is a loopback address.
-fn is_local(base: &str) -> bool {
-    let host = base.parse::<ureq::http::Uri>().ok().and_then(|uri| uri.host().map(String::from));
-    let is_loopback = |host: &str| host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-    host.is_some_and(|host| host.eq_ignore_ascii_case("localhost") || is_loopback(&host))
-}
-
 /// Converts a front end's response to an update into an answer.
 fn changed(update: &Update, answer: &Value) -> Answer {
     let before = answer["before"].as_f64().and_then(Score::new);
@@ -202,20 +191,4 @@ fn movie(value: &Value) -> Option<(Movie, Average)> {
     };
     let average = Average { sum: value["sum"].as_u64().unwrap_or(0), count: value["ratings"].as_u64().unwrap_or(0) };
     Some((movie, average))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn loopback_addresses_bypass_the_proxy() {
-        for url in ["http://127.0.0.1:8080", "http://127.9.9.9", "http://localhost:80/", "http://[::1]:8080"] {
-            let remote = Remote::at(url).unwrap_or_else(|error| panic!("{error}"));
-            assert!(remote.agent.config().proxy().is_none() && is_local(url), "{url}");
-        }
-        for url in ["http://192.168.0.7:8080", "http://localhost.example.org", "http://example.org/127.0.0.1"] {
-            assert!(!is_local(url), "{url}");
-        }
-    }
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 
 use rumormill_cli::bar::Bar;
+use rumormill_cli::client::{Server, agent};
 
 /// Interval between status requests.
 const POLL_EVERY: Duration = Duration::from_millis(50);
@@ -16,9 +17,6 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Timeout of a request. A front end waits two seconds for an unresponsive replica.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Maximum size of a response.
-const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 /// The response of `GET /v1/replicas`.
 #[derive(Deserialize)]
@@ -90,11 +88,9 @@ pub(super) fn await_convergence(http: SocketAddr, bar: &Bar) -> anyhow::Result<V
 }
 
 fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration) -> anyhow::Result<Vec<u32>> {
-    let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).proxy(None).max_idle_connections(0);
-    let agent = ureq::Agent::from(config.middleware(rumormill_cli::token::send).build());
     let (mut goal, mut most, mut changed) = (None, 0, Instant::now());
     loop {
-        match replicas(&agent, http) {
+        match replicas(http) {
             // The front end may be restarting.
             Err(error) if changed.elapsed() >= stall_timeout => return Err(error),
             Err(_) => {}
@@ -116,10 +112,10 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
     }
 }
 
-fn replicas(agent: &ureq::Agent, http: SocketAddr) -> anyhow::Result<Vec<Replica>> {
-    let mut answer = agent.get(format!("http://{http}/v1/replicas")).call()?;
-    let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec()?;
-    let ReplicaList { mut replicas } = serde_json::from_slice(&body)?;
+fn replicas(http: SocketAddr) -> anyhow::Result<Vec<Replica>> {
+    // A new client has no pooled connection to a front end that has since restarted.
+    let front_end = Server { url: format!("http://{http}"), agent: agent(TIMEOUT) };
+    let ReplicaList { mut replicas } = front_end.json("/v1/replicas")?;
     // Spares receive no updates until they are added.
     replicas.retain(|replica| replica.member != Some(false));
     Ok(replicas)

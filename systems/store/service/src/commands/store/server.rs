@@ -6,21 +6,17 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail};
 use rumormill_lab_server::server::{RunningService, ServiceKind, announcements, running_services};
 use serde_json::Value;
+use ureq::{Body, http::Response};
 
 use super::args::ServerArgs;
+use rumormill_cli::client::{self, ClientError};
 use rumormill_cli::{Failure, token};
 
 /// Timeout of a request. It is long because a membership change waits for leases to expire.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// Maximum size of a response.
-const ANSWER_BYTES_MAX: u64 = 1 << 20;
-
 /// A front end of a running store.
-pub(super) struct Server {
-    url: String,
-    agent: ureq::Agent,
-}
+pub(super) struct Server(client::Server);
 
 impl Server {
     /// Finds the front end that the arguments name, or that of the only store on this machine.
@@ -29,71 +25,49 @@ impl Server {
     /// If the address is invalid, or if none is given and there is not exactly one store.
     pub(super) fn find(args: &ServerArgs) -> Result<Self, Failure> {
         let stores = running_stores();
-        let url = match &args.server {
-            Some(url) => checked(url),
-            None => only(&stores),
-        };
-        let url = url.map_err(Failure::Input)?;
+        let address = args.server.clone().map_or_else(|| only(&stores), Ok);
+        let server = address.and_then(|address| Self::at(&address)).map_err(Failure::Input)?;
+        let url = server.url();
         let is_it = |store: &&RunningService| store.addresses.iter().any(|address| url == format!("http://{address}"));
         if let Some(folder) = stores.iter().find(is_it).and_then(|store| store.folder.as_deref()) {
             token::adopt(folder)?;
         }
-        // An error response has its reason in the body.
-        let config = ureq::Agent::config_builder().http_status_as_error(false);
-        let config = config.timeout_global(Some(TIMEOUT)).timeout_connect(Some(Duration::from_secs(5))).proxy(None);
-        Ok(Self { url, agent: ureq::Agent::from(config.middleware(token::send).build()) })
+        Ok(server)
+    }
+
+    fn at(address: &str) -> anyhow::Result<Self> {
+        let remedy = "write the address that `store up` prints, such as http://127.0.0.1:40123";
+        client::Server::at(address, TIMEOUT).map(Self).map_err(|_| anyhow!("--server {address}: {remedy}"))
     }
 
     pub(super) fn url(&self) -> &str {
-        &self.url
+        &self.0.url
     }
 
     pub(super) fn get(&self, path: &str) -> Result<Value, Failure> {
-        self.parse_response(self.agent.get(format!("{}{path}", self.url)).call())
+        Ok(self.0.parsed(self.download(path)?)?)
     }
 
     /// Requests a file of any length, and returns the response unless it is an error.
-    pub(super) fn download(&self, path: &str) -> Result<ureq::http::Response<ureq::Body>, Failure> {
-        let request = self.agent.get(format!("{}{path}", self.url)).config().timeout_global(None);
-        match request.timeout_recv_response(Some(TIMEOUT)).build().call() {
-            Ok(response) if response.status().is_success() => Ok(response),
-            failed => self.parse_response(failed).and(Err(Failure::Run(anyhow!("{} sent no file", self.url)))),
-        }
+    pub(super) fn download(&self, path: &str) -> Result<Response<Body>, Failure> {
+        self.successful(self.0.agent.get(format!("{}{path}", self.url())).call())
     }
 
     pub(super) fn put(&self, path: &str, body: &Value) -> Result<Value, Failure> {
-        let request = self.agent.put(format!("{}{path}", self.url)).header("Content-Type", "application/json");
-        self.parse_response(request.send(body.to_string()))
+        let request = self.0.agent.put(format!("{}{path}", self.url())).content_type("application/json");
+        Ok(self.0.parsed(self.successful(request.send(body.to_string()))?)?)
     }
 
-    /// Parses a response. Statuses 400 and 404 count as errors in the user's input.
-    fn parse_response(&self, answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Result<Value, Failure> {
-        let url = &self.url;
-        let mut answer = answer.map_err(|error| Failure::Run(anyhow!("{url} does not respond: {error}")))?;
-        let status = answer.status();
-        let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string().unwrap_or_default();
-        let body: Option<Value> = serde_json::from_str(&body).ok();
-        if status.is_success()
-            && let Some(body) = body
-        {
-            return Ok(body);
-        }
-        let why = body.as_ref().and_then(|body| body["error"]["message"].as_str());
-        let Some(why) = why else { return Err(Failure::Run(anyhow!("{url} is not a store's front end ({status})"))) };
-        let why = anyhow!("{why}");
-        Err(if matches!(status.as_u16(), 400 | 404) { Failure::Input(why) } else { Failure::Run(why) })
+    /// Returns a successful response. A refusal with status 400 or 404 counts as an error in the user's input.
+    fn successful(&self, response: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Failure> {
+        let response = response.map_err(|error| Failure::Run(anyhow!("{} does not respond: {error}", self.url())))?;
+        let is_input = matches!(response.status().as_u16(), 400 | 404);
+        self.0.answered(Ok(response)).map_err(|error| match error {
+            ClientError::Silent { url, why } => Failure::Run(anyhow!("{url} is not a store's front end ({why})")),
+            error if is_input => Failure::input(error),
+            error => Failure::run(error),
+        })
     }
-}
-
-/// Validates and normalizes a front end's URL.
-fn checked(text: &str) -> anyhow::Result<String> {
-    let url = if text.contains("://") { text.to_string() } else { format!("http://{text}") };
-    let url = url.trim_end_matches('/').to_string();
-    let parsed: ureq::http::Uri = url.parse().with_context(|| format!("--server {text} is not an address"))?;
-    if parsed.scheme_str() != Some("http") || parsed.host().is_none() || !matches!(parsed.path(), "" | "/") {
-        bail!("--server {text}: write the address that `store up` prints, such as http://127.0.0.1:40123");
-    }
-    Ok(url)
 }
 
 /// Returns this user's running stores on this machine.
@@ -148,10 +122,10 @@ mod tests {
     #[test]
     fn server_addresses_are_normalized_and_validated() {
         for text in ["127.0.0.1:80", "http://127.0.0.1:80/", "http://127.0.0.1:80"] {
-            assert_eq!(checked(text).unwrap(), "http://127.0.0.1:80");
+            assert_eq!(Server::at(text).unwrap().url(), "http://127.0.0.1:80");
         }
         for text in ["https://127.0.0.1:80", "http://", "no address", "http://127.0.0.1:80/v1"] {
-            assert!(checked(text).unwrap_err().to_string().contains("--server"), "{text}");
+            assert!(Server::at(text).err().unwrap().to_string().contains("--server"), "{text}");
         }
     }
 }
