@@ -3,21 +3,57 @@
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers};
-use rumormill_experiment::{Problem, Values, read_fault};
-use rumormill_run::{Change, Order, Resolved, Workbench};
-use rumormill_trace::Run;
+use rumormill_experiment::{Problem, read_fault};
+use rumormill_run::{Change, Order, Resolved};
 
-use super::args::{BranchArgs, Folders};
-use super::{CommandResult, Failure, run};
+use super::args::assignments;
+use super::{CommandResult, Context, JsonArgs, Run, run};
 
-pub(crate) fn branch(args: &BranchArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
-    let recorded = Run::open(&args.run, &folders.runs).map_err(Failure::input)?;
-    let change = change(args)?;
-    let at = workbench.branch_time(recorded.file(), span("at", &args.at)?)?;
-    let resolved = workbench.branch(recorded.file(), at, &change)?;
-    let record = (!args.no_record).then(|| folders.runs.clone());
-    let order = Order { record, ..resolved.order };
-    run::go(Resolved { order, ..resolved }, workbench, args.json)
+/// Start a new run from a point in a recorded simulation, with added faults or other parameters
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The new run is identical to its parent up to the branch point, and records its origin. Without
+changes, it has the parent's digest.
+
+Examples:
+  rumormill branch 2026-11-20T03-31-07Z-flood-42 --at 1.5s --fault \"crash([3, 4])\"
+  rumormill branch latest --at 500ms --set fanout=2 --request \"3: sync\"")]
+pub(crate) struct BranchArgs {
+    /// The run's name, or a path to its folder
+    run: String,
+    /// The branch point on the run's clock, such as 1.5s; all events up to it are unchanged
+    #[arg(long, value_name = "TIME")]
+    at: String,
+    /// Inject this fault at the branch point, written as in an experiment; repeatable
+    #[arg(long, value_name = "FAULT")]
+    fault: Vec<String>,
+    /// Change a parameter from the branch point on; repeatable
+    #[arg(long, value_name = "NAME=VALUE")]
+    set: Vec<String>,
+    /// Send a request to the peer with this number at the branch point; * is all peers
+    #[arg(long, value_name = "PEER: TEXT")]
+    request: Vec<String>,
+    /// Stop at this time on the run's clock, instead of at the parent run's limit
+    #[arg(long, value_name = "TIME")]
+    time_limit: Option<String>,
+    /// Do not record the new run
+    #[arg(long)]
+    no_record: bool,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl Run for BranchArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let workbench = &context.workbench()?;
+        let recorded = context.folders.open(&self.run)?;
+        let change = change(&self)?;
+        let at = workbench.branch_time(recorded.file(), span("at", &self.at)?)?;
+        let resolved = workbench.branch(recorded.file(), at, &change)?;
+        let record = (!self.no_record).then(|| context.folders.runs.clone());
+        let order = Order { record, ..resolved.order };
+        run::go(Resolved { order, ..resolved }, workbench, self.json)
+    }
 }
 
 fn change(args: &BranchArgs) -> Result<Change, Problem> {
@@ -25,14 +61,7 @@ fn change(args: &BranchArgs) -> Result<Change, Problem> {
     for asked in &args.request {
         faults.push(request(asked)?);
     }
-    let mut values = Values::new();
-    for pair in &args.set {
-        let Some((name, value)) = pair.split_once('=') else {
-            let problem = Problem::field("set", format!("\"{pair}\" has no \"=\""));
-            return Err(problem.next("for example: --set fanout=2"));
-        };
-        values.insert(name.trim().into(), value.into());
-    }
+    let values = assignments(&args.set, "fanout=2")?;
     let time_limit = args.time_limit.as_deref().map(|text| span("time-limit", text)).transpose()?;
     Ok(Change { faults, values, time_limit })
 }

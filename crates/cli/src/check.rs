@@ -1,28 +1,59 @@
 //! `rumormill check`: checks properties against the trace of a recorded run.
 
 use rumormill_core::property::label;
-use rumormill_run::{Rechecked, Workbench};
-use rumormill_trace::{Run, Violation};
+use rumormill_run::Rechecked;
+use rumormill_trace::Violation;
 
-use super::args::{CheckArgs, Folders};
-use super::{CommandResult, Exit, Failure, output};
+use super::history::{self, HistoryArgs};
+use super::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output};
 
-pub(crate) fn check(args: &CheckArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
-    let [name] = &args.paths[..] else {
-        return Err(Failure::input(anyhow::anyhow!("name one run, or the model of these histories with --model")));
-    };
-    let extension = std::path::Path::new(name).extension();
-    if name == "-" || extension.is_some_and(|end| ["edn", "jsonl", "log", "txt"].iter().any(|it| end == *it)) {
-        return Err(Failure::input(anyhow::anyhow!("{name} looks like a history; name its model with --model")));
+/// Check the properties of a recorded run's trace, or a Jepsen history against a model
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is 0 when everything holds, 1 on a violation, 2 for invalid input, and 3 when a
+history is undecided. For several histories it is the first of 1, 2 and 3 that one of them has.
+
+Examples:
+  rumormill check 2026-11-20T03-31-07Z-flood-42
+  rumormill check 2026-11-20T03-31-07Z-flood-42 --property delivered_was_sent --json
+  rumormill check --model cas-register history.edn
+  rumormill check --model cas-register --initial 0 store/
+  rumormill check --model list-append --consistency-models snapshot-isolation history.json")]
+pub(crate) struct CheckArgs {
+    /// The run's name or a path to its folder; with --model, histories: files, Jepsen's store folders, or - for
+    /// standard input
+    #[arg(value_name = "RUN|FILE", required = true)]
+    paths: Vec<String>,
+    /// Check this property; repeatable [default: all trace properties]
+    #[arg(long, conflicts_with = "model")]
+    property: Vec<String>,
+    #[command(flatten)]
+    json: JsonArgs,
+    #[command(flatten)]
+    history: HistoryArgs,
+}
+
+impl Run for CheckArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        if self.history.model.is_some() {
+            return history::check(&self.history, &self.paths, self.json.json);
+        }
+        let [name] = &self.paths[..] else {
+            return Err(Failure::input(anyhow::anyhow!("name one run, or the model of these histories with --model")));
+        };
+        let extension = std::path::Path::new(name).extension();
+        if name == "-" || extension.is_some_and(|end| ["edn", "jsonl", "log", "txt"].iter().any(|it| end == *it)) {
+            return Err(Failure::input(anyhow::anyhow!("{name} looks like a history; name its model with --model")));
+        }
+        let run = context.folders.open(name)?;
+        let checked = context.workbench()?.check_recorded(&run, &self.property)?;
+        if self.json.json {
+            output::json(&checked);
+        } else {
+            show(&checked);
+        }
+        Ok(if checked.violations.is_empty() { Exit::Success } else { Exit::Failed })
     }
-    let run = Run::open(name, &folders.runs).map_err(Failure::input)?;
-    let checked = workbench.check_recorded(&run, &args.property)?;
-    if args.json.json {
-        output::json(&checked);
-    } else {
-        show(&checked);
-    }
-    Ok(if checked.violations.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
 fn show(checked: &Rechecked) {

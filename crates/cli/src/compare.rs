@@ -7,23 +7,40 @@ use rumormill_lab_server::view::log::LogLine;
 use rumormill_trace::{Meter, Run};
 use serde_json::Value;
 
-use super::args::{CompareArgs, Folders};
-use super::{CommandResult, Exit, Failure, output};
+use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, output};
 
-pub(crate) fn compare(args: &CompareArgs, folders: &Folders) -> CommandResult {
-    let runs = args.names.iter().map(|name| open(name, folders)).collect::<Result<Vec<_>, _>>()?;
-    let mut meters: Vec<Meter> = runs.iter().map(|(_, run)| Meter::of(run)).collect();
-    let compared = compare_runs(&runs, &mut meters);
-    if args.json.json {
-        output::json(&compared);
-    } else {
-        show(&compared);
+/// Compare recorded runs: totals, settings, and the first event that differs
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is 0 when nothing differs, 1 when something does, 2 when a run cannot be read.
+
+Examples:
+  rumormill compare 2026-11-20T03-31-07Z-flood-42 2026-11-20T03-35-40Z-flood-43
+  rumormill compare --json 2026-11-20T03-31-07Z-flood-42 latest")]
+pub(crate) struct CompareArgs {
+    /// The names or folders of 2 to 8 runs; the others are compared with the first
+    #[arg(required = true, num_args = 2..=rumormill_lab_server::compare::RUNS_MAX, value_name = "RUN")]
+    names: Vec<String>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl crate::Run for CompareArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let runs = self.names.iter().map(|name| open(name, &context.folders)).collect::<Result<Vec<_>, _>>()?;
+        let mut meters: Vec<Meter> = runs.iter().map(|(_, run)| Meter::of(run)).collect();
+        let compared = compare_runs(&runs, &mut meters);
+        if self.json.json {
+            output::json(&compared);
+        } else {
+            show(&compared);
+        }
+        Ok(if compared.difference.is_none() { Exit::Success } else { Exit::Failed })
     }
-    Ok(if compared.difference.is_none() { Exit::Success } else { Exit::Failed })
 }
 
 fn open(name: &str, folders: &Folders) -> Result<(RunLine, Run), Failure> {
-    let run = Run::open(name, &folders.runs).map_err(Failure::input)?;
+    let run = folders.open(name)?;
     Ok((RunLine::recorded(run.file(), run.folder().display().to_string()), run))
 }
 

@@ -1,175 +1,83 @@
 //! `rumormill explore`: searches many seeds for a failure and shrinks it.
 
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use clap::Command;
-use rumormill_core::property::{label, labels};
 use rumormill_run::cluster::Work;
-use rumormill_run::{Cause, Effort, Failure, Found, Search, Step, TRIES_MAX, Workbench};
+use rumormill_run::{Effort, Search, Step};
 
-use super::args::{ExploreArgs, JsonArgs, Seeds};
+use super::args::{Choice, JsonArgs, Seeds, positive_duration, seed_range, seeds, threads};
 use super::bar::Bar;
-use super::cluster::{self, args::ReportArgs};
+use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
 use super::interrupt::Interrupt;
-use super::run::{chosen, meant};
-use super::{CommandResult, Exit, check, output};
+use super::run::{chosen, print_notes};
+use super::search_report::{report, show_shrinking};
+use super::{CommandResult, Context, Run, output};
 
-pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command) -> CommandResult {
-    let order = chosen(&args.choice)?;
-    let (first, last) =
-        args.seeds.map(seed_range).unwrap_or((1, if args.time_budget.is_some() { u64::MAX } else { 100 }));
-    workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
-    if args.cluster.on.is_some() || args.cluster.shard.is_some() {
-        let work = Work::Explore { is_guided: !args.no_guidance, all: args.keep_going, time_budget: args.time_budget };
-        let job = workbench.job(&order, first..=last, work).map_err(|problems| meant(problems, table))?;
-        let report = ReportArgs { failures: args.failures.clone(), csv: None, json: args.json };
-        return cluster::run(job, &args.cluster, args.choice.threads, &report, workbench);
-    }
-    let (interrupt, bar, tried) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
-    let progress = |step| {
-        let Step::Tried { .. } = step else { return show_shrinking(&bar, step) };
-        let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
-        let words = || format!("{} seeds tried", output::count(tried));
-        match args.time_budget {
-            Some(budget) => bar.set_by_time(budget, words),
-            None => bar.set(tried, (last - first).saturating_add(1), words),
-        }
-    };
-    let threads = threads(args.choice.threads);
-    let search = Search { seeds: first..=last, threads, folder: &args.failures, all: args.keep_going };
-    let mut effort = Effort::default();
-    (effort.time_budget, effort.is_guided) = (args.time_budget, !args.no_guidance);
-    let found = workbench.explore_with(&order, &search, effort, progress, interrupt.flag());
-    bar.clear();
-    report(&found.map_err(|problems| meant(problems, table))?, args.json, &interrupt)
+/// Run an experiment with many seeds; the first that fails is shrunk and saved
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3 when the runs
+exercised too little to count as a pass.
+
+Examples:
+  rumormill explore flood-faults --seeds 1..1000
+  rumormill explore flood-faults --seeds 1..100 --anti-entropy no
+  rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm")]
+pub(crate) struct ExploreArgs {
+    #[command(flatten)]
+    choice: Choice,
+    /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
+    #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
+    seeds: Option<Seeds>,
+    /// Stop searching after this much wall time, as in 60s
+    #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
+    time_budget: Option<std::time::Duration>,
+    /// Run only the seeds, without branching from moments of rare coverage
+    #[arg(long)]
+    no_guidance: bool,
+    /// The folder in which a failing run is saved as an experiment
+    #[arg(long, value_name = "DIR", default_value = "failures")]
+    failures: PathBuf,
+    /// Try all seeds, also after a failure, and group the failures by cause; implies --no-guidance
+    #[arg(long)]
+    keep_going: bool,
+    #[command(flatten)]
+    json: JsonArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
 }
 
-/// The exit code of a search that found no failure but exercised too little to count as a pass.
-const INCONCLUSIVE: Exit = Exit::Code(3);
-
-/// Returns the first and last seed. A single number is easily mistaken for a count, so it prints a note.
-pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
-    match seeds {
-        Seeds::Range(first, last) => (first, last),
-        Seeds::Single(seed) => {
-            if seed > 1 {
-                output::note(&format!(
-                    "--seeds {seed} runs only seed {seed}; for seeds 1 to {seed}, write --seeds 1..{seed}"
-                ));
+impl Run for ExploreArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let workbench = &context.workbench()?;
+        let order = chosen(&self.choice)?;
+        let (first, last) =
+            self.seeds.map(seed_range).unwrap_or((1, if self.time_budget.is_some() { u64::MAX } else { 100 }));
+        workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
+        if self.cluster.on.is_some() || self.cluster.shard.is_some() {
+            let work =
+                Work::Explore { is_guided: !self.no_guidance, all: self.keep_going, time_budget: self.time_budget };
+            let job = workbench.job(&order, first..=last, work)?;
+            let report = ReportArgs { failures: self.failures.clone(), csv: None, json: self.json };
+            return cluster::run(job, &self.cluster, self.choice.threads, &report, workbench);
+        }
+        let (interrupt, bar, tried) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
+        let progress = |step| {
+            let Step::Tried { .. } = step else { return show_shrinking(&bar, step) };
+            let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
+            let words = || format!("{} seeds tried", output::count(tried));
+            match self.time_budget {
+                Some(budget) => bar.set_by_time(budget, words),
+                None => bar.set(tried, (last - first).saturating_add(1), words),
             }
-            (seed, seed)
-        }
-    }
-}
-
-/// Returns the requested number of threads, or one per core.
-pub(crate) fn threads(asked: Option<u32>) -> u32 {
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
-    asked.unwrap_or_else(cores).clamp(1, 256)
-}
-
-pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
-    if let Step::Shrinking { seed, tries, .. } = step {
-        bar.set(tries.into(), TRIES_MAX.into(), || format!("seed {seed} failed; {tries} smaller runs tried"));
-    }
-}
-
-/// Prints the result of a search.
-pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
-    let has_several = found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1;
-    for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
-        let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
-        let seeds = seeds.collect::<Vec<_>>().join(", ");
-        output::line(&format!("{}: {} ({seeds}{more})", output::strong(label(cause)), output::plural(*count, "seed")));
-    }
-    if json.json {
-        output::json(found);
-    } else if let Some(failure) = &found.failure {
-        counterexample(failure, found, has_several);
-    } else if let Some(found) = &found.nondeterminism {
-        output::line(&format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text));
-    } else {
-        summary(found);
-    }
-    match found.failure {
-        _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
-        Some(_) => Ok(Exit::Failed),
-        None if found.nondeterminism.is_some() => Ok(Exit::Failed),
-        None if found.held == 0 => inconclusive("nothing was checked: no run ended in time; raise --time-budget", json),
-        None => found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json)),
-    }
-}
-
-fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
-    let print = if json.json { output::note } else { output::line };
-    print(&format!("{}: {why}", output::strong("inconclusive")));
-    Ok(INCONCLUSIVE)
-}
-
-/// Prints a failure, its explanation, and how to run it again.
-fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
-    let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    // With --keep-going, later seeds count too.
-    let before = if has_several { "" } else { " before it" };
-    output::line(&match failure.branched_at_s {
-        Some(time) => format!(
-            "seed {seed}: {outcome} in a branch with other faults from {} on; the search had completed {}",
-            output::seconds(time),
-            runs(found)
-        ),
-        None => format!("seed {seed}: {outcome}; {} completed{before}", output::plural(found.held, "seed")),
-    });
-    failure.violation.iter().for_each(check::violation);
-    failure.error.iter().for_each(|error| output::line(error));
-    let size = |size: rumormill_run::Size| {
-        format!("{} and {}", output::plural(size.peers.into(), "peer"), output::plural(size.faults as u64, "fault"))
-    };
-    let end = if failure.minimal { "a local minimum" } else { "stopped early" };
-    output::line(&format!(
-        "shrunk from {} to {} in {} runs ({end}):\n",
-        size(failure.was),
-        size(failure.now),
-        failure.tries
-    ));
-    failure.explanation.iter().for_each(|line| output::line(line));
-    let (program, file) = (program(), shell_word(&failure.file.to_string_lossy()));
-    output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
-    if !failure.test.is_empty() {
-        output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
-    }
-}
-
-/// Returns the name under which this program was started. A user's lab is not called `rumormill`.
-pub(crate) fn program() -> String {
-    shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
-}
-
-pub(crate) fn shell_word(text: &str) -> String {
-    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-+".contains(letter));
-    if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
-}
-
-/// Formats the number of completed seeds and branches.
-fn runs(found: &Found) -> String {
-    let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
-    let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
-    output::plural(found.held, "seed") + &branches
-}
-
-/// Prints the coverage of a search that found no failure.
-fn summary(found: &Found) {
-    output::line(&format!("{} completed", runs(found)));
-    if !found.checked.is_empty() {
-        output::line(&format!("checked: {}", labels(&found.checked)));
-    } else if found.summary.vacuous.is_empty() {
-        output::line("no property was checked; add --check all");
-    }
-    found.summary.exercised().lines().for_each(output::line);
-    let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
-    if missed > 0 {
-        let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));
-        output::line(&format!(
-            "{missed} of {planned} never happened: the run ended first, or the role or moment did not occur"
-        ));
+        };
+        let threads = threads(self.choice.threads);
+        let search = Search { seeds: first..=last, threads, folder: &self.failures, all: self.keep_going };
+        let mut effort = Effort::default();
+        (effort.time_budget, effort.is_guided) = (self.time_budget, !self.no_guidance);
+        let found = workbench.explore_with(&order, &search, effort, progress, interrupt.flag());
+        bar.clear();
+        report(&found?, self.json, &interrupt)
     }
 }

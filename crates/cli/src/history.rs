@@ -10,7 +10,6 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use rumormill_check::jepsen::{Analysis, Checker, Consistency, Datum, History, Model, Order, Outcome, timeline};
 use serde_json::{Value, json};
 
-use crate::args::CheckArgs;
 use crate::{CommandResult, Exit, Failure, output};
 
 const INVALID: u8 = 1;
@@ -101,19 +100,20 @@ impl HistoryArgs {
     }
 }
 
-pub(crate) fn check(args: &CheckArgs) -> CommandResult {
-    let checker = args.history.checker().map_err(Failure::Input)?;
-    let code = match &args.paths[..] {
+pub(crate) fn check(args: &HistoryArgs, paths: &[String], is_json: bool) -> CommandResult {
+    let checker = args.checker().map_err(Failure::Input)?;
+    let code = match paths {
         [file] if !Path::new(file).is_dir() => {
-            let (history, code, document) = check_file(args, &checker, file.as_ref(), &timeline_name(file.as_ref()))
-                .with_context(|| file.clone())
-                .map_err(Failure::Input)?;
+            let (history, code, document) =
+                check_file(args, is_json, &checker, file.as_ref(), &timeline_name(file.as_ref()))
+                    .with_context(|| file.clone())
+                    .map_err(Failure::Input)?;
             document.iter().for_each(output::json);
             // Skip the destructor: freeing millions of values would take a large share of the running time.
             std::mem::forget(history);
             code
         }
-        _ => check_all(args, &checker).map_err(Failure::Input)?,
+        _ => check_all(args, paths, is_json, &checker).map_err(Failure::Input)?,
     };
     Ok(match code {
         0 => Exit::Success,
@@ -123,13 +123,10 @@ pub(crate) fn check(args: &CheckArgs) -> CommandResult {
 }
 
 /// Checks several histories, continuing past unreadable ones. Returns the exit code.
-fn check_all(args: &CheckArgs, checker: &Checker) -> anyhow::Result<u8> {
-    let files = args.paths.iter().map(|path| files::find(path.as_ref())).collect::<Result<Vec<_>, _>>()?.concat();
+fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Checker) -> anyhow::Result<u8> {
+    let files = paths.iter().map(|path| files::find(path.as_ref())).collect::<Result<Vec<_>, _>>()?.concat();
     let count = files.len();
-    ensure!(
-        count == 1 || args.history.html.is_none(),
-        "--html names the timeline of one history, but there are {count}"
-    );
+    ensure!(count == 1 || args.html.is_none(), "--html names the timeline of one history, but there are {count}");
     let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
     for file in &files {
         // Each test of a store has the same file names.
@@ -138,10 +135,10 @@ fn check_all(args: &CheckArgs, checker: &Checker) -> anyhow::Result<u8> {
         if !names.insert(name.clone()) {
             name = format!("{name}-{}", documents.len() + 1);
         }
-        if !args.json.json {
+        if !is_json {
             output::line(&output::strong(&file.display().to_string()));
         }
-        let (code, document) = match check_file(args, checker, file, &name) {
+        let (code, document) = match check_file(args, is_json, checker, file, &name) {
             Ok((_, code, document)) => (code, document),
             Err(error) => {
                 output::note(&format!("error: {}: {error:#}", file.display()));
@@ -155,7 +152,7 @@ fn check_all(args: &CheckArgs, checker: &Checker) -> anyhow::Result<u8> {
         documents.push(document);
     }
     let code = [INVALID, BAD_INPUT, UNDECIDED].into_iter().find(|&code| counts[usize::from(code)] > 0).unwrap_or(0);
-    if args.json.json {
+    if is_json {
         output::json(&json!({ "valid": (code <= INVALID).then_some(code == 0), "histories": documents }));
     } else {
         let [valid, invalid, refused, undecided] = counts;
@@ -170,16 +167,17 @@ fn timeline_name(file: &Path) -> String {
 
 /// Checks one history. Returns it with its exit code, and prints the result unless that is returned as JSON.
 fn check_file(
-    args: &CheckArgs,
+    args: &HistoryArgs,
+    is_json: bool,
     checker: &Checker,
     file: &Path,
     name: &str,
 ) -> anyhow::Result<(History, u8, Option<Value>)> {
-    let history = files::read(file, args.history.order, checker.limit_scale as u64)?;
+    let history = files::read(file, args.order, checker.limit_scale as u64)?;
     let analysis = checker.check(&history)?;
-    let page = args.history.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
+    let page = args.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
     let page = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
-    let document = args.json.json.then(|| {
+    let document = is_json.then(|| {
         let mut document = json!(analysis);
         (document["valid"], document["timeline"]) = (json!(analysis.is_valid()), json!(page));
         (document["file"], document["events"]) = (json!(file.to_string_lossy()), json!(history.event_counts()));

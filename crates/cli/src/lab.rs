@@ -17,8 +17,8 @@ pub fn lab() -> Lab {
 
 /// The builder of a lab binary: see [`lab()`].
 pub struct Lab {
-    pub(crate) registry: Registry,
-    pub(crate) gallery: Gallery,
+    registry: Registry,
+    gallery: Gallery,
 }
 
 impl Lab {
@@ -58,6 +58,6 @@ impl Lab {
     /// runs the same binary.
     #[must_use]
     pub fn main(self) -> ExitCode {
-        crate::main(self, std::env::args_os())
+        crate::dispatch::main(self.registry, self.gallery)
     }
 }

@@ -1,38 +1,48 @@
-//! `rumormill list`: lists the available experiments.
+//! `rumormill list`: lists the experiments, including those that fail to load.
 
 use comfy_table::Cell;
 use rumormill_experiment::Entry;
-use rumormill_run::Workbench;
 use serde_json::{Value as Json, json};
 
-use super::args::JsonArgs;
-use super::{CommandResult, Exit, output};
+use super::{CommandResult, Context, Exit, JsonArgs, Run, output};
 
-/// Lists the experiments, including those that fail to load.
-pub(crate) fn list(args: JsonArgs, workbench: &Workbench) -> CommandResult {
-    let entries = workbench.gallery.entries();
-    if args.json {
-        let experiments: Vec<Json> = entries.iter().map(document).collect();
-        output::json(&json!({ "experiments": experiments }));
-        return Ok(Exit::Success);
-    }
-    let mut table = output::table(&["experiment", "title", "modes", "options"], &[]);
-    for entry in &entries {
-        if let Ok(experiment) = &entry.experiment {
-            let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
-            let options: Vec<_> =
-                experiment.parameters.iter().map(|one| format!("--{}", one.name.replace('_', "-"))).collect();
-            let words = [experiment.title.clone(), modes.join(", "), options.join(" ")].map(Cell::new);
-            table.add_row([output::strong_cell(&entry.name)].into_iter().chain(words));
+/// List the experiments
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill list
+  rumormill list --json --experiments elsewhere")]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl Run for ListArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let entries = context.workbench()?.gallery.entries();
+        if self.json.json {
+            let experiments: Vec<Json> = entries.iter().map(document).collect();
+            output::json(&json!({ "experiments": experiments }));
+            return Ok(Exit::Success);
         }
-    }
-    output::print(&table);
-    for entry in &entries {
-        if let Err(problem) = &entry.experiment {
-            output::line(&format!("\n{} cannot be read\n  {problem}", output::strong(&entry.name)));
+        let mut table = output::table(&["experiment", "title", "modes", "options"], &[]);
+        for entry in &entries {
+            if let Ok(experiment) = &entry.experiment {
+                let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
+                let options: Vec<_> =
+                    experiment.parameters.iter().map(|one| format!("--{}", one.name.replace('_', "-"))).collect();
+                let words = [experiment.title.clone(), modes.join(", "), options.join(" ")].map(Cell::new);
+                table.add_row([output::strong_cell(&entry.name)].into_iter().chain(words));
+            }
         }
+        output::print(&table);
+        for entry in &entries {
+            if let Err(problem) = &entry.experiment {
+                output::line(&format!("\n{} cannot be read\n  {problem}", output::strong(&entry.name)));
+            }
+        }
+        Ok(Exit::Success)
     }
-    Ok(Exit::Success)
 }
 
 fn document(entry: &Entry) -> Json {

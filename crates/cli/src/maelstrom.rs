@@ -12,7 +12,7 @@ use rumormill_trace::{Messages, Mode, Recorder, RunFile, Violation};
 use serde_json::{Value, json};
 
 use crate::interrupt::Interrupt;
-use crate::{CommandResult, Context, Exit, history, output, serve};
+use crate::{CommandResult, Context, Exit, Run, history, output};
 pub(crate) use args::Maelstrom;
 use args::TestArgs;
 
@@ -23,18 +23,20 @@ const UNKNOWN: u8 = 2;
 pub(crate) const BAD_ARGUMENTS: u8 = 254;
 const INTERNAL_ERROR: u8 = 255;
 
-pub(crate) fn command(command: Maelstrom, context: &Context) -> CommandResult {
-    let tested = match command {
-        Maelstrom::Serve(args) => return serve::lab(&args.lab(), context.workbench()?, &context.folders),
-        Maelstrom::Test(args) => match args.options() {
-            Ok(options) => test_all(&args, options, &context.folders.runs).map_err(|error| (error, INTERNAL_ERROR)),
-            Err(error) => Err((error, BAD_ARGUMENTS)),
-        },
-    };
-    Ok(tested.unwrap_or_else(|(error, code)| {
-        output::error(&error);
-        Exit::Code(code)
-    }))
+impl Run for Maelstrom {
+    fn run(self, context: &Context) -> CommandResult {
+        let tested = match self {
+            Self::Serve(args) => return args.lab().run(context),
+            Self::Test(args) => match args.options() {
+                Ok(options) => test_all(&args, options, &context.folders.runs).map_err(|error| (error, INTERNAL_ERROR)),
+                Err(error) => Err((error, BAD_ARGUMENTS)),
+            },
+        };
+        Ok(tested.unwrap_or_else(|(error, code)| {
+            output::error(&error);
+            Exit::Code(code)
+        }))
+    }
 }
 
 /// Repeats the test until one does not pass.

@@ -2,8 +2,10 @@
 
 use std::ffi::OsString;
 
-use clap::Command;
-use rumormill_experiment::Gallery;
+use clap::{Command, CommandFactory};
+use rumormill_experiment::{Gallery, Problems, did_you_mean};
+
+use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 
 /// The subcommands that accept experiment parameters.
 const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
@@ -47,12 +49,7 @@ fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
 }
 
 /// Rewrites unknown options to `--set`, if the subcommand accepts experiment parameters.
-pub(crate) fn rewrite(
-    arguments: impl IntoIterator<Item = OsString>,
-    table: &Command,
-    gallery: &Gallery,
-) -> Vec<OsString> {
-    let arguments: Vec<OsString> = arguments.into_iter().collect();
+pub(crate) fn rewrite(arguments: Vec<OsString>, table: &Command, gallery: &Gallery) -> Vec<OsString> {
     let text = |at: usize| arguments.get(at).and_then(|argument| argument.to_str());
     let place = (1..arguments.len()).find(|&at| text(at).is_some_and(|word| WITH_PARAMETERS.contains(&word)));
     let Some(place) = place else { return arguments };
@@ -66,72 +63,62 @@ pub(crate) fn rewrite(
         .chain(["help", "version"])
         .collect();
     let mut rewritten = arguments[..=place].to_vec();
-    let mut at = place + 1;
-    while at < arguments.len() {
-        let option = text(at).and_then(|word| word.strip_prefix("--")).filter(|option| !option.is_empty());
-        let (name, value) =
-            match option.map(|option| option.split_once('=').map_or((option, None), |(n, v)| (n, Some(v)))) {
-                Some((name, value)) if !known.contains(&name) => (name, value),
-                Some((name, None)) => {
-                    // Skip the value of a known option, which could otherwise be mistaken for an option.
-                    rewritten.push(arguments[at].clone());
-                    let takes = command.get_arguments().find(|one| one.get_long() == Some(name));
-                    let takes_value = takes.is_some_and(|one| one.get_action().takes_values());
-                    if takes_value && at + 1 < arguments.len() {
-                        at += 1;
-                        rewritten.push(arguments[at].clone());
-                    }
-                    at += 1;
-                    continue;
-                }
-                _ => {
-                    rewritten.push(arguments[at].clone());
-                    at += 1;
-                    continue;
-                }
-            };
-        let value = match value {
-            Some(value) => value,
+    let mut rest = arguments[place + 1..].iter().peekable();
+    while let Some(word) = rest.next() {
+        let option = word.to_str().and_then(|word| word.strip_prefix("--")).unwrap_or_default();
+        let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
+        if option.is_empty() || known.contains(&name) {
+            rewritten.push(word.clone());
+            // Skip the value of a known option, which could otherwise be mistaken for an option.
+            if command.get_arguments().any(|one| one.get_long() == Some(option) && one.get_action().takes_values()) {
+                rewritten.extend(rest.next().cloned());
+            }
+        } else {
+            let next = || rest.next_if(|next| next.to_str().is_some_and(|next| !next.starts_with("--")))?.to_str();
             // An option without a value is a flag.
-            None => match text(at + 1).filter(|next| !next.starts_with("--")) {
-                Some(next) => {
-                    at += 1;
-                    next
-                }
-                None => "true",
-            },
-        };
-        rewritten.push(format!("--set={}={value}", name.replace('-', "_")).into());
-        at += 1;
+            let value = value.or_else(next).unwrap_or("true");
+            rewritten.push(format!("--set={}={value}", name.replace('-', "_")).into());
+        }
     }
     rewritten
 }
 
+/// Adds a suggestion to each unknown parameter that resembles an option, if `command` accepts parameters.
+pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
+    if WITH_PARAMETERS.contains(&command)
+        && let Failure::Input(error) = &mut failure
+        && let Some(Problems(problems)) = error.downcast_mut()
+    {
+        for problem in problems.iter_mut().filter(|problem| problem.message.ends_with("has no such parameter")) {
+            if let Some(option) = problem.field.as_deref().and_then(option_meant) {
+                *problem = problem.clone().next(format!("did you mean {option}?"));
+            }
+        }
+    }
+    failure
+}
+
 /// Suggests the option of which an unknown parameter is probably a misspelling.
-pub(crate) fn option_meant(parameter: &str, table: &Command) -> Option<String> {
-    let options: Vec<&str> = WITH_PARAMETERS
-        .iter()
-        .filter_map(|name| table.find_subcommand(name))
-        .flat_map(Command::get_arguments)
-        .filter_map(clap::Arg::get_long)
-        .collect();
-    let meant = rumormill_experiment::did_you_mean(&parameter.replace('_', "-"), options)?;
-    Some(format!("--{meant}"))
+fn option_meant(parameter: &str) -> Option<String> {
+    let commands = [RunArgs::command(), ExploreArgs::command()];
+    let options = commands.iter().flat_map(Command::get_arguments).filter_map(clap::Arg::get_long);
+    did_you_mean(&parameter.replace('_', "-"), options).map(|meant| format!("--{meant}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::args::Cli;
-    use clap::CommandFactory;
+    use clap::Args;
 
     fn rewritten(line: &str) -> String {
-        let words = line.split(' ').map(OsString::from);
+        let words = line.split(' ').map(OsString::from).collect();
+        let commands = [RunArgs::command().name("run"), ExploreArgs::command().name("explore")];
+        let table = crate::Folders::augment_args(Command::new("rumormill")).subcommands(commands);
         const SPLIT: &str =
             r#"experiment(title = "t", protocol = "p", parameters = [count("peers", 2), count("partition", 1)])"#;
         let gallery = Gallery::empty().with_embedded(&[("split", SPLIT)]);
         let words: Vec<String> =
-            rewrite(words, &Cli::command(), &gallery).into_iter().map(|word| word.into_string().unwrap()).collect();
+            rewrite(words, &table, &gallery).into_iter().map(|word| word.into_string().unwrap()).collect();
         words.join(" ")
     }
 
@@ -166,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_option_gets_a_suggestion() {
-        assert_eq!(option_meant("theads", &Cli::command()).as_deref(), Some("--threads"));
-        assert_eq!(option_meant("zebra", &Cli::command()), None);
+        assert_eq!(option_meant("theads").as_deref(), Some("--threads"));
+        assert_eq!(option_meant("zebra"), None);
     }
 }

@@ -7,6 +7,8 @@ use console::style;
 use rumormill_core::Outcome;
 use serde::Serialize;
 
+use crate::Failure;
+
 /// The table width when output is not a terminal, large enough to avoid wrapping.
 const NO_TERMINAL: u16 = 4_000;
 
@@ -186,6 +188,12 @@ pub fn strong_cell(text: &str) -> Cell {
 /// Prints a table without trailing spaces.
 pub fn print(table: &Table) {
     table.lines().for_each(|row| line(row.trim_end().strip_prefix(' ').unwrap_or("")));
+}
+
+/// Replaces a file with this text, atomically.
+pub fn write_text(path: &std::path::Path, text: &str) -> Result<(), Failure> {
+    rumormill_fs::replace(path, text)
+        .map_err(|error| Failure::run(anyhow::Error::new(error).context(format!("cannot write {}", path.display()))))
 }
 
 #[cfg(test)]

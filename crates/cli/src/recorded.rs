@@ -1,38 +1,51 @@
 //! `rumormill show`, `replay` and `export`: the commands that read a recorded run.
 
-use std::io::Write;
+use std::path::PathBuf;
 
 use comfy_table::Cell;
 use rumormill_core::Outcome;
-use rumormill_run::Workbench;
-use rumormill_trace::{Run, Summary};
+use rumormill_fs::{Access, replace_with};
+use rumormill_trace::Summary;
 use serde_json::json;
 
-use super::args::{ExportArgs, Folders, ReplayArgs, ShowArgs};
 use super::bar::Bar;
 use super::interrupt::Interrupt;
-use super::{CommandResult, Exit, Failure, output, run};
+use super::{CommandResult, Context, Exit, Failure, Folders, JsonArgs, Run, output, run};
 
-/// Summarizes a recorded run, or lists all runs if none is named.
-pub(crate) fn show(args: &ShowArgs, folders: &Folders) -> CommandResult {
-    let Some(name) = &args.run else { return list(args, folders) };
-    let recorded = open(name, folders)?;
-    let summary = Summary::of(&recorded);
-    let file = recorded.file();
-    if args.json.json {
-        output::json(&json!({ "run": file, "folder": recorded.folder(), "summary": summary }));
-        return Ok(Exit::Success);
+/// Summarize a recorded run, or list all recorded runs
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill show
+  rumormill show 2026-11-20T03-31-07Z-flood-42")]
+pub(crate) struct ShowArgs {
+    /// The run's name, or a path to its folder
+    run: Option<String>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl Run for ShowArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let Some(name) = &self.run else { return list(&self, &context.folders) };
+        let recorded = context.folders.open(name)?;
+        let summary = Summary::of(&recorded);
+        let file = recorded.file();
+        if self.json.json {
+            output::json(&json!({ "run": file, "folder": recorded.folder(), "summary": summary }));
+            return Ok(Exit::Success);
+        }
+        match file.outcome {
+            Some(outcome) => run::summary(file, outcome, Some(recorded.folder())),
+            None => output::line(&format!("{}  {}", output::strong(&file.title), file.state)),
+        }
+        messages(&summary);
+        targets(&summary);
+        moments(&summary);
+        recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
+        summary.notes.iter().for_each(|note| output::note(note));
+        Ok(Exit::Success)
     }
-    match file.outcome {
-        Some(outcome) => run::summary(file, outcome, Some(recorded.folder())),
-        None => output::line(&format!("{}  {}", output::strong(&file.title), file.state)),
-    }
-    messages(&summary);
-    targets(&summary);
-    moments(&summary);
-    recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
-    summary.notes.iter().for_each(|note| output::note(note));
-    Ok(Exit::Success)
 }
 
 /// Lists the recorded runs, newest first.
@@ -129,74 +142,96 @@ fn moments(summary: &Summary) {
     }
 }
 
-pub(crate) fn replay(args: &ReplayArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
-    let recorded = open(&args.run, folders)?;
-    let file = recorded.file();
-    let (interrupt, bar) = (Interrupt::listen(), Bar::new());
-    let (all, threads) = ((file.virtual_seconds * 1e3) as u64, args.threads.unwrap_or(file.threads).max(1));
-    let mut progress = |now: std::time::Duration| {
-        bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
-    };
-    let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
-    bar.clear();
-    let Some(replayed) = replayed? else { return Ok(Exit::Interrupted) };
-    if args.json.json {
-        output::json(&replayed);
-    } else if replayed.same {
-        output::line(&format!(
-            "{} replay: {}, digest {}",
-            output::strong("identical"),
-            output::outcome(replayed.replayed_outcome),
-            replayed.replayed
-        ));
-    } else {
-        let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
-        output::line(&output::strong("the replay differs"));
-        output::line(&format!("recorded  {}  {then}", replayed.recorded));
-        output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
-        if !replayed.same_version {
-            let build = &file.build;
-            let commit = build.commit.as_deref().map(|commit| format!(" ({commit})")).unwrap_or_default();
-            output::line(&format!("it was recorded by another build: version {}{commit}", build.version));
+/// Replay a recorded simulation and compare the digests
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is 0 when the replay is identical, and 1 when it differs.
+
+Examples:
+  rumormill replay 2026-11-20T03-31-07Z-flood-42")]
+pub(crate) struct ReplayArgs {
+    /// The run's name, or a path to its folder
+    run: String,
+    /// Simulator threads; the result is the same for any number
+    #[arg(long, value_name = "N")]
+    threads: Option<u32>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+impl Run for ReplayArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let recorded = context.folders.open(&self.run)?;
+        let file = recorded.file();
+        let (interrupt, bar) = (Interrupt::listen(), Bar::new());
+        let (all, threads) = ((file.virtual_seconds * 1e3) as u64, self.threads.unwrap_or(file.threads).max(1));
+        let mut progress = |now: std::time::Duration| {
+            bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
+        };
+        let replayed = context.workbench()?.replay(file, threads, &mut progress, interrupt.flag());
+        bar.clear();
+        let Some(replayed) = replayed? else { return Ok(Exit::Interrupted) };
+        if self.json.json {
+            output::json(&replayed);
+        } else if replayed.same {
+            output::line(&format!(
+                "{} replay: {}, digest {}",
+                output::strong("identical"),
+                output::outcome(replayed.replayed_outcome),
+                replayed.replayed
+            ));
+        } else {
+            let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
+            output::line(&output::strong("the replay differs"));
+            output::line(&format!("recorded  {}  {then}", replayed.recorded));
+            output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
+            if !replayed.same_version {
+                let build = &file.build;
+                let commit = build.commit.as_deref().map(|commit| format!(" ({commit})")).unwrap_or_default();
+                output::line(&format!("it was recorded by another build: version {}{commit}", build.version));
+            }
+        }
+        Ok(if replayed.same { Exit::Success } else { Exit::Failed })
+    }
+}
+
+/// Export a recorded run for other tools
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill export 2026-11-20T03-31-07Z-flood-42 --format perfetto --output trace.json
+  rumormill export 2026-11-20T03-31-07Z-flood-42 --format dot | dot -Tsvg > flood.svg")]
+pub(crate) struct ExportArgs {
+    /// The run's name, or a path to its folder
+    run: String,
+    /// The format: perfetto, shiviz, graphml, dot, csv or mermaid
+    #[arg(long)]
+    format: rumormill_trace::Format,
+    /// Write to this file instead of standard output
+    #[arg(long, value_name = "FILE")]
+    output: Option<PathBuf>,
+}
+
+impl Run for ExportArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let recorded = context.folders.open(&self.run)?;
+        let exported = match &self.output {
+            None => rumormill_trace::export(&recorded, self.format, &mut std::io::stdout().lock()),
+            Some(path) => {
+                replace_with(path, Access::Default, |out| rumormill_trace::export(&recorded, self.format, out))
+            }
+        };
+        match exported {
+            Ok(exported) => {
+                exported.notes.iter().for_each(|note| output::note(note));
+                Ok(Exit::Success)
+            }
+            Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && self.output.is_none() => Ok(Exit::Success),
+            Err(error) => {
+                let place =
+                    self.output.as_ref().map_or_else(|| "standard output".into(), |path| path.display().to_string());
+                Err(Failure::run(anyhow::Error::new(error).context(format!("cannot write {place}"))))
+            }
         }
     }
-    Ok(if replayed.same { Exit::Success } else { Exit::Failed })
-}
-
-pub(crate) fn export(args: &ExportArgs, folders: &Folders) -> CommandResult {
-    let recorded = open(&args.run, folders)?;
-    let exported = match &args.output {
-        None => rumormill_trace::export(&recorded, args.format, &mut std::io::stdout().lock()),
-        Some(path) => write_file(path, |out| rumormill_trace::export(&recorded, args.format, out)),
-    };
-    match exported {
-        Ok(exported) => {
-            exported.notes.iter().for_each(|note| output::note(note));
-            Ok(Exit::Success)
-        }
-        Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe && args.output.is_none() => Ok(Exit::Success),
-        Err(error) => {
-            let place =
-                args.output.as_ref().map_or_else(|| "standard output".into(), |path| path.display().to_string());
-            Err(Failure::run(anyhow::Error::new(error).context(format!("cannot write {place}"))))
-        }
-    }
-}
-
-/// Replaces a file atomically.
-pub(crate) fn write_file<T>(
-    path: &std::path::Path,
-    write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,
-) -> std::io::Result<T> {
-    rumormill_fs::replace_with(path, rumormill_fs::Access::Default, |file| write(file))
-}
-
-/// Replaces a file with this text, atomically.
-pub fn write_text(path: &std::path::Path, text: &str) -> Result<(), Failure> {
-    write_file(path, |out| out.write_all(text.as_bytes()))
-        .map_err(|error| Failure::run(anyhow::Error::new(error).context(format!("cannot write {}", path.display()))))
-}
-
-fn open(name: &str, folders: &Folders) -> Result<Run, Failure> {
-    Run::open(name, &folders.runs).map_err(Failure::input)
 }

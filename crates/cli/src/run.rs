@@ -1,21 +1,22 @@
 //! `rumormill run`: runs an experiment and reports the outcome.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use clap::Command;
+use clap::ValueEnum;
 use rumormill_core::Outcome;
-use rumormill_experiment::{Experiment, Problem, Problems, Values};
-use rumormill_run::cluster::{Cluster, Engine};
-use rumormill_run::{Order, Resolved, RunHandle, StartError, Workbench};
+use rumormill_experiment::{Experiment, Problem, Values};
+use rumormill_run::cluster::{Cluster, Engine, Work};
+use rumormill_run::{Mode, Order, Resolved, RunHandle, StartError, Sweep, Workbench};
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
 
-use super::args::{Choice, Folders, JsonArgs, ModeArg, RunArgs};
-use super::bar::RunBar;
-use super::cluster::args::ClusterArgs;
+use super::args::{Choice, Folders, JsonArgs, Seeds, assignments, seed_range, seeds, threads};
+use super::bar::{Bar, RunBar};
+use super::cluster::{self, args::ClusterArgs, args::ReportArgs};
 use super::interrupt::Interrupt;
-use super::{CommandResult, Exit, Failure, check, options, output, serve, sweep};
+use super::{CommandResult, Context, Exit, Failure, Run, check, output, serve, sweep};
 
 /// Runs with at most this many peers are recorded by default.
 const RECORDED_PEERS_MAX: u32 = 10_000;
@@ -47,29 +48,97 @@ struct Report<'a> {
     error: Option<&'a str>,
 }
 
-pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table: &Command) -> CommandResult {
-    let mut order = order(args)?;
-    let experiment = workbench.gallery.find(&order.experiment).ok();
-    order.seed = args.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
-    let only_mode = experiment.filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
-    order.mode = args.mode.map(Into::into).or(only_mode).unwrap_or(order.mode);
-    let workbench = match cluster(args)? {
-        Some(cluster) => workbench.on_cluster(cluster),
-        None => workbench,
-    };
-    if let Some(asked) = &args.sweep {
-        return sweep::sweep(args, asked, order, &workbench, table);
+/// Run an experiment
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Every parameter of the experiment is also an option: --loss 0.3 is --set loss=0.3.
+The exit code is 0 when the run completed, 1 when it did not, 2 when it could not start.
+
+Examples:
+  rumormill run flood --peers 10 --messages \"100 if peerid == 1 else 0\" --seed 7
+  rumormill run flood --peers 1000000 --messages \"1 if peerid == 1 else 0\" --no-record
+  rumormill run flood --as processes --json
+  rumormill run flood --sweep peers=10,100,1000 --seeds 1..20
+  rumormill run flood --peers 300 --as cluster --on slurm --hosts 3
+  rumormill run mine.star --loss 0.3")]
+pub(crate) struct RunArgs {
+    #[command(flatten)]
+    choice: Choice,
+    /// The random seed: the same seed gives the same run [default: the experiment's, or 1]
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    /// How to run it [default: sim, if the experiment allows it]
+    #[arg(long = "as", value_name = "MODE", value_enum)]
+    mode: Option<ModeArg>,
+    /// Simulation speed: max, 1 for real time, or a factor
+    #[arg(long, default_value = "max")]
+    speed: String,
+    /// Peers per process [default: 1 for up to 50 peers, otherwise enough for 20 processes]
+    #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
+    peers_per_process: u32,
+    /// Record the run in this folder [default: that of --runs, for up to 10,000 peers]
+    #[arg(long, value_name = "DIR", conflicts_with = "no_record")]
+    record: Option<PathBuf>,
+    /// Do not record the run
+    #[arg(long)]
+    no_record: bool,
+    /// Open the run in the lab
+    #[arg(long)]
+    watch: bool,
+    /// Run once for each of these values of a parameter, and compare the results: 10,100,1000 or 0..0.5:0.1
+    #[arg(long, value_name = "NAME=VALUES", conflicts_with_all = ["record", "watch", "speed"])]
+    sweep: Option<String>,
+    /// The seeds of a sweep, as in 1..20 (inclusive) [default: that of --seed]
+    #[arg(long, value_name = "FIRST..LAST", requires = "sweep", value_parser = seeds)]
+    seeds: Option<Seeds>,
+    /// Write a sweep's results to this file, one row per run
+    #[arg(long, value_name = "FILE", requires = "sweep")]
+    csv: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
+    #[command(flatten)]
+    cluster: ClusterArgs,
+}
+
+/// How a run runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum ModeArg {
+    /// In the simulator
+    Sim,
+    /// As real processes on this machine
+    Processes,
+    /// As real processes on the hosts of --on
+    Cluster,
+}
+
+impl Run for RunArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let workbench = context.workbench()?;
+        let mut order = chosen(&self.choice)?;
+        (order.speed, order.peers_per_process) = (self.speed.parse()?, self.peers_per_process);
+        let experiment = workbench.gallery.find(&order.experiment).ok();
+        order.seed = self.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
+        let only_mode = experiment.filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
+        let mode = self.mode.map(|mode| if mode == ModeArg::Sim { Mode::Sim } else { Mode::Processes });
+        order.mode = mode.or(only_mode).unwrap_or(order.mode);
+        let workbench = match cluster(&self)? {
+            Some(cluster) => workbench.on_cluster(cluster),
+            None => workbench,
+        };
+        if let Some(asked) = &self.sweep {
+            return sweep(&self, asked, order, &workbench);
+        }
+        let mut resolved = workbench.resolve(order)?;
+        print_notes(&resolved.experiment, &resolved.order.values);
+        resolved.order.record = record(&self, &resolved, &context.folders);
+        // One thread passes all events to the recorder, so further threads would only wait for it.
+        let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
+        resolved.order.threads = self.choice.threads.unwrap_or(threads);
+        if self.watch {
+            return serve::watch(resolved.order, workbench, &context.folders);
+        }
+        go(resolved, &workbench, self.json)
     }
-    let mut resolved = workbench.resolve(order).map_err(|problems| meant(problems, table))?;
-    print_notes(&resolved.experiment, &resolved.order.values);
-    resolved.order.record = record(args, &resolved, folders);
-    // One thread passes all events to the recorder, so further threads would only wait for it.
-    let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
-    resolved.order.threads = args.choice.threads.unwrap_or(threads);
-    if args.watch {
-        return serve::watch(resolved.order, workbench, folders);
-    }
-    go(resolved, &workbench, args.json)
 }
 
 /// Prints the experiment's warnings, and what its file printed, on standard error.
@@ -122,11 +191,27 @@ fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
     }
 }
 
-fn order(args: &RunArgs) -> Result<Order, Failure> {
-    let mut order = chosen(&args.choice)?;
-    order.speed = args.speed.parse()?;
-    order.peers_per_process = args.peers_per_process;
-    Ok(order)
+/// Runs several seeds for each value of one parameter.
+fn sweep(args: &RunArgs, asked: &str, order: Order, workbench: &Workbench) -> CommandResult {
+    let (parameter, points) = sweep::points(asked)?;
+    let (first, last) = args.seeds.map_or((order.seed, order.seed), seed_range);
+    workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
+    if args.cluster.on.is_some() || args.cluster.shard.is_some() {
+        let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
+        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), json: args.json };
+        return cluster::run(job?, &args.cluster, args.choice.threads, &report, workbench);
+    }
+    let sweep = Sweep { order, parameter, points, seeds: first..=last };
+    let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
+    let threads = threads(args.choice.threads);
+    let (interrupt, bar, done) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
+    let progress = |_: &_| {
+        let done = done.fetch_add(1, Ordering::Relaxed) + 1;
+        bar.set(done, total, || format!("{done} of {}", output::plural(total, "run")));
+    };
+    let runs = workbench.sweep(&sweep, threads, progress, interrupt.flag());
+    bar.clear();
+    sweep::report(&sweep, &runs?, args.csv.as_deref(), args.json, &interrupt)
 }
 
 /// Builds a run request from the options that `run` and `explore` share.
@@ -136,13 +221,7 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     for (name, value) in typed {
         values.extend(value.iter().map(|value| (name.to_string(), value.as_str().into())));
     }
-    for pair in &choice.set {
-        let Some((name, value)) = pair.split_once('=') else {
-            let problem = Problem::field("set", format!("\"{pair}\" has no \"=\""));
-            return Err(problem.next("for example: --set loss=0.3").into());
-        };
-        values.insert(name.trim().into(), value.into());
-    }
+    values.extend(assignments(&choice.set, "loss=0.3")?);
     let span = |text: &String| -> Result<Duration, Problem> {
         let wrong = || Problem::field("time-limit", format!("\"{text}\" is not a duration")).next("for example: 60s");
         humantime::parse_duration(text).map_err(|_| wrong())
@@ -158,25 +237,9 @@ fn check(asked: &[String]) -> Option<Vec<String>> {
     (!asked.is_empty()).then(|| asked.iter().filter(|asked| *asked != "none").map(name).collect())
 }
 
-/// Adds a suggestion to each unknown parameter that resembles an option.
-pub(crate) fn meant(problems: Problems, table: &Command) -> Failure {
-    let with_option = |problem: Problem| {
-        let unknown = problem.message.ends_with("has no such parameter");
-        let option = problem.field.as_deref().filter(|_| unknown).and_then(|field| options::option_meant(field, table));
-        match option {
-            Some(option) => problem.next(format!("did you mean {option}?")),
-            None => problem,
-        }
-    };
-    Problems(problems.0.into_iter().map(with_option).collect()).into()
-}
-
 /// Returns the default number of simulator threads.
 fn threads_for(peers: u32) -> u32 {
-    if peers < THREADED_PEERS_MIN {
-        return 1;
-    }
-    std::thread::available_parallelism().map_or(1, |threads| u32::try_from(threads.get()).unwrap_or(1)).min(16)
+    if peers < THREADED_PEERS_MIN { 1 } else { threads(None).min(16) }
 }
 
 fn record(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<PathBuf> {

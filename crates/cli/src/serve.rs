@@ -10,60 +10,91 @@ use std::sync::Arc;
 use rumormill_experiment::{Problem, Problems};
 use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
-    LabOptions, LabStartError, NamedService, ServiceKind, ServiceOptions, Serving, serve,
+    LabOptions, LabStartError, NamedService, ServiceAddress, ServiceKind, ServiceOptions, Serving, serve,
 };
 use rumormill_run::{Order, Workbench};
 use tokio::sync::Notify;
 
-use super::args::{Folders, LabArgs};
 use super::interrupt::Interrupt;
-use super::{CommandResult, Exit, Failure, output};
+use super::{CommandResult, Context, Exit, Failure, Folders, Run, output};
 
-/// Serves the lab until the user interrupts it.
-pub(crate) fn lab(args: &LabArgs, workbench: Workbench, folders: &Folders) -> CommandResult {
-    let reporter = args.reporter.map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
-    let stores = args.store.iter().map(|&address| NamedService { kind: ServiceKind::Store, address });
-    let trackers = args.tracker.iter().map(|&address| NamedService { kind: ServiceKind::Tracker, address });
-    let named: Vec<NamedService> = stores.chain(trackers).collect();
-    let first = named.first().copied();
-    let services = ServiceOptions { named, ..ServiceOptions::default() };
-    let options = LabOptions {
-        listen: args.listen,
-        reporter,
-        runs_dir: folders.runs.clone(),
-        workbench,
-        services,
-        networks: networks(),
-    };
-    until_stopped(options, async |serving| {
-        let address = serving.address();
-        if let Some(path) = &args.token_file {
-            let failed =
-                |error| Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())));
-            write_token(path, serving.token()).map_err(failed)?;
-        }
-        output::line(&format!("the lab is at {}", output::strong(&address)));
-        if let Some(reporter) = serving.reporter() {
-            output::line(&format!("programs report to {reporter}"));
-        }
-        output::line(&output::quiet("Ctrl-C stops the lab and its runs"));
-        if !args.no_open {
-            open(&first.map_or(address, |service| serving.address_of_service(service)));
-        }
-        Ok(())
-    })
+/// Start the lab: a web page for running and watching experiments
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill lab
+  rumormill lab --listen 127.0.0.1:0 --no-open
+  rumormill lab --store http://127.0.0.1:40123")]
+pub(crate) struct LabArgs {
+    /// The address of the page; it must be a loopback address, and port 0 picks a free port
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7117")]
+    pub(crate) listen: SocketAddr,
+    /// Do not open a browser; the address is printed
+    #[arg(long)]
+    no_open: bool,
+    /// Listen on this port for programs that report over the line protocol
+    #[arg(long, value_name = "PORT")]
+    reporter: Option<u16>,
+    /// Write the page's token to this file, which only this user can read, for programs such as Prometheus
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+    /// Watch the store with this front end; repeatable. This user's stores on this machine are discovered automatically
+    #[arg(long, value_name = "URL")]
+    store: Vec<ServiceAddress>,
+    /// Watch the tracker with this HTTP address; repeatable. Local trackers are also discovered
+    #[arg(long, value_name = "URL")]
+    tracker: Vec<ServiceAddress>,
 }
 
-/// Serves a lab on a free port, and joins `network` in it.
-pub(crate) fn join(network: Box<dyn Network>, workbench: Workbench, folders: &Folders) -> CommandResult {
-    until_stopped(for_one_run(folders.runs.clone(), workbench), async |serving| {
-        let run = serving.join(network).await.map_err(Failure::run)?;
-        let address = serving.address_of_states(&run);
-        output::line(&format!("the network is at {}", output::strong(&address)));
-        output::line(&output::quiet("Ctrl-C stops it"));
-        open(&address);
-        Ok(())
-    })
+impl Run for LabArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let reporter = self.reporter.map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
+        let stores = self.store.iter().map(|&address| NamedService { kind: ServiceKind::Store, address });
+        let trackers = self.tracker.iter().map(|&address| NamedService { kind: ServiceKind::Tracker, address });
+        let named: Vec<NamedService> = stores.chain(trackers).collect();
+        let first = named.first().copied();
+        let services = ServiceOptions { named, ..ServiceOptions::default() };
+        let options = LabOptions {
+            listen: self.listen,
+            reporter,
+            runs_dir: context.folders.runs.clone(),
+            workbench: context.workbench()?,
+            services,
+            networks: networks(),
+        };
+        until_stopped(options, async |serving| {
+            let address = serving.address();
+            if let Some(path) = &self.token_file {
+                let failed = |error| {
+                    Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())))
+                };
+                write_token(path, serving.token()).map_err(failed)?;
+            }
+            output::line(&format!("the lab is at {}", output::strong(&address)));
+            if let Some(reporter) = serving.reporter() {
+                output::line(&format!("programs report to {reporter}"));
+            }
+            output::line(&output::quiet("Ctrl-C stops the lab and its runs"));
+            if !self.no_open {
+                open(&first.map_or(address, |service| serving.address_of_service(service)));
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Context {
+    /// Opens the lab on a live external network, until the user interrupts it.
+    pub fn join(&self, network: Box<dyn Network>) -> CommandResult {
+        until_stopped(for_one_run(self.folders.runs.clone(), self.workbench()?), async |serving| {
+            let run = serving.join(network).await.map_err(Failure::run)?;
+            let address = serving.address_of_states(&run);
+            output::line(&format!("the network is at {}", output::strong(&address)));
+            output::line(&output::quiet("Ctrl-C stops it"));
+            open(&address);
+            Ok(())
+        })
+    }
 }
 
 /// Returns the options of a single-run lab on a free port.

@@ -1,58 +1,16 @@
-//! `rumormill run --sweep`: runs several seeds for each value of one parameter.
+//! The text of `rumormill run --sweep`: its list of values, and its report.
 
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::path::Path;
 
-use clap::Command;
 use comfy_table::Cell;
 use rumormill_experiment::Problem;
-use rumormill_run::cluster::Work;
-use rumormill_run::{Measure, Order, RunOfSweep, Sweep, Swept, Workbench};
+use rumormill_run::{Measure, RunOfSweep, Sweep, Swept};
 
-use super::args::{JsonArgs, RunArgs};
-use super::bar::Bar;
-use super::cluster::{self, args::ReportArgs};
 use super::interrupt::Interrupt;
-use super::recorded::write_text;
-use super::run::meant;
-use super::{CommandResult, Exit, output};
+use super::{CommandResult, Exit, JsonArgs, output, write_text};
 
 /// The maximum number of values in a range.
 const VALUES_MAX: usize = 1_000;
-
-pub(crate) fn sweep(
-    args: &RunArgs,
-    asked: &str,
-    order: Order,
-    workbench: &Workbench,
-    table: &Command,
-) -> CommandResult {
-    let (parameter, points) = points(asked)?;
-    let (first, last) = args.seeds.map_or((order.seed, order.seed), crate::explore::seed_range);
-    workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
-    if args.cluster.on.is_some() || args.cluster.shard.is_some() {
-        let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
-        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), json: args.json };
-        return cluster::run(
-            job.map_err(|it| meant(it, table))?,
-            &args.cluster,
-            args.choice.threads,
-            &report,
-            workbench,
-        );
-    }
-    let sweep = Sweep { order, parameter, points, seeds: first..=last };
-    let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
-    let threads = super::explore::threads(args.choice.threads);
-    let (interrupt, bar, done) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
-    let progress = |_: &_| {
-        let done = done.fetch_add(1, Ordering::Relaxed) + 1;
-        bar.set(done, total, || format!("{done} of {}", output::plural(total, "run")));
-    };
-    let runs = workbench.sweep(&sweep, threads, progress, interrupt.flag());
-    bar.clear();
-    report(&sweep, &runs.map_err(|problems| meant(problems, table))?, args.csv.as_deref(), args.json, &interrupt)
-}
 
 /// Prints the result of a sweep.
 pub(crate) fn report(
@@ -151,7 +109,7 @@ fn shown(value: &serde_json::Value) -> String {
 }
 
 /// Parses a parameter's name and values, as in `peers=10,100,1000` or `loss=0..0.5:0.1`.
-fn points(asked: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
+pub(crate) fn points(asked: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
     let wrong =
         |message: String| Problem::field("sweep", message).next("for example: peers=10,100,1000 or loss=0..0.5:0.1");
     let Some((name, list)) = asked.split_once('=') else {

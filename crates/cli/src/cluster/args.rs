@@ -87,29 +87,6 @@ pub(crate) struct ReportArgs {
     pub(crate) json: JsonArgs,
 }
 
-/// `rumormill collect`.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct CollectArgs {
-    /// The job's folder
-    #[arg(value_name = "DIR")]
-    pub(crate) job: PathBuf,
-    /// Submit the shards again that have ended without a result
-    #[arg(long)]
-    pub(crate) resume: bool,
-    #[command(flatten)]
-    pub(crate) report: ReportArgs,
-}
-
-/// `rumormill merge`.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct MergeArgs {
-    /// The shards' files, or folders that hold them at any depth
-    #[arg(required = true, value_name = "PATH")]
-    pub(crate) paths: Vec<PathBuf>,
-    #[command(flatten)]
-    pub(crate) report: ReportArgs,
-}
-
 fn shard(text: &str) -> Result<(u32, u32), String> {
     let numbers = text.split_once('/').and_then(|(shard, all)| shard.trim().parse().ok().zip(all.trim().parse().ok()));
     let valid = numbers.filter(|&(shard, all)| (1..=all).contains(&shard) && all <= SHARDS_MAX);

@@ -13,11 +13,11 @@ use rumormill_run::cluster::{
 };
 use serde_json::json;
 
-use self::args::{ClusterArgs, CollectArgs, MergeArgs, ReportArgs};
+use self::args::{ClusterArgs, ReportArgs};
 use crate::bar::Bar;
-use crate::explore::shell_word;
 use crate::interrupt::Interrupt;
-use crate::{CommandResult, Exit, Failure, explore, output, sweep};
+use crate::search_report::{self, program, shell_word};
+use crate::{CommandResult, Context, Exit, Failure, Run, output, sweep};
 
 /// The folder for the folders of Slurm jobs.
 const JOBS: &str = "jobs";
@@ -44,7 +44,7 @@ pub(crate) fn run(
 ) -> CommandResult {
     let Some(cluster) = args.cluster(threads)? else {
         let (number, shards) = args.shard.unwrap_or((1, 1));
-        return run_shard(&job.in_shards(shards), number, explore::threads(threads), report, workbench);
+        return run_shard(&job.in_shards(shards), number, crate::args::threads(threads), report, workbench);
     };
     let (slots, each) = match cluster.engine {
         Engine::Slurm => {
@@ -114,40 +114,78 @@ fn remove(array: &Array) {
 }
 
 fn collect_command(array: &Array) -> String {
-    format!("{} collect {}", explore::program(), shell_word(&array.folder().to_string_lossy()))
+    format!("{} collect {}", program(), shell_word(&array.folder().to_string_lossy()))
 }
 
-/// `rumormill collect`.
-pub(crate) fn collect(args: &CollectArgs, workbench: &Workbench) -> CommandResult {
-    let mut array = Array::open(&args.job)?;
-    let mut coordinator = Coordinator::new(workbench, &args.report, Results::new(array.job().clone()));
-    let mut followed = coordinator.follow(&array)?;
-    if followed == Followed::Cancelled {
-        output::note(&format!("the job continues; to cancel it: {}", array.cancel_command().join(" ")));
-        return Ok(Exit::Interrupted);
-    }
-    array.cancel();
-    if followed == Followed::Ended && args.resume {
-        let missing = coordinator.results.missing();
-        let _submitted = array.submit(&missing).map_err(Failure::run)?;
-        let count = output::plural(missing.len() as u64, "shard");
-        output::note(&format!("submitted Slurm job {} with {count}", array.id().unwrap_or_default()));
-        followed = coordinator.follow(&array)?;
-    }
-    coordinator.conclude(&array, followed)
+/// Wait for a detached Slurm job, and report its result
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is that of the search or sweep, and 1 when a shard has not reported.
+
+Examples:
+  rumormill collect jobs/raft-Ab12Cd
+  rumormill collect jobs/raft-Ab12Cd --resume --json")]
+pub(crate) struct CollectArgs {
+    /// The job's folder
+    #[arg(value_name = "DIR")]
+    job: PathBuf,
+    /// Submit the shards again that have ended without a result
+    #[arg(long)]
+    resume: bool,
+    #[command(flatten)]
+    report: ReportArgs,
 }
 
-/// `rumormill merge`.
-pub(crate) fn merge(args: &MergeArgs, workbench: &Workbench) -> CommandResult {
-    let mut files = Vec::new();
-    args.paths.iter().try_for_each(|path| find_shards(path, &mut files)).map_err(Failure::Input)?;
-    let none = || Failure::Input(anyhow!("no .{EXTENSION} files were found; --shard I/N writes them"));
-    let (first, rest) = files.split_first().ok_or_else(none)?;
-    let mut results = Results::of(Shard::read(first)?);
-    for file in rest {
-        results.add(Shard::read(file)?).with_context(|| file.display().to_string()).map_err(Failure::Input)?;
+impl Run for CollectArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let workbench = &context.workbench()?;
+        let mut array = Array::open(&self.job)?;
+        let mut coordinator = Coordinator::new(workbench, &self.report, Results::new(array.job().clone()));
+        let mut followed = coordinator.follow(&array)?;
+        if followed == Followed::Cancelled {
+            output::note(&format!("the job continues; to cancel it: {}", array.cancel_command().join(" ")));
+            return Ok(Exit::Interrupted);
+        }
+        array.cancel();
+        if followed == Followed::Ended && self.resume {
+            let missing = coordinator.results.missing();
+            let _submitted = array.submit(&missing).map_err(Failure::run)?;
+            let count = output::plural(missing.len() as u64, "shard");
+            output::note(&format!("submitted Slurm job {} with {count}", array.id().unwrap_or_default()));
+            followed = coordinator.follow(&array)?;
+        }
+        coordinator.conclude(&array, followed)
     }
-    Coordinator::new(workbench, &args.report, results).finish(None)
+}
+
+/// Merge the results of a search or sweep that ran with --shard I/N
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is that of the search or sweep, and 1 when a shard is missing.
+
+Examples:
+  rumormill merge raft-1-of-2.shard raft-2-of-2.shard
+  rumormill merge artifacts --json")]
+pub(crate) struct MergeArgs {
+    /// The shards' files, or folders that hold them at any depth
+    #[arg(required = true, value_name = "PATH")]
+    paths: Vec<PathBuf>,
+    #[command(flatten)]
+    report: ReportArgs,
+}
+
+impl Run for MergeArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let mut files = Vec::new();
+        self.paths.iter().try_for_each(|path| find_shards(path, &mut files)).map_err(Failure::Input)?;
+        let none = || Failure::Input(anyhow!("no .{EXTENSION} files were found; --shard I/N writes them"));
+        let (first, rest) = files.split_first().ok_or_else(none)?;
+        let mut results = Results::of(Shard::read(first)?);
+        for file in rest {
+            results.add(Shard::read(file)?).with_context(|| file.display().to_string()).map_err(Failure::Input)?;
+        }
+        Coordinator::new(&context.workbench()?, &self.report, results).finish(None)
+    }
 }
 
 fn find_shards(path: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
@@ -161,6 +199,31 @@ fn find_shards(path: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
         it.file_type().is_ok_and(|kind| kind.is_dir()) || it.path().extension().is_some_and(|it| it == EXTENSION)
     });
     entries.iter().try_for_each(|entry| find_shards(&entry.path(), files))
+}
+
+/// Run shards or peers for a coordinator on another host
+#[derive(clap::Parser)]
+#[command(hide = true)]
+pub(crate) struct AgentArgs;
+
+impl Run for AgentArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        context.remote_workbench()?.serve_as_agent().map(|()| Exit::Success).map_err(Failure::run)
+    }
+}
+
+/// Run one task of a Slurm job array
+#[derive(clap::Parser)]
+#[command(hide = true)]
+pub(crate) struct ShardArgs {
+    job: PathBuf,
+    number: u32,
+}
+
+impl Run for ShardArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        context.remote_workbench()?.run_array_task(&self.job, self.number).map(|()| Exit::Success).map_err(Failure::run)
+    }
 }
 
 fn run_shard(job: &Job, number: u32, threads: u32, report: &ReportArgs, workbench: &Workbench) -> CommandResult {
@@ -181,7 +244,7 @@ fn run_shard(job: &Job, number: u32, threads: u32, report: &ReportArgs, workbenc
         output::line(&format!(
             "{}: {result}; for the report, pass all shards to `{} merge`",
             file.display(),
-            explore::program()
+            program()
         ));
     }
     Ok(if shard.has_failure() { Exit::Failed } else { Exit::Success })
@@ -264,11 +327,11 @@ impl<'a> Coordinator<'a> {
     fn finish(self, copy: Option<&Path>) -> CommandResult {
         let Self { workbench, report, results, interrupt, bar } = self;
         let is_incomplete = !results.missing().is_empty();
-        let progress = |step| explore::show_shrinking(&bar, step);
+        let progress = |step| search_report::show_shrinking(&bar, step);
         let merged = workbench.merge(results, copy, &report.failures, progress, interrupt.flag());
         bar.clear();
         match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
-            Merged::Found(found) => explore::report(&found, report.json, &interrupt),
+            Merged::Found(found) => search_report::report(&found, report.json, &interrupt),
             Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
         }
     }

@@ -12,13 +12,17 @@ use clap::value_parser;
 use rumormill_check::jepsen::Consistency;
 use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
 
-use crate::args::{JsonArgs, LabArgs};
-use crate::history::named;
+use crate::{JsonArgs, history::named, serve::LabArgs};
 
 /// The maximum size of `--nodes-file`.
 const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
 
-#[derive(clap::Subcommand, Debug)]
+/// Test a node that was written for Maelstrom
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill maelstrom test -w echo --bin echo.py --node-count 1 --time-limit 10
+  rumormill maelstrom serve")]
 pub(crate) enum Maelstrom {
     /// Run a workload against nodes, check the history, and record the run
     #[command(
@@ -44,7 +48,7 @@ Examples:
     Serve(ServeArgs),
 }
 
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args)]
 pub(crate) struct ServeArgs {
     /// Replaces the host of --listen; it must be a loopback address
     #[arg(long, short = 'b', value_parser = host)]
@@ -57,9 +61,10 @@ pub(crate) struct ServeArgs {
 }
 
 impl ServeArgs {
-    pub(super) fn lab(self) -> LabArgs {
+    pub(super) fn lab(mut self) -> LabArgs {
         let listen = (self.host.unwrap_or(self.lab.listen.ip()), self.port.unwrap_or(self.lab.listen.port()));
-        LabArgs { listen: listen.into(), ..self.lab }
+        self.lab.listen = listen.into();
+        self.lab
     }
 }
 

@@ -7,8 +7,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::args::NewArgs;
-use crate::{CommandResult, Exit, Failure, output};
+use crate::{CommandResult, Context, Exit, Failure, Run, output};
 pub use source::Source;
 
 /// The settings of a new crate.
@@ -117,29 +116,58 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     Ok(folder)
 }
 
-pub(crate) fn command(args: NewArgs) -> CommandResult {
-    if args.python {
-        let package = Source::of_this_program().ok().and_then(|source| source.python_package());
-        let package = package.unwrap_or_else(|| "CHECKOUT/python".into());
-        let folder = instantiate(&PYTHON_TEMPLATE, &package, &args.name, &args.parent).map_err(Failure::input)?;
-        output::line(&format!(
-            "wrote {0}; next: cd {0} && rumormill run {1} --watch --speed 1",
-            folder.display(),
-            args.name
-        ));
-        return Ok(Exit::Success);
+/// Create a Rust crate or Python project with a protocol and its tests
+#[derive(clap::Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill new gossip
+  cd gossip && cargo test
+  rumormill new gossip --python")]
+pub(crate) struct NewArgs {
+    /// The project's name, which is also the protocol's and the experiment's
+    name: String,
+    /// Write the protocol in Python, with nothing to compile
+    #[arg(long, conflicts_with_all = ["path", "git"])]
+    python: bool,
+    /// The folder in which to create the project
+    #[arg(long = "in", value_name = "DIR", default_value = ".")]
+    parent: PathBuf,
+    /// Depend on this checkout of Rumormill [default: the source that this program was installed from]
+    #[arg(long, value_name = "CHECKOUT")]
+    path: Option<PathBuf>,
+    /// Depend on Rumormill in this git repository
+    #[arg(long, value_name = "URL", conflicts_with = "path")]
+    git: Option<String>,
+    /// The commit of --git [default: the head of the default branch]
+    #[arg(long, value_name = "COMMIT", requires = "git")]
+    rev: Option<String>,
+}
+
+impl Run for NewArgs {
+    fn run(self, _: &Context) -> CommandResult {
+        if self.python {
+            let package = Source::of_this_program().ok().and_then(|source| source.python_package());
+            let package = package.unwrap_or_else(|| "CHECKOUT/python".into());
+            let folder = instantiate(&PYTHON_TEMPLATE, &package, &self.name, &self.parent).map_err(Failure::input)?;
+            output::line(&format!(
+                "wrote {0}; next: cd {0} && rumormill run {1} --watch --speed 1",
+                folder.display(),
+                self.name
+            ));
+            return Ok(Exit::Success);
+        }
+        let source = match (self.git, &self.path) {
+            (Some(url), _) => Source::Git { url, rev: self.rev },
+            (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
+            (None, None) => Source::of_this_program().map_err(Failure::input)?,
+        };
+        let folder = create_from(&source, &self.name, &self.parent).map_err(Failure::input)?;
+        output::line(&format!("wrote {0}; next: cd {0} && cargo test", folder.display()));
+        if self.path.is_none() && matches!(source, Source::Path(_)) {
+            output::note("it depends on the checkout that this program was built in; to share it, use --git URL");
+        }
+        Ok(Exit::Success)
     }
-    let source = match (args.git, &args.path) {
-        (Some(url), _) => Source::Git { url, rev: args.rev },
-        (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
-        (None, None) => Source::of_this_program().map_err(Failure::input)?,
-    };
-    let folder = create_from(&source, &args.name, &args.parent).map_err(Failure::input)?;
-    output::line(&format!("wrote {0}; next: cd {0} && cargo test", folder.display()));
-    if args.path.is_none() && matches!(source, Source::Path(_)) {
-        output::note("it depends on the checkout that this program was built in; to share it, use --git URL");
-    }
-    Ok(Exit::Success)
 }
 
 fn write(path: &Path, text: &str) -> Result<(), NewError> {

@@ -10,15 +10,11 @@ mod show;
 
 use std::path::PathBuf;
 
-use clap::Args;
 use rumormill_experiment::{Problem, did_you_mean};
-use rumormill_run::Workbench;
 use serde::Serialize;
 use serde_json::json;
 
-use super::args::JsonArgs;
-use super::recorded::write_text;
-use super::{CommandResult, Exit, Failure, output};
+use super::{CommandResult, Context, Exit, Failure, JsonArgs, Run, output, write_text};
 pub use findings::{Cell, Findings, Table, Unit, deviation};
 pub use session::{Halt, Session};
 
@@ -51,8 +47,29 @@ fn all() -> Vec<&'static Reproduction> {
     all
 }
 
-/// `rumormill reproduce`.
-#[derive(Args, Clone, Debug)]
+/// The output of `--json`.
+#[derive(Serialize)]
+struct Report<'a> {
+    #[serde(flatten)]
+    what: &'a Reproduction,
+    seed: u64,
+    quick: bool,
+    /// Whether every claim holds.
+    holds: bool,
+    #[serde(flatten)]
+    findings: &'a Findings,
+}
+
+/// Reproduce a published table or figure, and compare it with the paper
+#[derive(clap::Parser)]
+#[command(after_help = "\
+The exit code is 0 when every claim holds, 1 when one does not, and 2 for an unknown reproduction.
+
+Examples:
+  rumormill reproduce
+  rumormill reproduce lazy-replication
+  rumormill reproduce lazy-replication --quick --seed 7 --json
+  rumormill reproduce egoist cost --csv cost.csv")]
 pub(crate) struct ReproduceArgs {
     /// The reproduction to run; omit it to list all
     name: Option<String>,
@@ -74,52 +91,41 @@ pub(crate) struct ReproduceArgs {
     json: JsonArgs,
 }
 
-/// The output of `--json`.
-#[derive(Serialize)]
-struct Report<'a> {
-    #[serde(flatten)]
-    what: &'a Reproduction,
-    seed: u64,
-    quick: bool,
-    /// Whether every claim holds.
-    holds: bool,
-    #[serde(flatten)]
-    findings: &'a Findings,
-}
-
-/// Runs the named reproduction, or lists all if none is named.
-pub(crate) fn reproduce(args: &ReproduceArgs, workbench: &Workbench) -> CommandResult {
-    let Some(name) = &args.name else {
-        if args.json.json {
-            output::json(&json!({ "reproductions": all() }));
-        } else {
-            show::list(&all());
+impl Run for ReproduceArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        let workbench = &context.workbench()?;
+        let Some(name) = &self.name else {
+            if self.json.json {
+                output::json(&json!({ "reproductions": all() }));
+            } else {
+                show::list(&all());
+            }
+            return Ok(Exit::Success);
+        };
+        let what = find(name)?;
+        if let Some(part) = &self.part {
+            check_part(what, part)?;
         }
-        return Ok(Exit::Success);
-    };
-    let what = find(name)?;
-    if let Some(part) = &args.part {
-        check_part(what, part)?;
+        let session = Session::new(workbench, self.seed, self.quick, self.part.clone());
+        let findings = match (what.run)(&session) {
+            Ok(findings) => findings,
+            Err(Halt::Interrupted) => return Ok(Exit::Interrupted),
+            Err(Halt::Broken(error)) => return Err(Failure::Run(error)),
+        };
+        if let Some(path) = &self.csv {
+            write_text(path, &findings.csv())?;
+        }
+        if let Some(path) = &self.plot {
+            write_text(path, &plot::svg(&findings).map_err(Failure::run)?)?;
+        }
+        let holds = findings.holds();
+        if self.json.json {
+            output::json(&Report { what, seed: self.seed, quick: self.quick, holds, findings: &findings });
+        } else {
+            show::findings(what, &findings, self.seed);
+        }
+        Ok(if holds { Exit::Success } else { Exit::Failed })
     }
-    let session = Session::new(workbench, args.seed, args.quick, args.part.clone());
-    let findings = match (what.run)(&session) {
-        Ok(findings) => findings,
-        Err(Halt::Interrupted) => return Ok(Exit::Interrupted),
-        Err(Halt::Broken(error)) => return Err(Failure::Run(error)),
-    };
-    if let Some(path) = &args.csv {
-        write_text(path, &findings.csv())?;
-    }
-    if let Some(path) = &args.plot {
-        write_text(path, &plot::svg(&findings).map_err(Failure::run)?)?;
-    }
-    let holds = findings.holds();
-    if args.json.json {
-        output::json(&Report { what, seed: args.seed, quick: args.quick, holds, findings: &findings });
-    } else {
-        show::findings(what, &findings, args.seed);
-    }
-    Ok(if holds { Exit::Success } else { Exit::Failed })
 }
 
 fn find(name: &str) -> Result<&'static Reproduction, Problem> {

@@ -1,0 +1,184 @@
+//! Assembles the command line from its commands, and runs the one that the arguments name.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::error::{ContextKind, ContextValue};
+use clap::{CommandFactory, Parser};
+use rumormill_experiment::Gallery;
+use rumormill_run::Registry;
+
+use crate::{Command, CommandResult, Context, Exit, Failure, Folders, Run, command::parsed, serve::LabArgs};
+use crate::{
+    branch, check, cluster, compare, explore, list, maelstrom, new, options, output, recorded, reproduce, run,
+};
+
+/// A workbench for distributed and peer-to-peer systems: write a protocol once, simulate it, run it as
+/// real processes, and watch it.
+#[derive(Parser)]
+#[command(
+    name = "rumormill",
+    version,
+    max_term_width = 100,
+    after_help = "\
+Examples:
+  rumormill                                    start the lab and open its page
+  rumormill run flood --peers 1000             a thousand peers in the simulator
+  rumormill run flood --as processes           ten real processes over encrypted sockets
+  rumormill explore flood-faults --seeds 1..100"
+)]
+struct Cli {
+    #[command(flatten)]
+    lab: LabArgs,
+    #[command(flatten)]
+    folders: Folders,
+}
+
+/// The workbench's commands, in the order of the help.
+const BUILT_IN: &[(&str, Command)] = &[
+    ("lab", Command::new::<LabArgs>()),
+    ("list", Command::new::<list::ListArgs>()),
+    ("run", Command::new::<run::RunArgs>()),
+    ("explore", Command::new::<explore::ExploreArgs>()),
+    ("collect", Command::new::<cluster::CollectArgs>()),
+    ("merge", Command::new::<cluster::MergeArgs>()),
+    ("show", Command::new::<recorded::ShowArgs>()),
+    ("replay", Command::new::<recorded::ReplayArgs>()),
+    ("check", Command::new::<check::CheckArgs>()),
+    ("maelstrom", Command::new::<maelstrom::Maelstrom>()),
+    ("branch", Command::new::<branch::BranchArgs>()),
+    ("compare", Command::new::<compare::CompareArgs>()),
+    ("reproduce", Command::new::<reproduce::ReproduceArgs>()),
+    ("export", Command::new::<recorded::ExportArgs>()),
+    ("new", Command::new::<new::NewArgs>()),
+    ("completions", Command::new::<CompletionsArgs>()),
+    ("peer", Command::new::<PeerArgs>()),
+    ("agent", Command::new::<cluster::AgentArgs>()),
+    ("shard", Command::new::<cluster::ShardArgs>()),
+];
+
+/// Finds a command and builds its definition.
+fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
+    if let Some((name, command)) = BUILT_IN.iter().find(|(known, _)| *known == name) {
+        return Some((command, (command.definition)().name(name)));
+    }
+    inventory::iter::<Command>().map(|it| (it, (it.definition)())).find(|(_, it)| it.get_name() == name)
+}
+
+/// Builds the definitions of all commands.
+fn all() -> Vec<clap::Command> {
+    let mut registered: Vec<_> = inventory::iter::<Command>().map(|command| (command.definition)()).collect();
+    registered.sort_by(|left, right| left.get_name().cmp(right.get_name()));
+    BUILT_IN.iter().map(|(name, command)| (command.definition)().name(name)).chain(registered).collect()
+}
+
+/// Parses the arguments and runs the command.
+pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
+    let arguments: Vec<OsString> = std::env::args_os().collect();
+    let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default();
+    // Building every command's definition takes longer than a short command runs.
+    let table = table(match first {
+        // A peer process also skips argument parsing and logging setup.
+        "peer" if arguments.len() == 2 => return exit(registry.peer().map(|()| Exit::Success).map_err(Failure::run)),
+        "--version" | "-V" => Vec::new(),
+        name => find(name).map_or_else(all, |(_, definition)| vec![definition]),
+    });
+    let is_maelstrom = first == "maelstrom";
+    let arguments = options::rewrite(arguments, &table, &gallery);
+    let matches = match table.try_get_matches_from(arguments) {
+        Ok(matches) => matches,
+        Err(error) if is_maelstrom && error.use_stderr() => {
+            _ = error.print();
+            return ExitCode::from(maelstrom::BAD_ARGUMENTS);
+        }
+        Err(mut error) => {
+            for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+                if let Some(ContextValue::String(text)) = error.get(kind) {
+                    error.insert(kind, ContextValue::String(output::without_password(text)));
+                }
+            }
+            error.exit()
+        }
+    };
+    let log = tracing_subscriber::EnvFilter::try_from_env("RUMORMILL_LOG");
+    let log = log.unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
+    let lines = tracing_subscriber::fmt().with_env_filter(log).with_writer(std::io::stderr);
+    lines.with_ansi(console::colors_enabled_stderr()).init();
+    let context = Context { registry, gallery, folders: parsed(&matches) };
+    let (name, matches) = matches.subcommand().unwrap_or(("lab", &matches));
+    let (command, _) = find(name).expect("the parser accepts only known commands");
+    exit((command.run)(matches, &context).map_err(|failure| options::with_suggestions(failure, name)))
+}
+
+/// Builds the command-line definition under the name of the executable, which differs for a user's own lab.
+fn table(commands: Vec<clap::Command>) -> clap::Command {
+    let table = Cli::command().subcommands(commands);
+    let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
+    let name = path.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
+    if name.is_empty() || name == "rumormill" {
+        return table;
+    }
+    let rename = |command: clap::Command| {
+        let help = command.get_after_help().map(|help| help.to_string().replace("rumormill", &name));
+        match help {
+            Some(help) => command.after_help(help),
+            None => command,
+        }
+    };
+    rename(table.name(name.clone())).mut_subcommands(rename)
+}
+
+fn exit(result: CommandResult) -> ExitCode {
+    if let Err(Failure::Input(error) | Failure::Run(error)) = &result {
+        output::error(error);
+    }
+    ExitCode::from(match result {
+        Ok(Exit::Success) => 0,
+        Ok(Exit::Failed) | Err(Failure::Run(_)) => 1,
+        Err(Failure::Input(_)) => 2,
+        Ok(Exit::Interrupted) => 130,
+        Ok(Exit::Code(code)) => code,
+    })
+}
+
+/// Generate shell completions
+#[derive(Parser)]
+#[command(after_help = "\
+Examples:
+  rumormill completions bash > ~/.local/share/bash-completion/completions/rumormill")]
+struct CompletionsArgs {
+    /// The shell
+    shell: clap_complete::Shell,
+}
+
+impl Run for CompletionsArgs {
+    fn run(self, _: &Context) -> CommandResult {
+        let (mut table, mut script) = (table(all()), Vec::new());
+        let name = table.get_name().to_string();
+        clap_complete::generate(self.shell, &mut table, name, &mut script);
+        output::raw(&script);
+        Ok(Exit::Success)
+    }
+}
+
+/// Run peers for a supervisor, which passes the assignment on standard input
+#[derive(Parser)]
+#[command(hide = true)]
+struct PeerArgs;
+
+impl Run for PeerArgs {
+    fn run(self, context: &Context) -> CommandResult {
+        context.registry.peer().map(|()| Exit::Success).map_err(Failure::run)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_line_definition_is_consistent() {
+        table(all()).debug_assert();
+    }
+}

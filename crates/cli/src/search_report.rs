@@ -1,0 +1,117 @@
+//! Prints the progress and the result of a search, local or in shards.
+
+use rumormill_core::property::{label, labels};
+use rumormill_run::{Cause, Failure, Found, Step, TRIES_MAX};
+
+use super::bar::Bar;
+use super::interrupt::Interrupt;
+use super::{CommandResult, Exit, JsonArgs, check, output};
+
+/// The exit code of a search that found no failure but exercised too little to count as a pass.
+const INCONCLUSIVE: Exit = Exit::Code(3);
+
+pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
+    if let Step::Shrinking { seed, tries, .. } = step {
+        bar.set(tries.into(), TRIES_MAX.into(), || format!("seed {seed} failed; {tries} smaller runs tried"));
+    }
+}
+
+/// Prints the result of a search.
+pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
+    let has_several = found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1;
+    for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
+        let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
+        let seeds = seeds.collect::<Vec<_>>().join(", ");
+        output::line(&format!("{}: {} ({seeds}{more})", output::strong(label(cause)), output::plural(*count, "seed")));
+    }
+    if json.json {
+        output::json(found);
+    } else if let Some(failure) = &found.failure {
+        counterexample(failure, found, has_several);
+    } else if let Some(found) = &found.nondeterminism {
+        output::line(&format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text));
+    } else {
+        summary(found);
+    }
+    match found.failure {
+        _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
+        Some(_) => Ok(Exit::Failed),
+        None if found.nondeterminism.is_some() => Ok(Exit::Failed),
+        None if found.held == 0 => inconclusive("nothing was checked: no run ended in time; raise --time-budget", json),
+        None => found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json)),
+    }
+}
+
+fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
+    let print = if json.json { output::note } else { output::line };
+    print(&format!("{}: {why}", output::strong("inconclusive")));
+    Ok(INCONCLUSIVE)
+}
+
+/// Prints a failure, its explanation, and how to run it again.
+fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
+    let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
+    // With --keep-going, later seeds count too.
+    let before = if has_several { "" } else { " before it" };
+    output::line(&match failure.branched_at_s {
+        Some(time) => format!(
+            "seed {seed}: {outcome} in a branch with other faults from {} on; the search had completed {}",
+            output::seconds(time),
+            runs(found)
+        ),
+        None => format!("seed {seed}: {outcome}; {} completed{before}", output::plural(found.held, "seed")),
+    });
+    failure.violation.iter().for_each(check::violation);
+    failure.error.iter().for_each(|error| output::line(error));
+    let size = |size: rumormill_run::Size| {
+        format!("{} and {}", output::plural(size.peers.into(), "peer"), output::plural(size.faults as u64, "fault"))
+    };
+    let end = if failure.minimal { "a local minimum" } else { "stopped early" };
+    output::line(&format!(
+        "shrunk from {} to {} in {} runs ({end}):\n",
+        size(failure.was),
+        size(failure.now),
+        failure.tries
+    ));
+    failure.explanation.iter().for_each(|line| output::line(line));
+    let (program, file) = (program(), shell_word(&failure.file.to_string_lossy()));
+    output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
+    if !failure.test.is_empty() {
+        output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
+    }
+}
+
+/// Returns the name under which this program was started. A user's lab is not called `rumormill`.
+pub(crate) fn program() -> String {
+    shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
+}
+
+pub(crate) fn shell_word(text: &str) -> String {
+    let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-+".contains(letter));
+    if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}
+
+/// Formats the number of completed seeds and branches.
+fn runs(found: &Found) -> String {
+    let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
+    let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
+    output::plural(found.held, "seed") + &branches
+}
+
+/// Prints the coverage of a search that found no failure.
+fn summary(found: &Found) {
+    output::line(&format!("{} completed", runs(found)));
+    if !found.checked.is_empty() {
+        output::line(&format!("checked: {}", labels(&found.checked)));
+    } else if found.summary.vacuous.is_empty() {
+        output::line("no property was checked; add --check all");
+    }
+    found.summary.exercised().lines().for_each(output::line);
+    let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
+    if missed > 0 {
+        let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));
+        output::line(&format!(
+            "{missed} of {planned} never happened: the run ended first, or the role or moment did not occur"
+        ));
+    }
+}
