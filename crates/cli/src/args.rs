@@ -63,7 +63,7 @@ pub(crate) struct Choice {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Seeds {
     Single(u64),
-    /// The first and the last.
+    /// The first and last seed, inclusive.
     Range(u64, u64),
 }
 

@@ -10,7 +10,6 @@ use rumormill_trace::RunFile;
 
 use super::output;
 
-/// The delay before the bar appears.
 const SHOW_AFTER: Duration = Duration::from_secs(2);
 
 /// A progress bar that appears after two seconds, and only if standard error is a terminal.
@@ -41,7 +40,7 @@ impl Bar {
         bar.set_message(words());
     }
 
-    /// Sets the progress to the share of `budget` that has passed.
+    /// Sets the progress to the fraction of `budget` that has elapsed.
     pub(crate) fn set_by_time(&self, budget: Duration, words: impl FnOnce() -> String) {
         self.set(self.began.elapsed().min(budget).as_millis() as u64, budget.as_millis() as u64, words);
     }
@@ -67,7 +66,7 @@ impl RunBar {
 
 impl Observer for RunBar {
     fn clock(&mut self, _: Instant, progress: &Progress) {
-        // Targets advance before peers finish, so prefer them. Without targets, count finished peers.
+        // Targets are met before peers finish, so they show progress sooner. Without targets, count finished peers.
         let (met, all) = progress.targets.values().fold((0, 0), |(met, all), one| (met + one.met, all + one.peers));
         let (done, total) = if all > 0 { (met, all) } else { (u64::from(progress.done), u64::from(progress.peers)) };
         self.bar.set(done, total, || {

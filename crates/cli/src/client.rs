@@ -21,7 +21,6 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The minimum timeout of each read or write while a body is transferred.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(40);
 
-/// The maximum size of a JSON response.
 const JSON_BYTES_MAX: u64 = 16 << 20;
 
 /// The error of a request to a server.
@@ -58,11 +57,11 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// Creates an HTTP client that sends the token of this process, and waits `within` for each response.
+/// Creates an HTTP client that sends this process's access token and has the response timeout `within`.
 #[must_use]
 pub fn agent(within: Duration) -> Agent {
     let config = agent_config().timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
-    // The read timeout also applies to the wait for the response, so it must not be shorter.
+    // The read timeout also covers the wait for the response, so it must be at least `within`.
     let config = config.timeout_per_read(Some(IDLE_TIMEOUT.max(within))).timeout_per_write(Some(IDLE_TIMEOUT));
     config.middleware(crate::token::send).build().into()
 }
@@ -70,7 +69,7 @@ pub fn agent(within: Duration) -> Agent {
 /// An HTTP client bound to one running server.
 #[derive(Clone)]
 pub struct Server {
-    /// Its base URL.
+    /// The server's base URL.
     pub url: String,
     /// The HTTP client.
     pub agent: Agent,
@@ -90,8 +89,8 @@ impl Server {
         Ok(Self { url, agent: agent(within) })
     }
 
-    /// Creates a client for the `named` server or, without a name, for the first loopback port in `ports` whose server
-    /// `is_it` accepts. If there is none, the error suggests the command `start`.
+    /// Creates a client for the `named` server or else for the first server on the loopback `ports` that satisfies the
+    /// predicate. If there is none, the error suggests the command `start`.
     pub fn find(
         named: Option<&str>,
         ports: Range<u16>,

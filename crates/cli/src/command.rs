@@ -1,4 +1,4 @@
-//! The interface of a command, for the workbench and the systems alike.
+//! The interface that built-in and system-specific subcommands implement.
 
 use clap::{ArgMatches, FromArgMatches, Parser};
 use rumormill_experiment::Gallery;
@@ -12,7 +12,7 @@ pub trait Run: Parser {
     fn run(self, context: &Context) -> CommandResult;
 }
 
-/// A subcommand. A system [registers](crate::register) its own.
+/// A subcommand. Systems add theirs with [`register!`](crate::register).
 pub struct Command {
     pub(crate) definition: fn() -> clap::Command,
     pub(crate) run: fn(&ArgMatches, &Context) -> CommandResult,
@@ -21,7 +21,7 @@ pub struct Command {
 inventory::collect!(Command);
 
 impl Command {
-    /// The command whose name, help and arguments `R` defines.
+    /// Creates a command with the name, help and arguments of `R`.
     #[must_use]
     pub const fn new<R: Run>() -> Self {
         Self { definition: R::command, run: |matches, context| parsed::<R>(matches).run(context) }
@@ -42,14 +42,14 @@ pub struct Context {
 }
 
 impl Context {
-    /// The protocols and experiments of this program.
+    /// Builds a workbench with this program's protocols and experiments.
     pub fn workbench(&self) -> Result<Workbench, Failure> {
         let peer = PeerCommand::this_program().map_err(Failure::run)?;
         let gallery = self.gallery.clone().with_folder(&self.folders.experiments);
         Ok(Workbench { gallery, registry: self.registry.clone().on_warning(crate::output::warning), peer })
     }
 
-    /// The workbench on another host, where the experiments in the working directory are not the user's.
+    /// Builds the workbench on a remote host, ignoring experiments in the working directory, which are not the user's.
     pub(crate) fn remote_workbench(&self) -> Result<Workbench, Failure> {
         Ok(Workbench { gallery: self.gallery.clone(), ..self.workbench()? })
     }

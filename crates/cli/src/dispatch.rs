@@ -1,4 +1,4 @@
-//! Assembles the command line from its commands, and runs the one that the arguments name.
+//! Builds the command-line parser and dispatches to the selected subcommand.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -35,7 +35,7 @@ struct Cli {
     folders: Folders,
 }
 
-/// The workbench's commands, in the order of the help.
+/// The built-in commands, in the order in which `--help` lists them.
 const BUILT_IN: &[(&str, Command)] = &[
     ("lab", Command::new::<LabArgs>()),
     ("list", Command::new::<list::ListArgs>()),
@@ -77,7 +77,7 @@ fn all() -> Vec<clap::Command> {
 pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().collect();
     let first = arguments.get(1).and_then(|argument| argument.to_str()).unwrap_or_default();
-    // Building every command's definition takes longer than a short command runs.
+    // Build only the definitions needed: building all of them would dominate a short command's running time.
     let table = table(match first {
         // A peer process also skips argument parsing and logging setup.
         "peer" if arguments.len() == 2 => return exit(registry.peer().map(|()| Exit::Success).map_err(Failure::run)),

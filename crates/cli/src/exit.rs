@@ -8,7 +8,7 @@ pub enum Exit {
     Success,
     /// Exit code 1: the command ran and has reported a failed run or a violated property.
     Failed,
-    /// Exit code 130: the user interrupted it.
+    /// Exit code 130: the user interrupted the command.
     Interrupted,
     /// A command-specific exit code.
     Code(u8),

@@ -61,7 +61,7 @@ pub(crate) struct HistoryArgs {
     html: Option<PathBuf>,
 }
 
-/// Parses one of these names, and lists them in the help.
+/// Returns a parser that accepts the names in `all` and lists them in the help.
 pub(crate) fn named<T: Copy + Send + Sync>(all: &'static [(&'static str, T)]) -> impl TypedValueParser<Value = T> {
     let value = |name: String| all.iter().find(|(known, _)| *known == name).map(|(_, value)| *value).ok_or("unknown");
     PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).try_map(value)
@@ -129,7 +129,7 @@ fn check_all(args: &HistoryArgs, paths: &[String], is_json: bool, checker: &Chec
     ensure!(count == 1 || args.html.is_none(), "--html names the timeline of one history, but there are {count}");
     let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
     for file in &files {
-        // Each test of a store has the same file names.
+        // All tests in a Jepsen store use the same file names, so prefix the folder's name.
         let folder = file.parent().and_then(Path::file_name).map(|name| format!("{}-", name.display()));
         let mut name = folder.unwrap_or_default() + &timeline_name(file);
         if !names.insert(name.clone()) {
@@ -165,7 +165,7 @@ fn timeline_name(file: &Path) -> String {
     file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
 }
 
-/// Checks one history. Returns it with its exit code, and prints the result unless that is returned as JSON.
+/// Checks one history. Returns the history, the exit code and, if `is_json`, the report; otherwise prints the report.
 fn check_file(
     args: &HistoryArgs,
     is_json: bool,

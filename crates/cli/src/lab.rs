@@ -29,14 +29,14 @@ impl Lab {
         Self { registry: self.registry.protocol::<P>(name), ..self }
     }
 
-    /// As [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. The lab cannot rewind its runs.
+    /// Like [`Lab::protocol`], for a state that is not `Clone` or not `Serialize`. Such runs cannot be rewound.
     #[must_use]
     pub fn opaque_protocol<P: Simulate>(self, name: &'static str) -> Self {
         Self { registry: self.registry.opaque_protocol::<P>(name), ..self }
     }
 
-    /// As [`Lab::protocol`], and compiles a simulator for this protocol alone. Unrecorded, unchecked runs of millions of
-    /// peers are faster and smaller on it; every build takes longer.
+    /// Like [`Lab::protocol`], but also compiles a simulator specialized for this protocol. Unrecorded, unchecked runs
+    /// of millions of peers take less time and memory, at the cost of longer builds.
     #[must_use]
     pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(self, name: &'static str) -> Self {
         Self { registry: self.registry.protocol_monomorphized::<P>(name), ..self }

@@ -1,7 +1,7 @@
 //! The command line of the workbench, and the interface by which a system extends it.
 //!
-//! The workbench knows no system. A system's crate [registers](register) its [`Protocols`], [`Experiments`], [`Command`]s,
-//! [`Reproduction`](reproduce::Reproduction)s and [`StatusView`]s, and every program that links the crate has them:
+//! The workbench depends on no system. A system's crate [registers](register) its [`Protocols`], [`Experiments`],
+//! [`Command`]s, [`Reproduction`](reproduce::Reproduction)s and [`StatusView`]s with every program that links it:
 //!
 //! ```
 //! use rumormill_cli::{Command, CommandResult, Context, Exit, Run, output, register};

@@ -39,7 +39,7 @@ impl Run for Maelstrom {
     }
 }
 
-/// Repeats the test until one does not pass.
+/// Runs the test up to `--test-count` times, stopping at the first run that does not pass.
 fn test_all(args: &TestArgs, mut options: Options, runs: &Path) -> anyhow::Result<Exit> {
     let (interrupt, mut last) = (Interrupt::listen(), Value::Null);
     for _ in 0..args.test_count {

@@ -12,7 +12,7 @@ use crate::interrupt::Interrupt;
 use crate::temp_dir::Folder;
 use crate::{Failure, parent};
 
-/// How often to try port 0: the TCP port that the system picks may be in use for UDP.
+/// Number of attempts to bind port 0: the TCP port that the OS picks may be in use for UDP.
 const ANY_PORT_TRIES: usize = 32;
 
 /// Ties this process to its parent, if one is given, and opens the node's folder: `dir`, or else a temporary one.
@@ -23,7 +23,7 @@ pub fn prepare(parent: Option<u32>, dir: Option<&Path>, system: &str) -> Result<
     Folder::of(dir, system).map_err(Failure::run)
 }
 
-/// A single-threaded runtime.
+/// Creates a single-threaded Tokio runtime.
 pub fn runtime() -> Result<Runtime, Failure> {
     Builder::new_current_thread().enable_all().build().map_err(Failure::run)
 }
@@ -56,7 +56,7 @@ pub fn listen_addresses(
     }
 }
 
-/// This port on 127.0.0.1.
+/// Returns the address `127.0.0.1:port`.
 #[must_use]
 pub fn loopback(port: u16) -> SocketAddr {
     (Ipv4Addr::LOCALHOST, port).into()

@@ -10,7 +10,7 @@ use crate::{Failure, explore::ExploreArgs, run::RunArgs};
 /// The subcommands that accept experiment parameters.
 const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
-/// Options that are newer than the first release. A parameter of the same name takes precedence, unless `--on` is given.
+/// Options added after the first release. A parameter of the same name takes precedence, unless `--on` is given.
 const NEWER: [&str; 12] = [
     "account",
     "detach",
@@ -98,7 +98,7 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
     failure
 }
 
-/// Suggests the option of which an unknown parameter is probably a misspelling.
+/// Returns the option that an unknown parameter most likely misspells.
 fn option_meant(parameter: &str) -> Option<String> {
     let commands = [RunArgs::command(), ExploreArgs::command()];
     let options = commands.iter().flat_map(Command::get_arguments).filter_map(clap::Arg::get_long);

@@ -17,7 +17,7 @@ pub fn line(text: &str) {
     raw(terminated(text, std::io::stdout().is_terminal()).as_bytes());
 }
 
-/// Adds a line feed. For a terminal, control characters other than those of text styles are made visible.
+/// Appends a newline. On a terminal, also escapes control characters, except in text-style sequences.
 fn terminated(text: &str, is_terminal: bool) -> String {
     if !is_terminal {
         return format!("{text}\n");
@@ -64,7 +64,7 @@ pub fn note(text: &str) {
     let _ = out.write_all(terminated(text, out.is_terminal()).as_bytes());
 }
 
-/// Prints a warning on standard error, also under `--json`.
+/// Prints a warning on standard error, even with `--json`.
 pub fn warning(text: &str) {
     note(&format!("{} {text}", console::Style::new().yellow().bold().for_stderr().apply_to("warning:")));
 }
@@ -82,7 +82,7 @@ pub fn error(error: &anyhow::Error) {
     note(&format!("{label} {text}"));
 }
 
-/// Hides the password in a URL such as `amqp://user:password@host`, also if the URL is malformed.
+/// Hides the password in a URL such as `amqp://user:password@host`, even if the URL is malformed.
 pub fn without_password(url: &str) -> String {
     let Some((credentials, host)) = url.rsplit_once('@') else { return url.into() };
     let user = credentials.find("://").map_or(0, |scheme| scheme + 3);

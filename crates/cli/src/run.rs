@@ -141,7 +141,7 @@ impl Run for RunArgs {
     }
 }
 
-/// Prints the experiment's warnings, and what its file printed, on standard error.
+/// Prints the experiment's warnings and `print` output on standard error.
 pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
     let notes = experiment.notes(values);
     let warnings = notes.warnings.iter().map(|warning| format!("warning: {warning}"));
@@ -174,7 +174,7 @@ pub(crate) fn go(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> C
     }
 }
 
-/// The hosts of `--as cluster`.
+/// Returns the cluster to use for `--as cluster`.
 fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
     let ClusterArgs { on, hosts, shards, detach, shard, .. } = &args.cluster;
     let wrong = |field, message: &str| Err(Problem::field(field, message));

@@ -16,7 +16,6 @@ pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
     }
 }
 
-/// Prints the result of a search.
 pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
     let has_several = found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1;
     for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
@@ -51,7 +50,7 @@ fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
 /// Prints a failure, its explanation, and how to run it again.
 fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    // With --keep-going, later seeds count too.
+    // With --keep-going, the count includes seeds after the failing one.
     let before = if has_several { "" } else { " before it" };
     output::line(&match failure.branched_at_s {
         Some(time) => format!(

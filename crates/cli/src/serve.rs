@@ -113,7 +113,7 @@ fn networks() -> Arc<dyn Networks> {
     inventory::iter::<NetworkSource>().next().map_or_else(|| Arc::new(NoNetworks) as _, |source| (source.0)())
 }
 
-/// The networks of a program that links no [`NetworkSource`].
+/// The fallback when no [`NetworkSource`] is registered.
 struct NoNetworks;
 
 impl Networks for NoNetworks {
@@ -123,7 +123,7 @@ impl Networks for NoNetworks {
     }
 }
 
-/// Serves a lab on a free port, and starts and opens this run in it.
+/// Serves a lab on a free port, starts the run there, and opens it in the browser.
 pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
     let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
     until_stopped(for_one_run(runs_dir, workbench), async |serving| {

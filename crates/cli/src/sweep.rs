@@ -1,4 +1,4 @@
-//! The text of `rumormill run --sweep`: its list of values, and its report.
+//! `rumormill run --sweep`: parses the list of values and prints the report.
 
 use std::path::Path;
 
@@ -12,7 +12,6 @@ use super::{CommandResult, Exit, JsonArgs, output, write_text};
 /// The maximum number of values in a range.
 const VALUES_MAX: usize = 1_000;
 
-/// Prints the result of a sweep.
 pub(crate) fn report(
     sweep: &Sweep,
     runs: &[RunOfSweep],

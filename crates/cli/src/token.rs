@@ -14,7 +14,6 @@ use ureq::{Body, SendBody};
 
 use crate::{Failure, output};
 
-/// The token of this process.
 static TOKEN: OnceLock<String> = OnceLock::new();
 
 /// The options of a command group whose servers take a token.
@@ -30,7 +29,7 @@ pub struct TokenArgs {
 }
 
 impl TokenArgs {
-    /// Makes the given token, if there is one, the token of this process.
+    /// Sets this process's access token from the options or the environment, if either provides one.
     pub fn install(&self) -> Result<(), Failure> {
         let variable = std::env::var_os(token::VARIABLE).filter(|value| !value.is_empty());
         let given = match (&self.token, &self.token_file, variable) {
@@ -44,13 +43,13 @@ impl TokenArgs {
     }
 }
 
-/// The token of this process.
+/// Returns this process's access token.
 #[must_use]
 pub fn current() -> Option<&'static str> {
     TOKEN.get().map(String::as_str)
 }
 
-/// A new random token.
+/// Generates a random token.
 pub fn generate() -> anyhow::Result<String> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("cannot generate a token: {error}"))?;
@@ -67,7 +66,7 @@ pub fn adopt(folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// For a server: saves the given token in its folder, or else takes the one that is saved there.
+/// Saves this process's token in a server's folder. If the process has none, loads the token saved there.
 pub fn protect(folder: &Path) -> Result<(), Failure> {
     match current() {
         None => adopt(folder),
@@ -79,7 +78,7 @@ pub fn protect(folder: &Path) -> Result<(), Failure> {
     }
 }
 
-/// For a folder that was restored from a backup, which holds no token: saves the given one, or warns that there is none.
+/// Saves this process's token in a restored folder, or warns if there is none. Backups do not include the token.
 pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
     if current().is_none() {
         output::warning(&format!(
@@ -90,14 +89,14 @@ pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
     protect(folder)
 }
 
-/// Warns on standard error if other machines can reach `address` and there is no token. `can` says what they can do.
+/// Warns on standard error if other machines can reach `address` without a token. `can` describes the exposed actions.
 pub fn warn_if_exposed(address: SocketAddr, can: &str) {
     if current().is_none() && !address.ip().to_canonical().is_loopback() {
         output::warning(&format!("{address} has no token: anyone who reaches it can {can}; set one with --token-file"));
     }
 }
 
-/// An HTTP client's middleware that sends the token of this process.
+/// HTTP client middleware that adds this process's token to each request.
 pub fn send(mut request: Request<SendBody<'_>>, next: MiddlewareNext<'_>) -> Result<Response<Body>, ureq::Error> {
     if let Some(mut value) = current().and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok()) {
         value.set_sensitive(true);

@@ -1,4 +1,4 @@
-//! The arguments for other hosts.
+//! Command-line options for running on a Slurm or SSH cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;

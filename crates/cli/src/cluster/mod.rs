@@ -19,13 +19,13 @@ use crate::interrupt::Interrupt;
 use crate::search_report::{self, program, shell_word};
 use crate::{CommandResult, Context, Exit, Failure, Run, output, sweep};
 
-/// The folder for the folders of Slurm jobs.
+/// The parent directory of all Slurm job directories.
 const JOBS: &str = "jobs";
 
-/// The default limit of hosts for a Slurm job without a shared file system.
+/// The default maximum number of hosts for a Slurm job without a shared file system.
 const AGENTS_MAX: u32 = 16;
 
-/// A job from its start to its report.
+/// Tracks a sharded job's progress, collects its results and reports them.
 struct Coordinator<'a> {
     workbench: &'a Workbench,
     report: &'a ReportArgs,
@@ -34,7 +34,7 @@ struct Coordinator<'a> {
     bar: Bar,
 }
 
-/// Runs a job as `--on` or `--shard` say.
+/// Runs a job on the cluster given by `--on`, or runs the single shard given by `--shard`.
 pub(crate) fn run(
     job: Job,
     args: &ClusterArgs,
@@ -61,7 +61,8 @@ pub(crate) fn run(
         coordinator.run_on_agents(&cluster, None)?;
         return coordinator.finish(None);
     }
-    // Limits come from the configuration, associations and QOS, and count the user's other jobs. Only sbatch knows all.
+    // Only sbatch knows the effective job limit, which depends on Slurm's configuration, associations, QOS and the
+    // user's other jobs.
     let (array, submitted) = loop {
         let mut array = workbench.create_array(coordinator.results.job(), &cluster, Path::new(JOBS))?;
         let error = match array.submit(&coordinator.results.missing()) {
@@ -103,7 +104,7 @@ pub(crate) fn run(
         Ok(_) => remove(&array),
         Err(_) if array.has_results() => output::note(&format!("the finished shards are kept; to continue: {resume}")),
         Err(_) if !is_followed => remove(&array),
-        // The folder has the logs.
+        // Keep the job's folder, which contains the logs.
         Err(_) => {}
     }
     exit
@@ -262,7 +263,7 @@ impl<'a> Coordinator<'a> {
         Self { workbench, report, results, interrupt: Interrupt::listen(), bar: Bar::new() }
     }
 
-    /// Runs `work` with a function that shows its events.
+    /// Runs `work`, passing it a callback that displays job events.
     fn watching<T>(&mut self, work: impl FnOnce(&mut Results, &dyn Fn(JobEvent<'_>), &Interrupt) -> T) -> T {
         let (job, bar) = (self.results.job().clone(), &self.bar);
         let watch = |event: JobEvent<'_>| match event {
@@ -300,7 +301,7 @@ impl<'a> Coordinator<'a> {
         .map_err(Failure::run)
     }
 
-    /// Reports a job array that Slurm no longer runs.
+    /// Reports the outcome of a job array that has left Slurm's queue.
     fn conclude(mut self, array: &Array, followed: Followed) -> CommandResult {
         let missing = self.results.missing();
         if followed == Followed::NotShared {

@@ -1,4 +1,4 @@
-//! Finds the histories in a Jepsen store, and reads a file within the limits.
+//! Finds the histories in a Jepsen store directory, and reads them within a memory limit.
 
 use std::fs;
 use std::io::Read;
@@ -71,7 +71,7 @@ pub(super) fn read(path: &Path, order: Option<Order>, limit_scale: u64) -> anyho
     Ok(History::read_in_order(&bytes, order)?)
 }
 
-/// Returns the bytes of memory that a history may take.
+/// Returns the memory budget for a history, in bytes.
 fn memory() -> u64 {
     let limits = [getrlimit(Resource::As).current, getrlimit(Resource::Data).current];
     let least = limits.into_iter().flatten().chain(rumormill_run::available_memory_bytes()).min().unwrap_or(u64::MAX);

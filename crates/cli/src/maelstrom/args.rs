@@ -14,7 +14,6 @@ use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options,
 
 use crate::{JsonArgs, history::named, serve::LabArgs};
 
-/// The maximum size of `--nodes-file`.
 const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Test a node that was written for Maelstrom

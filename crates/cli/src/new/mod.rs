@@ -13,11 +13,11 @@ pub use source::Source;
 /// The settings of a new crate.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Its name, which is also the protocol's and the experiment's.
+    /// The name of the crate, its protocol and its experiment.
     pub name: String,
     /// The folder in which the crate's folder is created.
     pub parent: PathBuf,
-    /// A checkout of Rumormill to depend on; `None` is [`Source::of_this_program`].
+    /// A checkout of Rumormill to depend on. Defaults to [`Source::of_this_program`].
     pub checkout: Option<PathBuf>,
 }
 
@@ -58,7 +58,7 @@ pub enum NewError {
     },
 }
 
-/// The files of a new crate: their paths and texts, for a crate named `gossip`. `tests/template` compiles them as they are.
+/// The path and contents of each file of a crate named `gossip`. `tests/template` compiles them unmodified.
 const TEMPLATE: [(&str, &str); 6] = [
     ("Cargo.toml", include_str!("template/Cargo.toml.in")),
     ("README.md", include_str!("template/README.md")),
@@ -68,7 +68,6 @@ const TEMPLATE: [(&str, &str); 6] = [
     ("experiments/gossip.star", include_str!("template/experiments/gossip.star")),
 ];
 
-/// The files of a new Python project.
 const PYTHON_TEMPLATE: [(&str, &str); 5] = [
     ("README.md", include_str!("python/README.md")),
     (".gitignore", include_str!("python/gitignore")),

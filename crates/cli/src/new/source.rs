@@ -29,7 +29,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// The checkout in this folder.
+    /// Returns the source for the Rumormill checkout in `folder`.
     ///
     /// # Errors
     /// When the folder is not a checkout of Rumormill.
@@ -61,7 +61,7 @@ impl Source {
     }
 }
 
-/// The keys of the dependency's table in `Cargo.toml`.
+/// Formats the source as the keys of a dependency table in `Cargo.toml`.
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (first, second) = match self {
@@ -77,14 +77,14 @@ impl fmt::Display for Source {
 /// Asks cargo where it installed this program from.
 fn installed() -> Option<Source> {
     let program = std::env::current_exe().ok()?;
-    // `cargo install --list` would create its records in a folder that has none.
+    // Require `.crates.toml`, because `cargo install --list` would otherwise create it.
     let root = program.ancestors().nth(2).filter(|root| root.join(".crates.toml").is_file())?;
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let list = Command::new(cargo).args(["install", "--list", "--color=never", "--root"]).arg(root).output().ok()?;
     from_install_list(&String::from_utf8_lossy(&list.stdout))
 }
 
-/// The source in the output of `cargo install --list`, unless it is a local folder.
+/// Extracts the source from the output of `cargo install --list`. Returns `None` for a local folder.
 fn from_install_list(list: &str) -> Option<Source> {
     let entry = list.lines().find_map(|line| line.strip_prefix("rumormill v")?.strip_suffix(':'))?;
     let Some((version, source)) = entry.split_once(" (") else {

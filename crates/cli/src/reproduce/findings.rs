@@ -74,11 +74,11 @@ pub struct Column {
 pub enum Unit {
     /// Text or integers.
     Plain,
-    /// A quantity in the column's unit.
+    /// A real-valued quantity.
     Number,
     /// A signed percentage: the deviation of our result from the paper's.
     Deviation,
-    /// Seconds of the run's time.
+    /// Seconds on the run's clock.
     Seconds,
 }
 

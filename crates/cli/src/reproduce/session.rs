@@ -22,7 +22,7 @@ pub enum Halt {
     Broken(anyhow::Error),
 }
 
-/// The settings of a reproduction and the means to execute its runs.
+/// Holds a reproduction's settings and executes its runs.
 pub struct Session<'a> {
     workbench: &'a Workbench,
     /// The seed of every run.
