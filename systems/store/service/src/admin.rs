@@ -1,4 +1,4 @@
-//! Calls from front ends to replicas outside the protocol: digests of their contents, and backups.
+//! Out-of-band requests from front ends to replicas, for content digests and backups.
 
 use std::io;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, DISK_FORMAT, Settings};
 
-/// The kind of a store's backup files.
+/// The type tag that identifies a backup file as a store's.
 pub(crate) const BACKUP_KIND: &str = "store";
 
 /// How long a replica may take to compute its digest, or to execute the updates that a backup must hold.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// The bytes of a backup that are encoded between two writes.
+/// Size of the chunks in which a backup is encoded and written.
 const CHUNK_BYTES: usize = 256 << 10;
 
 type Node = NodeHandle<Store<Bundle>>;
@@ -33,7 +33,7 @@ enum Request {
     Backup { including: Timestamp },
 }
 
-/// The contents of a replica that is a member and has a state.
+/// A summary of a member replica's data.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Contents {
     pub held: Timestamp,
@@ -55,7 +55,7 @@ pub(crate) struct BackupHeader {
     pub disk_format: u32,
 }
 
-/// Answers the calls to a replica for as long as it runs.
+/// Serves digest and backup requests until the replica stops.
 pub(crate) async fn serve(node: Node, cluster: Cluster) {
     let Ok(mut calls) = node.calls().await else { return };
     while let Some(call) = calls.recv().await {
@@ -68,7 +68,7 @@ pub(crate) async fn serve(node: Node, cluster: Cluster) {
     }
 }
 
-/// Reads a replica, if it is a member and has a state.
+/// Inspects the local replica, unless it is not a member or has no state yet.
 async fn read<T: Send + 'static>(
     node: &Node,
     read: impl FnOnce(&Replica<Bundle>) -> Option<T> + Send + 'static,
@@ -124,7 +124,7 @@ async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()
     call.response.write_all(&writer.finish()?).await
 }
 
-/// Asks a replica for its contents. `None` if it does not answer, is no member or has no state.
+/// Requests a replica's [`Contents`]. Returns `None` if it does not respond, is not a member or has no state.
 pub(crate) async fn contents(node: &Node, replica: PeerId, digest_at: Option<u64>) -> Option<Contents> {
     let asked = async {
         let request = serde_json::to_vec(&Request::Contents { digest_at })?;
@@ -135,7 +135,7 @@ pub(crate) async fn contents(node: &Node, replica: PeerId, digest_at: Option<u64
     timeout(WITHIN, asked).await.ok()?.ok()?
 }
 
-/// Asks a replica for a backup that includes these updates. `None` if it sends none.
+/// Requests a backup that covers the timestamp `including`. Returns `None` if the replica sends none.
 pub(crate) async fn backup(node: &Node, replica: PeerId, including: Timestamp) -> Option<impl AsyncRead + use<>> {
     let asked = async {
         let mut response = node.call(replica, &serde_json::to_vec(&Request::Backup { including })?).await?;

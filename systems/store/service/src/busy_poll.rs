@@ -12,7 +12,6 @@ use tokio::time::Instant;
 /// Maximum number of polls skipped after an unsuccessful one.
 const MAX_BACKOFF: u32 = 255;
 
-/// Adaptive busy polling.
 pub(crate) struct BusyPoll {
     /// Maximum duration of a poll.
     limit: Duration,
@@ -60,7 +59,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the 0-based opportunities at which it polls. `pays` is whether work arrives as soon as it does.
+    /// Returns the indices of the calls to `until` that polled. The flag sets whether each poll finds work.
     async fn polls(busy_poll: &mut BusyPoll, chances: u32, pays: bool) -> Vec<u32> {
         let mut taken = Vec::new();
         for chance in 0..chances {

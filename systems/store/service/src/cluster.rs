@@ -18,7 +18,7 @@ pub const CLUSTER_FILE: &str = "cluster.json";
 /// Maximum size of a cluster file.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// Maximum number of replicas, of front ends and of spares, each.
+/// Maximum number of nodes in each role: replica, front end or spare.
 pub const MAX_PLACES: usize = 64;
 
 /// Maximum of [`Settings::busy_poll_us`]. After a longer pause, the wake-up latency is negligible.
@@ -48,10 +48,10 @@ pub struct Cluster {
     pub spares: Vec<Place>,
     /// The settings of all nodes.
     pub settings: Settings,
-    /// Bootstrapped: all nodes have run before, so a replica with an empty disk has lost it.
+    /// Whether the store is bootstrapped. If so, a replica that starts with an empty disk has lost its data.
     #[serde(default)]
     pub founded: bool,
-    /// The format of the nodes' disks once they have run: [`DISK_FORMAT`].
+    /// The on-disk format version of the nodes; see [`DISK_FORMAT`].
     #[serde(default)]
     pub disk_format: u32,
 }
@@ -60,13 +60,13 @@ pub struct Cluster {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Place {
-    /// Its number in the store, from 1. Replicas come first.
+    /// The 1-based node number. Replicas come first.
     pub number: u32,
     /// The public key with which it authenticates to the other nodes.
     pub key: PeerKey,
     /// The address at which the other nodes reach it.
     pub address: SocketAddr,
-    /// Its folder, relative to that of the cluster file.
+    /// The node's folder, relative to the cluster file's folder.
     pub folder: PathBuf,
     /// A front end's HTTP address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -198,7 +198,6 @@ impl Cluster {
         rumormill_fs::replace(path, text).map_err(failed)
     }
 
-    /// Validates the nodes and settings.
     fn check(&self) -> Result<(), String> {
         if self.disk_format < DISK_FORMAT {
             return Err("another version of rumormill wrote this store's disks, and this one cannot read them; \

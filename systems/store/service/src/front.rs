@@ -71,7 +71,7 @@ impl FrontEnd {
         Ok(Self { node, http, redis, tasks })
     }
 
-    /// Returns the address at which replicas reach it.
+    /// Returns the address at which replicas reach this front end.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.node.address()

@@ -24,10 +24,9 @@ const MAX_BATCH: usize = 4_096;
 /// calls of many clients without letting a slow call delay the others.
 const BATCH_DELAY: Duration = Duration::from_millis(1);
 
-/// The limit on administrative requests in flight; a further one abandons the oldest.
+/// Maximum number of administrative requests in flight. At the limit, the oldest is abandoned.
 const MAX_ADMIN_REQUESTS: usize = 1_024;
 
-/// The timeout of an administrative request to a replica.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A call's session, order and timeout.
@@ -65,7 +64,7 @@ pub(crate) struct AdminReply {
 
 /// The recipient of an answer.
 pub(crate) enum Waiter<A: Application> {
-    /// A connection that replies in call order, unless it has closed, and the call's number on it.
+    /// A connection, which may have closed, and the call's sequence number on it. Replies are sent in call order.
     Connection(Weak<dyn Connection<A>>, u64),
     /// A task that waits for this one answer.
     Once(oneshot::Sender<Answer<A>>),
@@ -98,7 +97,7 @@ pub(crate) struct PendingCalls<A: Application> {
     batches: bool,
     /// Whether no call of the last batch has been answered yet.
     is_waiting: Cell<bool>,
-    /// Notified when one is.
+    /// Notified when a call of the last batch is answered.
     answered: Notify,
 }
 
@@ -162,7 +161,6 @@ impl<A: Application> PendingCalls<A> {
         reply.ok()?.ok()
     }
 
-    /// The front end's node.
     pub fn node(&self) -> &NodeHandle<Store<A>> {
         &self.node
     }

@@ -11,7 +11,7 @@ use crate::replica::{Neighbors, OnDamage, Replica, ServeError};
 use crate::supervisor::Ready;
 
 /// The nodes of a store that run in this process. A front end calls the local replica directly, and fails over to
-/// remote ones if that refuses calls.
+/// remote replicas if the local one refuses calls.
 pub struct Process {
     replica: Option<(u32, Replica)>,
     front_ends: Vec<(u32, FrontEnd)>,
@@ -32,7 +32,7 @@ impl Process {
         Self::start_with(cluster, folder, (replica, front_ends), (founding, OnDamage::Recover)).await
     }
 
-    /// Like [`Process::start`], with a choice of what a damaged database leads to.
+    /// Like [`Process::start`], but the caller chooses how to handle a damaged database.
     pub(crate) async fn start_with(
         cluster: &Cluster,
         folder: &Path,

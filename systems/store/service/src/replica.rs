@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, ClusterError, DISK_FORMAT, Place};
 /// The protocol name by which replicas and front ends recognize each other.
 pub(crate) const PROTOCOL: &str = "store";
 
-/// The version of the messages. Version 1 had no transactions, conditional writes or expiry.
+/// The wire protocol version. Version 1 had no transactions, conditional writes or expiry.
 const VERSION: u8 = 2;
 
 /// The reason why a replica or a front end did not start, or stopped.
@@ -53,7 +53,7 @@ pub struct Replica {
 }
 
 impl Drop for Replica {
-    /// The node stops with its last handle, and the task holds one.
+    /// Aborts the admin task, whose node handle would otherwise keep the node running.
     fn drop(&mut self) {
         self.admin.abort();
     }
@@ -76,7 +76,7 @@ impl Replica {
         Self::start_with(cluster, folder, number, (founding, OnDamage::Recover), neighbors).await
     }
 
-    /// Like [`Replica::start`], with a choice of what a damaged database leads to.
+    /// Like [`Replica::start`], but the caller chooses how to handle a damaged database.
     pub(crate) async fn start_with(
         cluster: &Cluster,
         folder: &Path,
@@ -85,7 +85,7 @@ impl Replica {
         neighbors: &Neighbors,
     ) -> Result<Self, ServeError> {
         let mut settings = settings(cluster, folder, cluster.replica(number)?);
-        // The replicas of a store that began with one may since have grown, but nothing here proves that.
+        // Count only the initial replicas: the cluster file does not record whether any spare has been added.
         let has_others = cluster.replicas.len() > 1;
         settings.accepts_lost_commits = has_others;
         let (node, mut indications) = match boot(&settings, cluster.config(founding), neighbors).await {
@@ -142,8 +142,8 @@ pub(crate) enum OnDamage {
     Refuse,
 }
 
-/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. Without those, it
-/// would take its empty disk for a lost one after a crash.
+/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. After a crash before
+/// those writes, the replica would mistake its empty disk for data loss.
 async fn boot(
     settings: &NodeSettings,
     config: Config,
@@ -167,7 +167,6 @@ pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeS
     settings
 }
 
-/// Logs an indication of a replica or a front end.
 pub(crate) fn log_indication(indication: &Indication<Bundle>) {
     match indication {
         Indication::Misbehaved { peer, why } => tracing::warn!(%peer, why, "a peer misbehaved"),

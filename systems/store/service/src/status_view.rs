@@ -1,4 +1,4 @@
-//! The store's routes in the lab: each replica's progress as a front end reports it, and the controls of a replica.
+//! The lab's routes for viewing the status of a store's replicas and controlling them, through a front end.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use axum::routing::{get, post, put};
 use rumormill_experiment::Problem;
 use rumormill_lab_server::server::status::{ApiError, Call, Client};
 
-/// The size limit of a response: 64 replicas with more than a hundred update streams each.
+/// Maximum response size: enough for 64 replicas with more than a hundred update streams each.
 const BYTES_MAX: u64 = 1 << 20;
 
 pub(crate) fn routes() -> Router<Arc<Client>> {
@@ -29,7 +29,6 @@ fn call(method: Method, path: String, body: String) -> Call {
     Call { server: "front end of a store", bytes_max: BYTES_MAX, method, path, body }
 }
 
-/// All replicas of a store.
 #[derive(Debug, Serialize, Deserialize)]
 struct Replicas {
     replicas: Vec<Replica>,
@@ -69,7 +68,7 @@ struct Replica {
     /// Sessions in its call table.
     #[serde(default)]
     sessions: u64,
-    /// Waiting calls.
+    /// Number of pending calls.
     #[serde(default)]
     waiting: u64,
     #[serde(default)]

@@ -35,9 +35,9 @@ const MAX_LINE_BYTES: u64 = 4 << 10;
 pub struct Ready {
     /// `replica` or `front end`.
     pub role: String,
-    /// Its number.
+    /// The node's number.
     pub number: u32,
-    /// Its process id.
+    /// The id of the node's process.
     pub pid: u32,
     /// The address at which the other nodes reach it.
     pub address: std::net::SocketAddr,
@@ -105,7 +105,7 @@ impl Supervisor {
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for places in cluster.processes(spec.apart) {
-            // Start all processes at once. A damaged database is set aside only after another replica is known to be
+            // Start all processes at once. Set a damaged database aside only once another replica is known to be
             // intact.
             let child = spawn(&spec, cluster, &places, OnDamage::Refuse)?;
             started.push((places, child));
@@ -179,7 +179,6 @@ impl Supervisor {
 struct Monitor {
     spec: Arc<LaunchSpec>,
     cluster: Cluster,
-    /// The nodes in the process.
     places: Vec<Place>,
     ready: Arc<Mutex<Vec<Ready>>>,
     stopped: watch::Receiver<bool>,
@@ -288,7 +287,7 @@ fn spawn(
     if on_damage == OnDamage::Refuse {
         command.arg("--keep-damaged");
     }
-    // With its own process group, Ctrl-C in a terminal reaches only the supervisor, which stops it gracefully.
+    // Give the child its own process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
     command.spawn().map_err(|source| SupervisorError::Start { who: who(cluster, places), source })
 }

@@ -19,7 +19,6 @@ use crate::pending::{self, Answer, CallOptions, PendingCalls, Waiter};
 /// The capacity of the channel; handlers wait when it is full.
 const MAX_QUEUED: usize = 4_096;
 
-/// A request in the channel.
 enum Job {
     /// A client's call.
     Call { op: Box<Op<BundleUpdate, BundleQuery>>, options: Box<CallOptions>, answer: oneshot::Sender<Answer<Bundle>> },
@@ -32,7 +31,7 @@ pub(super) struct ReplicaReport {
     /// `Ok` if the command was executed or started; otherwise the reason for refusing it.
     pub result: Result<(), Refusal>,
     pub status: Status,
-    /// The entries of its vector clocks.
+    /// The entries of the replica's vector clocks.
     pub lines: Vec<ClockEntry>,
     pub primary: Option<u32>,
     /// The members of the store, as known to this replica.
@@ -64,7 +63,7 @@ pub(super) struct RequestChannel {
 }
 
 impl RequestChannel {
-    /// `replicas` are the numbers of all replicas and spares; `timeout` is that of a membership change.
+    /// `replicas` lists the numbers of all replicas and spares. `timeout` applies to membership changes.
     pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
         let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
         let node = pending.node().clone();

@@ -49,7 +49,7 @@ struct Digest {
 }
 
 async fn ask_all(channel: &RequestChannel, with_digest: bool) -> Vec<(u32, PeerId, Contents)> {
-    // All replicas leave out the keys that have expired by this time.
+    // Use one expiry cutoff for all replicas, so that their digests are comparable.
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, rumormill_core::time::nanos);
     let ask = async |&(number, peer): &(u32, PeerId)| {
         Some((number, peer, admin::contents(&channel.node, peer, with_digest.then_some(now)).await?))

@@ -1,4 +1,4 @@
-//! Maps the store's failures to HTTP errors, and describes those for OpenAPI.
+//! Maps the store's failures to HTTP errors, and documents the errors for OpenAPI.
 
 use axum::http::StatusCode;
 use rumormill_service::problem::Problem;

@@ -394,7 +394,7 @@ fn texts(all: &[Bytes]) -> Vec<Text> {
     all.iter().map(text).collect()
 }
 
-/// Pairs rather than an object, whose keys could not hold names that are not UTF-8.
+/// Encodes a hash as pairs, because JSON object keys cannot hold field names that are not UTF-8.
 fn pairs(fields: &[(Bytes, Bytes)]) -> Vec<(Text, Text)> {
     fields.iter().map(|(name, value)| (text(name), text(value))).collect()
 }

@@ -179,7 +179,7 @@ pub(super) fn number(channel: &RequestChannel, text: &str) -> Result<u32, Proble
     })
 }
 
-/// A replica's status for a client. `member` is `None` if no replica could say.
+/// Converts a replica's report to its API representation. `member` is `None` if the membership is unknown.
 pub(super) fn shown(&Answered { number: replica, ref report, after }: &Answered, member: Option<bool>) -> Replica {
     let Some(ReplicaReport { status, lines, primary, .. }) = report else {
         return Replica::Unreached(UnreachedReplica { replica, reached: false, member });

@@ -23,7 +23,7 @@ const FRONT_END: u32 = SERVERS + 1;
 /// The step by which simulated time advances while a call is in flight.
 const STEP: Duration = Duration::from_millis(1);
 
-/// Limit on the simulated time, which is the most that the simulator allows.
+/// The simulation's time limit: the maximum that the simulator allows.
 const LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 
 /// The timeout of a call, in simulated time.
@@ -140,7 +140,7 @@ impl Servers for Embedded {
     }
 }
 
-/// A store peer that keeps the answers it indicates until its next request, so that they can be read.
+/// Wraps a store peer and buffers its answers for the caller until the next request.
 #[derive(Clone, Debug, Serialize)]
 struct Listened {
     store: Store<Bundle>,

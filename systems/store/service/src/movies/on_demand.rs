@@ -9,7 +9,7 @@ use rumormill_store_protocol::apps::ratings::{Answer, MovieId, Query, Update};
 use super::data::Spool;
 use super::{Embedded, Servers, ServersError};
 
-/// How often an import is tried while all servers are busy.
+/// Maximum number of import attempts while all servers are busy.
 const ATTEMPTS: usize = 100;
 
 pub(crate) struct OnDemand {

@@ -105,7 +105,7 @@ mod tests {
     fn the_gain_follows_from_the_message_counts() {
         let setting = |updates| Setting { updates, ..Setting::new(5) };
         assert_eq!([expected(&setting(0.0), 1.0), expected(&Setting::new(1), 1.0)], [5.0, 1.0]);
-        // Per call: 2 messages, and half an update gossiped to 4 others at a tenth of a message for each side.
+        // Each call costs 2 messages, plus 0.5 updates * 4 receivers * 0.1 messages at both sender and receiver.
         assert!((expected(&setting(0.5), 0.0) - 10.0 / 2.4).abs() < 1e-12);
     }
 }

@@ -1,4 +1,4 @@
-//! Messages per operation compared with the paper's formulas, and the savings from batching gossip.
+//! Messages per operation compared with the formulas of Ladin et al. (1992), and the savings from batching gossip.
 
 use std::time::Duration;
 

@@ -17,11 +17,11 @@ pub(super) struct Tally {
     /// Updates and queries that front ends sent.
     pub(super) updates: u64,
     pub(super) queries: u64,
-    /// Messages with answers.
+    /// Replies to the front ends' calls.
     pub(super) replies: u64,
     /// Consensus and barrier messages, and the messages that they caused.
     pub(super) orders: u64,
-    /// Gossip messages with updates that their sender originated, followed by the number of those updates.
+    /// Gossip messages that carry their sender's own updates. `carried` counts those updates.
     pub(super) gossip_messages: u64,
     pub(super) carried: u64,
     /// All other messages, which are periodic: timestamps, low watermarks, relayed updates and heartbeats.
@@ -32,9 +32,8 @@ pub(super) struct Tally {
     pub(super) update_latency: Latency,
     /// Number of updates that each replica has accepted since the run began.
     taken: BTreeMap<PeerId, u64>,
-    /// Number of those that it has gossiped to each other replica.
+    /// Number of accepted updates already gossiped, by sender and receiver.
     told: BTreeMap<(PeerId, PeerId), u64>,
-    /// Messages in flight.
     in_flight: BTreeMap<EventId, Message>,
     /// Delivery events of consensus and barrier messages.
     agreeing: BTreeSet<EventId>,
@@ -52,7 +51,6 @@ enum Message {
     Order,
     /// Gossip with this many of the sender's own updates.
     Gossip(u64),
-    /// A periodic message.
     Periodic,
 }
 
@@ -63,7 +61,7 @@ pub(super) struct Work {
     pub(super) messages: u64,
     /// The number of replies among `messages`.
     pub(super) answered: u64,
-    /// Updates received by gossip, which it also executes.
+    /// Updates received by gossip, which the replica must also execute.
     pub(super) told: u64,
 }
 

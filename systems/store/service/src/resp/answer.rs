@@ -20,7 +20,7 @@ pub(super) enum Format {
     Flag,
     /// Seconds in place of milliseconds.
     Seconds,
-    /// The array of a transaction's replies.
+    /// An array with one reply per command of a transaction.
     Each(Box<[Queued]>),
 }
 
@@ -89,7 +89,7 @@ fn wrong_type() -> Reply {
     Reply::Error("ERR response of the wrong type".into())
 }
 
-/// Some clients retry after TRYAGAIN, so it is used only when nothing was done.
+/// Formats a failure. Some clients retry after TRYAGAIN, so that code is used only if the call was not executed.
 fn failed(failure: Failure) -> String {
     match failure {
         Failure::Busy | Failure::Full => format!("TRYAGAIN {failure}"),

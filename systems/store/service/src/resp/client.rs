@@ -21,14 +21,14 @@ pub(super) struct Client {
     pub id: u64,
     pub name: Vec<u8>,
     pub version: Version,
-    /// Its last command.
+    /// The client's most recent command.
     pub command: Option<&'static Command>,
-    /// Whether it has sent the token, or needs none.
+    /// Whether the client has sent the access token, or none is required.
     pub is_authenticated: bool,
     /// The commands since MULTI.
     pub transaction: Option<Box<Transaction>>,
     pub session: SessionId,
-    /// The order of its next commands.
+    /// The ordering of subsequent commands: causal, forced or immediate.
     pub order: Order,
     /// Tokens from `SESSION SET`, which are sent with the next command.
     pub seen: Token,

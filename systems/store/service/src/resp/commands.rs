@@ -39,7 +39,6 @@ pub(super) struct Command {
     pub keys: (i64, i64, i64),
     /// Redis's flags.
     pub flags: &'static [&'static str],
-    /// Its handler.
     pub effect: fn(&[&[u8]], &mut Client) -> Result<Effect, String>,
 }
 
@@ -180,7 +179,7 @@ fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
         return Err("NOAUTH Authentication required.".into());
     }
     let is_queued = client.transaction.is_some() && !matches!(command.name, "multi" | "exec" | "discard" | "quit");
-    // The other commands of this kind change the connection, which DISCARD could not undo.
+    // Other server commands change connection state, which DISCARD could not undo.
     if is_queued && command.flags == SERVER && !matches!(command.name, "ping" | "echo" | "select") {
         return Err(transaction::NOT_ALLOWED.into());
     }
@@ -191,7 +190,7 @@ fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     }
 }
 
-/// Maximum number of bytes of a word that an error repeats.
+/// Maximum number of bytes of an argument quoted in an error.
 const SHOWN: usize = 128;
 
 /// Truncates and escapes a word for an error message.
@@ -199,7 +198,7 @@ pub(super) fn shown(word: &[u8]) -> String {
     word[..word.len().min(SHOWN)].escape_ascii().to_string()
 }
 
-/// Uses Redis's wording, because some clients match on it.
+/// Formats the unknown-command error in Redis's wording, because some clients match on it.
 fn unknown(words: &[&[u8]]) -> String {
     let mut with = String::new();
     for word in words[1..].iter().take(8) {
@@ -210,7 +209,7 @@ fn unknown(words: &[&[u8]]) -> String {
     format!("ERR unknown command '{}', with args beginning with: {with}", shown(words[0]))
 }
 
-/// Uses Redis's wording.
+/// Formats the arity error in Redis's wording.
 pub(super) fn wrong_count(name: &str) -> String {
     format!("ERR wrong number of arguments for '{name}' command")
 }

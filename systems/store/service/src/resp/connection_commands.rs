@@ -30,7 +30,7 @@ fn authenticate(user: &[u8], password: &[u8], client: &mut Client) -> Result<(),
     Ok(())
 }
 
-/// `HELLO [version [AUTH default password] [SETNAME name]]`: which version of the protocol to speak.
+/// `HELLO [version [AUTH default password] [SETNAME name]]`: negotiates the protocol version.
 pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     let mut version = client.version;
     if let Some(wanted) = words.get(1) {
@@ -127,7 +127,7 @@ pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> 
     }
 }
 
-/// The names of the orders.
+/// The arguments that `SESSION ORDER` accepts.
 const ORDERS: [(&str, Order); 3] =
     [("causal", Order::Causal), ("forced", Order::Forced), ("immediate", Order::Immediate)];
 

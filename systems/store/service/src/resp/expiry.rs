@@ -9,7 +9,7 @@ use super::answer::Format;
 use super::client::Client;
 use super::commands::{Effect, SYNTAX_ERROR, integer, own, shown, update};
 
-/// How a command or an option writes a deadline: the milliseconds of its unit, and whether it is a Unix time.
+/// The unit of an expiry argument: milliseconds per unit, and whether the value is an absolute Unix time.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Unit(i64, bool);
 
@@ -18,7 +18,7 @@ pub(super) const PX: Unit = Unit(1, false);
 pub(super) const EXAT: Unit = Unit(1_000, true);
 pub(super) const PXAT: Unit = Unit(1, true);
 
-/// Parses the deadline of the command `name`, which must be at least `least`.
+/// Parses the expiry argument of the command `name`, rejecting values below `least`.
 fn deadline(name: &[u8], Unit(scale, is_absolute): Unit, word: &[u8], least: i64) -> Result<Deadline, String> {
     let now = || SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as i64);
     match Some(integer(word)?).filter(|number| *number >= least).and_then(|number| number.checked_mul(scale)) {

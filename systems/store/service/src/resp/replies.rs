@@ -17,11 +17,11 @@ use super::reply::{Reply, Version};
 use super::weight;
 use crate::pending::Answer;
 
-/// Maximum number of pending commands: two chains, one of which the front end has in flight.
+/// Maximum number of pending commands: enough for one chain of calls in flight and one queued.
 const MAX_WAITING: usize = 512;
 
-/// Maximum estimated memory of the pending commands. Answers can exceed their estimate; in the worst case, when short
-/// ones are followed by the longest possible, the total is [`MAX_WAITING`] times the 2 MiB of one answer.
+/// Maximum estimated memory of the pending commands. If maximum-size answers (2 MiB) follow short ones, the estimate is
+/// too low, and actual use can reach [`MAX_WAITING`] times 2 MiB.
 const MAX_BYTES: usize = 8 << 20;
 
 /// Initial estimate of an answer's size.
@@ -40,7 +40,6 @@ pub(super) struct Replies {
     guess: Cell<usize>,
 }
 
-/// A slot in the reply queue.
 struct Slot {
     /// The protocol version in which to encode the reply.
     version: Version,
@@ -122,16 +121,14 @@ impl Replies {
         self.waiting.borrow().len() < MAX_WAITING && self.bytes.get() < MAX_BYTES
     }
 
-    /// Encodes the ready replies at the head of the queue, up to about `most` bytes. Returns false if it hit that
-    /// limit.
+    /// Encodes the ready replies at the head of the queue. Returns false if it stopped at about `most` bytes.
     pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         while out.len() < most {
             let known = waiting.pop_front_if(|slot| matches!(slot.state, State::Known(_)));
             let Some(Slot { version, state: State::Known(reply), weight }) = known else {
                 if waiting.is_empty() {
-                    // Reset the ring buffer, so that the next reply reuses the first slot, which is still in the CPU
-                    // cache.
+                    // Reset the ring buffer, so that the next reply reuses the first slot, still in the CPU cache.
                     waiting.clear();
                 }
                 return true;

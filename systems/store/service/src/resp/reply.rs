@@ -1,4 +1,4 @@
-//! Replies in RESP2 and RESP3, encoded by a library.
+//! Encodes replies in RESP2 and RESP3 with the `redis_protocol` crate.
 
 use bytes::{Bytes, BytesMut};
 use redis_protocol::resp2::encode::extend_encode as extend_encode_2;
@@ -14,7 +14,6 @@ pub(crate) enum Version {
     Resp3,
 }
 
-/// A reply to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
     /// A simple string, such as OK.

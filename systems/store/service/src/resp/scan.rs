@@ -28,7 +28,7 @@ pub(super) fn collection(words: &[&[u8]], kind: Kind) -> Result<Effect, String> 
     query(Query::ScanCollection { key: own(words[1]), kind, cursor, pattern, count })
 }
 
-/// Parses the cursor and what follows it.
+/// Parses the cursor and the MATCH, COUNT and TYPE options.
 fn options(words: &[&[u8]]) -> Result<Options, String> {
     let cursor = std::str::from_utf8(words[0]).ok().and_then(|digits| digits.parse().ok());
     let cursor = cursor.ok_or("ERR invalid cursor")?;

@@ -17,7 +17,7 @@ pub(crate) struct Server {
     clients: Cell<u64>,
     accepted: Cell<u64>,
     pub commands: Cell<u64>,
-    /// The password of AUTH.
+    /// The password that AUTH requires.
     pub token: Option<AccessToken>,
     /// Returns the number of pending commands.
     waiting: Box<dyn Fn() -> usize>,
@@ -36,7 +36,6 @@ impl Server {
         self.accepted.get()
     }
 
-    /// Counts a disconnection.
     pub fn on_disconnect(&self) {
         self.clients.set(self.clients.get() - 1);
     }

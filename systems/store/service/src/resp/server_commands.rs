@@ -20,8 +20,8 @@ pub(super) fn info(_: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     Ok(Effect::Reply(Reply::text(client.server.info())))
 }
 
-/// `CONFIG GET name ...`, for the two settings without which redis-benchmark warns. They say that every update is
-/// logged and that there are no timed dumps.
+/// `CONFIG GET name ...`. Supports only the two settings that redis-benchmark needs to run without a warning. Their
+/// values mean that every update is logged and that there are no periodic snapshots.
 pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     const SETTINGS: [(&str, &str); 2] = [("appendonly", "yes"), ("save", "")];
     let setting = |word: &&[u8]| {

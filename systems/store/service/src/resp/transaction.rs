@@ -8,8 +8,7 @@ use super::client::Client;
 use super::commands::Effect;
 use super::reply::Reply;
 
-/// The fixed size that each command adds to its arguments when the limit is checked. It exceeds the encoding's
-/// overhead.
+/// Per-command overhead counted toward a transaction's size limit: an upper bound on the encoding's overhead.
 const COMMAND_BYTES: usize = 16;
 
 /// The commands since MULTI.
@@ -40,7 +39,7 @@ impl Transaction {
         Ok(Effect::Reply(Reply::Simple("QUEUED")))
     }
 
-    /// The approximate memory that it takes.
+    /// Estimates the transaction's memory use in bytes.
     pub fn weight(&self) -> usize {
         self.bytes + self.replies.len() * (size_of::<Queued>() + size_of::<Op<Update, Query>>())
     }

@@ -14,7 +14,7 @@ pub(super) const PLACE: usize = 256;
 /// Overhead of each item in a collection.
 const ITEM: usize = 64;
 
-/// Estimates the size of an answer. Redis clients never get answers of the ratings.
+/// Estimates the size of an answer. Redis clients never receive answers from the ratings application.
 pub(super) fn of_answer(result: &Result<Option<BundleAnswer>, Failure>) -> usize {
     PLACE
         + match result {
@@ -35,13 +35,12 @@ fn of_kv(answer: &KvAnswer) -> usize {
     }
 }
 
-/// The bytes of the replies in a transaction that need no answer.
+/// Estimates the size of a transaction's locally computed replies.
 pub(super) fn of_format(format: &Format) -> usize {
     let Format::Each(commands) = format else { return 0 };
     commands.iter().map(|command| if let Queued::Known(reply) = command { of_reply(reply) } else { 0 }).sum()
 }
 
-/// Estimates the size of a reply.
 pub(super) fn of_reply(reply: &Reply) -> usize {
     PLACE
         + match reply {

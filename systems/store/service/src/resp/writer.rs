@@ -15,8 +15,8 @@ use super::client::Client;
 use super::replies::Replies;
 use crate::pending::Connection;
 
-/// Limit on encoded replies that the client has not read, which the last reply may exceed. Further replies stay in
-/// [`Replies`], where they are counted, and no commands are read meanwhile.
+/// Soft limit on the bytes of encoded replies that the client has not read. At the limit, further replies stay in
+/// [`Replies`] and count toward its memory limit, and no commands are read.
 const MAX_UNREAD: usize = 1 << 20;
 
 /// The sending side of a connection.
@@ -28,9 +28,9 @@ pub(super) struct Writer {
     stream: OwnedWriteHalf,
     /// The connection's task.
     task: RefCell<Option<Waker>>,
-    /// Whether that task waits for replies to be written.
+    /// Whether the connection's task is waiting for replies to be written.
     is_waiting: Cell<bool>,
-    /// Whether that task has been woken.
+    /// Whether the connection's task has been woken.
     is_called: Cell<bool>,
 }
 

@@ -18,7 +18,6 @@ pub(super) enum Action {
     Delete,
 }
 
-/// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Outcome {
     /// Human-readable output.
@@ -27,7 +26,6 @@ pub(super) struct Outcome {
     pub json: Value,
 }
 
-/// Why an action failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ActionError {
     /// There is no such movie.
@@ -41,7 +39,7 @@ pub(super) enum ActionError {
     Servers(#[from] ServersError),
 }
 
-/// Maximum number of characters of a title that an error repeats.
+/// Maximum number of characters of a title quoted in an error.
 const SHOWN: usize = 80;
 
 /// Quotes user input, truncating it if it is long.

@@ -19,7 +19,7 @@ pub(crate) use args::MoviesArgs;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
-/// The most ratings that are held in memory for an import. The embedded servers import more only on demand.
+/// Maximum number of ratings held in memory for an import. Embedded servers import larger data sets on demand.
 const EAGER_RATINGS_MAX: u64 = 20_000;
 
 /// Runs one action, or the interactive shell.
@@ -50,7 +50,7 @@ fn open(args: &MoviesArgs) -> Result<Box<dyn Servers>, Failure> {
     Ok(Box::new(servers))
 }
 
-/// Reads the data in a folder or a zip archive; without one, the sample.
+/// Reads the data set in a folder or zip archive, or the built-in sample if `path` is `None`.
 pub(crate) fn read(path: Option<&Path>, bar: &Bar) -> Result<Spool, DataError> {
     let data = Spool::read(path, &mut |done, all| bar.set(done / 2, all, || "reading".into()))?;
     if data.unknown > 0 {
@@ -60,7 +60,7 @@ pub(crate) fn read(path: Option<&Path>, bar: &Bar) -> Result<Spool, DataError> {
     Ok(data)
 }
 
-/// Imports the data, unless the servers already have as much.
+/// Imports the data, unless the servers already hold at least as many movies and ratings.
 pub(crate) fn fill(servers: &mut dyn Servers, data: &Spool, bar: &Bar) -> Result<(), ServersError> {
     let has_all = |counts: Counts| counts.movies >= data.movies.len() as u64 && counts.ratings >= data.count;
     if let Answer::Counts(counts) = retry_while_busy(|| servers.query(Query::Counts))?

@@ -49,7 +49,6 @@ enum Unanswered {
     Over,
 }
 
-/// The interactive shell.
 pub(super) struct Shell {
     servers: Shared,
     editor: Editor<Completion, MemHistory>,
@@ -71,7 +70,7 @@ impl Shell {
     pub fn run(mut self, user: Option<u64>) {
         let Ok(user) = user.map_or_else(|| self.user(), |id| Ok(UserId(id))) else { return };
         output::line(MENU);
-        // Ctrl-C cancels an action, and exits at this prompt.
+        // Ctrl-C exits at this prompt; at the others it only cancels the action.
         while let Ok(word) = self.ask("action: ", Asked::Word) {
             if let Err(Unanswered::Over) = self.run_action(&word, user) {
                 return;

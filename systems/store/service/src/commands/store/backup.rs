@@ -19,7 +19,7 @@ use super::server::Server;
 use crate::admin::{BACKUP_KIND, BackupHeader};
 use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, MAX_PLACES};
 
-/// Downloads a backup and verifies it before it replaces the file.
+/// Downloads a backup, and replaces the destination file only after verifying the download.
 pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     let mut response = Server::find(&args.server)?.download("/v1/backup")?;
     let included = response.headers().get(crate::http::INCLUDED).and_then(|value| value.to_str().ok());

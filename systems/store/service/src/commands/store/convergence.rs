@@ -63,7 +63,7 @@ impl Goal {
         self.0.values().sum()
     }
 
-    /// Returns the number of these updates that a replica has executed.
+    /// Returns how many of the goal's updates `replica` has executed.
     fn executed(&self, replica: &Replica) -> u64 {
         let of = |line: &ClockEntry| {
             self.0.get(&(line.replica, line.incarnation)).map_or(0, |most| line.executed.min(*most))
@@ -71,7 +71,7 @@ impl Goal {
         replica.lines.iter().map(of).sum()
     }
 
-    /// Returns the numbers of the replicas that have not executed all of them.
+    /// Returns the numbers of the replicas that are unreachable or have not reached the goal.
     fn lacking(&self, statuses: &[Replica]) -> Vec<u32> {
         let lacks = |replica: &&Replica| !replica.reached || self.executed(replica) < self.total();
         statuses.iter().filter(lacks).map(|replica| replica.replica).collect()
@@ -82,7 +82,7 @@ impl Goal {
 /// numbers of the replicas that are behind; they catch up by gossip later.
 ///
 /// # Errors
-/// If the front end gives no valid response for that long.
+/// If the front end gives no valid response for [`STALL_TIMEOUT`].
 pub(super) fn await_convergence(http: SocketAddr, bar: &Bar) -> anyhow::Result<Vec<u32>> {
     await_convergence_within(http, bar, STALL_TIMEOUT)
 }
@@ -149,7 +149,7 @@ mod tests {
         address
     }
 
-    /// Builds the status of replicas that have executed these numbers of replica 1's updates. `None` is unreachable.
+    /// Builds a response from each replica's count of executed updates from replica 1. `None` means unreachable.
     fn statuses(executed: &[Option<u64>]) -> Option<Value> {
         let held = executed.iter().flatten().max();
         let replica = |(executed, number): (&Option<u64>, u32)| match executed {

@@ -19,7 +19,7 @@ const REPLICAS: u32 = 3;
 /// The default number of front ends.
 const FRONT_ENDS: u32 = 1;
 
-/// The longest lease: an eviction waits until it has expired.
+/// Maximum lease duration. It is bounded because an eviction waits for the lease to expire.
 const LEASE_MOST_MS: u64 = 60_000;
 
 /// Opens the store in `folder`, creating it if there is none.
@@ -63,8 +63,8 @@ fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Applies a new client address of the first front end, and checks that all client addresses are free, which they are
-/// not while the store runs.
+/// Applies `--http` and `--redis` to the first front end, and checks that all client addresses are free. The check
+/// fails if the store is already running.
 fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     if let Some(first) = cluster.front_ends.first_mut() {
         for (place, wanted) in [(&mut first.http, args.http), (&mut first.redis, args.redis)] {

@@ -47,7 +47,7 @@ pub(super) fn init(args: &InitArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// The hosts of the replicas, then those of the spares.
+/// Resolves the replicas' hosts, followed by the spares' hosts.
 fn resolve(args: &InitArgs) -> anyhow::Result<Vec<Host<'_>>> {
     ensure!(
         args.hosts.len().max(args.spares.len()) <= MAX_PLACES,

@@ -94,7 +94,7 @@ pub(super) fn status(args: &StatusArgs) -> CommandResult {
     Ok(if told["contents"]["verdict"] == "diverged" { Exit::Failed } else { Exit::Success })
 }
 
-/// The result of comparing the replicas' contents.
+/// Formats the result of comparing the replicas' contents.
 fn comparison(contents: &Value) -> String {
     let digests = contents["digests"].as_array().map_or(&[][..], Vec::as_slice);
     let list = |each: fn(&Value) -> String| digests.iter().map(each).collect::<Vec<_>>().join(", ");
@@ -132,7 +132,7 @@ fn table(rows: &[Value]) -> Table {
     table
 }
 
-/// Formats a number with thousands separators, which peer numbers are too small to get.
+/// Formats a number with thousands separators. Node numbers are below 1,000 and so are unaffected.
 fn number(value: &Value) -> String {
     value.as_u64().map_or_else(|| "-".into(), output::count)
 }

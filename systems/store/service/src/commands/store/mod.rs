@@ -16,7 +16,6 @@ pub(crate) use args::StoreCommand;
 use members::Verb;
 use rumormill_cli::CommandResult;
 
-/// Runs a `store` subcommand.
 pub(super) fn store(command: &StoreCommand) -> CommandResult {
     match command {
         StoreCommand::Up(args) => up::up(args),

@@ -12,7 +12,7 @@ use anyhow::Context as _;
 /// Below the ephemeral ports, which start at 32,768 on Linux and at 49,152 elsewhere.
 const RANGE: Range<u16> = 21_000..32_000;
 
-/// The ports of one store. They are even, and holding the next UDP port reserves each against other stores until drop.
+/// A store's port reservations. Stores use even ports, and reserve port `p` by holding UDP port `p + 1` until drop.
 pub(super) struct Ports {
     /// The port at which the search starts.
     first: u16,
@@ -48,7 +48,7 @@ impl Ports {
     }
 }
 
-/// Reserves a port. Returns `None` if it is already reserved, or is not one that stores choose.
+/// Reserves a port. Returns `None` if it is already reserved, odd or outside [`RANGE`].
 fn claim(port: u16) -> Option<UdpSocket> {
     let is_chosen = RANGE.contains(&port) && port.is_multiple_of(2);
     is_chosen.then(|| UdpSocket::bind((Ipv4Addr::LOCALHOST, port + 1)).ok())?

@@ -30,7 +30,7 @@ pub(super) fn serve(args: &ServeArgs) -> CommandResult {
     })
 }
 
-/// Runs one replica, and front ends beside it, until it is stopped.
+/// Runs one replica and its co-located front ends until the process is stopped.
 pub(super) fn replica(args: &ReplicaArgs) -> CommandResult {
     run(&args.one, (Some(args.one.number), &args.front_end), &|_| Ok(()))
 }
@@ -49,7 +49,7 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
     }
     let cluster = Cluster::read(&args.cluster).map_err(Failure::input)?;
     let folder = args.cluster.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf);
-    // `store up` has done both for its children.
+    // For a child process, `store up` has already saved the token and printed the warning.
     if args.parent.is_none() {
         token::protect(&folder)?;
         super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| who.1.contains(&place.number)));

@@ -53,7 +53,7 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     LocalSet::new().block_on(&runtime()?, supervise(args, cluster, &folder, import))
 }
 
-/// Warns of each address of these front ends that other machines can use without a token.
+/// Warns about each front-end address that other machines can reach without a token.
 pub(super) fn warn_if_exposed<'a>(front_ends: impl IntoIterator<Item = &'a Place>) {
     for Place { http, redis, .. } in front_ends {
         http.iter().for_each(|&at| token::warn_if_exposed(at, "read and write all data, and add and evict replicas"));

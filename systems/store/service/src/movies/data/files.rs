@@ -10,7 +10,7 @@ use zip::ZipArchive;
 use super::rows::{self, EachRating};
 use super::{DataError, MOVIES, RATINGS};
 
-/// The files' names: in ml-latest, 20m, 25m and 32m; in 1m and 10m; in 100k; and in Kaggle's copy of 20m.
+/// The file names used by, in order: ml-latest, 20m, 25m and 32m; 1m and 10m; 100k; Kaggle's copy of 20m.
 const LAYOUTS: [[&str; 2]; 4] =
     [[MOVIES, RATINGS], ["movies.dat", "ratings.dat"], ["u.item", "u.data"], ["movie.csv", "rating.csv"]];
 
@@ -49,7 +49,7 @@ impl<'a> Source<'a> {
         if path.is_file() { Ok(Self::Zip(ZipArchive::new(File::open(path)?)?)) } else { Ok(Self::Folder(path)) }
     }
 
-    /// The relative paths of the two files: at the top, or in the only folder that has a catalogue.
+    /// Finds the relative paths of the catalogue and ratings, at the root or in the only subfolder with a catalogue.
     fn find(&self) -> Option<[PathBuf; 2]> {
         let entries = |folder: &Path| folder.read_dir().into_iter().flatten().flatten().map(|entry| entry.path());
         let paths: Vec<PathBuf> = match self {
@@ -71,7 +71,7 @@ impl<'a> Source<'a> {
         top.or((found.len() == 1).then_some(0)).map(|nth| found.swap_remove(nth))
     }
 
-    /// A file's size and its contents.
+    /// Opens a file and returns its size and a reader.
     fn file(&mut self, name: &Path) -> io::Result<(u64, Box<dyn Read + '_>)> {
         match self {
             Self::Folder(folder) => {

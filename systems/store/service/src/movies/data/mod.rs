@@ -30,20 +30,20 @@ pub struct Data {
     pub ratings: Vec<Row>,
 }
 
-/// Counts with which a user can check the data.
+/// Summary statistics of a data set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Summary {
-    /// Movies.
+    /// Number of movies.
     pub movies: usize,
     /// Movies whose year is not known.
     pub without_year: usize,
     /// Movies without a rating.
     pub unrated: usize,
-    /// Ratings.
+    /// Number of ratings.
     pub ratings: usize,
-    /// Users who rated.
+    /// Number of users with at least one rating.
     pub users: usize,
-    /// Ratings of unknown movies, which become visible once the catalogue has those.
+    /// Number of ratings of unknown movies. Such a rating becomes visible once its movie is added.
     pub strangers: usize,
 }
 

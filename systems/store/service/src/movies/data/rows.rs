@@ -12,12 +12,12 @@ use super::DataError;
 
 pub(super) type EachRating<'a> = &'a mut dyn FnMut(Row) -> io::Result<()>;
 
-/// A column's names. Case, spaces and punctuation are ignored.
+/// The accepted names of a column. Case, spaces and punctuation are ignored.
 type Column = &'static [&'static str];
 
 const MOVIE_ID: Column = &["movieId", "itemId"];
 
-/// The genres of ml-100k, which has a column of 0 and 1 for each, from column [`FIRST_FLAG`] on.
+/// The genres of ml-100k, which has one 0/1 column per genre, starting at [`FIRST_FLAG`].
 const FLAGS: &str = "Action Adventure Animation Children's Comedy Crime Documentary Drama Fantasy Film-Noir Horror \
                      Musical Mystery Romance Sci-Fi Thriller War Western";
 const FIRST_FLAG: usize = 6;
@@ -25,7 +25,7 @@ const FIRST_FLAG: usize = 6;
 /// MovieLens's placeholder for an empty list of genres.
 const NO_GENRES: &str = "(no genres listed)";
 
-/// The most rows above the header.
+/// Maximum number of rows before the header.
 const TITLE_ROWS_MAX: usize = 20;
 
 pub(super) fn movies(reader: impl Read, file: &str) -> Result<Vec<Movie>, DataError> {
@@ -60,7 +60,7 @@ pub(super) fn movies(reader: impl Read, file: &str) -> Result<Vec<Movie>, DataEr
 pub(super) fn ratings(reader: impl Read, file: &str, each: EachRating<'_>) -> Result<(), DataError> {
     let columns = [&["userId"], MOVIE_ID, &["rating"], &["timestamp", "time", "date"]];
     read(reader, file, columns, |line, [user, movie, score, time]| {
-        // A rating has no thousands, so a comma is a decimal mark.
+        // Ratings are too small for thousands separators, so a comma is a decimal mark.
         let stars = score.parse().or_else(|_| score.replace(',', ".").parse()).ok().and_then(Score::new);
         let row = Row {
             user: UserId(line.integer(user, "a user's number")?),
@@ -96,13 +96,13 @@ impl Line<'_> {
     }
 }
 
-/// A whole number, also as a spreadsheet formats it: `7.0` or `1,234`.
+/// Parses an integer, accepting spreadsheet formats such as `7.0` and `1,234`.
 fn integer(text: &str) -> Option<u64> {
     text.parse().ok().or_else(|| {
         let mut notation = Notation::default();
         notation.learn("0.5");
         let number = notation.number(text).ok().filter(|number| number.fract() == 0.0 && (0.0..1e15).contains(number));
-        // `1.000` may be one, or a thousand.
+        // Reject `1.000`, which means one or a thousand depending on the locale.
         number.filter(|_| !text.ends_with(".000")).map(|number| number as u64)
     })
 }
@@ -130,7 +130,7 @@ fn read<const N: usize>(
     let shown = |row: &rumormill_table::Row| row.cells().collect::<Vec<_>>().join(",");
     let is_data = |row: &rumormill_table::Row| row.cells().len() >= N - 1 && integer(row.cell(0)).is_some();
     let is_named = |cell: &str, name: &str| cell.replace(|c: char| !c.is_alphanumeric(), "").eq_ignore_ascii_case(name);
-    // The row that is most like a header: how many columns it names, the first that it lacks, and its text.
+    // Track the best header candidate: its number of recognized columns, its first missing column, and its text.
     let (mut named, mut column, mut header, mut titles) = (0, columns[0][0], String::new(), 0);
     let (places, width) = loop {
         let row = table.next_row().map_err(failed)?.filter(|_| titles <= TITLE_ROWS_MAX);

@@ -1,4 +1,4 @@
-//! Validated data whose ratings wait in a temporary file, so that their number does not affect memory use.
+//! A validated data set whose ratings are spooled to a temporary file to bound memory use.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fs::File;
@@ -10,10 +10,10 @@ use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row};
 
 use super::{Data, DataError, files};
 
-/// Ratings are divided among this many buckets by their movie, so finding one movie's ratings reads little.
+/// Ratings are partitioned by movie into this many buckets, so a lookup reads only one bucket.
 const BUCKETS: usize = 256;
 
-/// A bucket's rows are written out in blocks of this many.
+/// Number of rows per block in the temporary file.
 const BLOCK_ROWS: usize = 1_024;
 
 #[derive(Default)]
@@ -40,7 +40,7 @@ fn bucket(movie: MovieId) -> usize {
 }
 
 impl Spool {
-    /// Reads a folder or a zip archive; without one, the sample.
+    /// Reads a folder or zip archive, or the built-in sample if `path` is `None`.
     pub(crate) fn read(path: Option<&Path>, progress: &mut dyn FnMut(u64, u64)) -> Result<Self, DataError> {
         let mut spool = Self { buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(), ..Self::default() };
         let Some(path) = path else {
@@ -74,7 +74,7 @@ impl Spool {
         Ok(())
     }
 
-    /// The ratings of one movie, or of all, a few at a time.
+    /// Iterates in batches over the ratings of `movie`, or over all ratings if it is `None`.
     pub(crate) fn ratings(&self, movie: Option<MovieId>) -> impl Iterator<Item = io::Result<Vec<Row>>> {
         let read = move |&(offset, length): &(u64, usize)| {
             let mut block = vec![0; length];

@@ -1,4 +1,4 @@
-//! Tests of MovieLens' layouts, and of files as people save them.
+//! Tests of parsing the MovieLens layouts and their common variations.
 
 use std::collections::BTreeMap;
 use std::fs;
