@@ -90,9 +90,9 @@ pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
 }
 
 /// Returns the requested number of threads, or one per core.
-pub(crate) fn threads(asked: Option<u32>) -> u32 {
+pub(crate) fn threads(requested: Option<u32>) -> u32 {
     let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
-    asked.unwrap_or_else(cores).clamp(1, 256)
+    requested.unwrap_or_else(cores).clamp(1, 256)
 }
 
 /// Parses the values of `--set`.
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeds_are_a_range() {
+    fn seed_ranges_are_parsed() {
         assert_eq!(seeds("1..1000"), Ok(Seeds::Range(1, 1000)));
         assert_eq!(seeds("3..=5"), Ok(Seeds::Range(3, 5)));
         assert_eq!(seeds("7"), Ok(Seeds::Single(7)));

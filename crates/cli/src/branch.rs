@@ -52,14 +52,14 @@ impl Run for BranchArgs {
         let resolved = workbench.branch(recorded.file(), at, &change)?;
         let record = (!self.no_record).then(|| context.folders.runs.clone());
         let order = Order { record, ..resolved.order };
-        run::go(Resolved { order, ..resolved }, workbench, self.json)
+        run::run_and_report(Resolved { order, ..resolved }, workbench, self.json)
     }
 }
 
 fn change(args: &BranchArgs) -> Result<Change, Problem> {
     let mut faults = args.fault.iter().map(|text| read_fault(text)).collect::<Result<Vec<_>, _>>()?;
-    for asked in &args.request {
-        faults.push(request(asked)?);
+    for spec in &args.request {
+        faults.push(request(spec)?);
     }
     let values = assignments(&args.set, "fanout=2")?;
     let time_limit = args.time_limit.as_deref().map(|text| span("time-limit", text)).transpose()?;
@@ -67,12 +67,12 @@ fn change(args: &BranchArgs) -> Result<Change, Problem> {
 }
 
 /// Parses a request such as `3: sync`, or `*: sync` for all peers.
-fn request(asked: &str) -> Result<Fault, Problem> {
+fn request(spec: &str) -> Result<Fault, Problem> {
     let wrong = || {
-        Problem::field("request", format!("\"{asked}\" is not of the form PEER: TEXT"))
+        Problem::field("request", format!("\"{spec}\" is not of the form PEER: TEXT"))
             .next("for example: --request \"3: sync\", or \"*: sync\" for all peers")
     };
-    let (peer, text) = asked.split_once(':').ok_or_else(wrong)?;
+    let (peer, text) = spec.split_once(':').ok_or_else(wrong)?;
     let peers = match peer.trim() {
         "*" => Peers::All,
         number => Peers::Numbers(vec![number.parse().map_err(|_| wrong())?]),
@@ -106,9 +106,9 @@ mod tests {
 
     #[test]
     fn a_request_names_its_target_peers() {
-        let asked = |text: &str| request(text).map(|fault| fault.to_string());
-        assert_eq!(asked("3: sync").unwrap(), "peer 3 is asked: sync");
-        assert_eq!(asked("*: sync").unwrap(), "all peers are asked: sync");
-        assert!(asked("sync").is_err() && asked("x: sync").is_err());
+        let parse = |text: &str| request(text).map(|fault| fault.to_string());
+        assert_eq!(parse("3: sync").unwrap(), "peer 3 is asked: sync");
+        assert_eq!(parse("*: sync").unwrap(), "all peers are asked: sync");
+        assert!(parse("sync").is_err() && parse("x: sync").is_err());
     }
 }

@@ -96,7 +96,7 @@ impl Server {
         ports: Range<u16>,
         within: Duration,
         start: &str,
-        is_it: impl Fn(Self) -> bool,
+        predicate: impl Fn(Self) -> bool,
     ) -> Result<Self, Failure> {
         if let Some(named) = named {
             return Self::at(named, within);
@@ -105,14 +105,14 @@ impl Server {
         // A closed loopback port refuses the connection at once, so the scan is fast.
         let found = ports
             .map(|port| format!("127.0.0.1:{port}"))
-            .find(|address| Self::at(address, PROBE_TIMEOUT).is_ok_and(&is_it));
-        let nobody = || {
+            .find(|address| Self::at(address, PROBE_TIMEOUT).is_ok_and(&predicate));
+        let no_server = || {
             anyhow!(
                 "no node listens on this machine, ports {first} to {last}; start one with `{start}`, or name one with \
                  --server URL"
             )
         };
-        Self::at(&found.ok_or_else(|| Failure::Input(nobody()))?, within)
+        Self::at(&found.ok_or_else(|| Failure::Input(no_server()))?, within)
     }
 
     /// Sends `what` to `path` as a JSON request body.

@@ -8,7 +8,7 @@ type Stop = Box<dyn Fn() + Send>;
 /// Records whether the user requested a stop, and holds the callbacks to run when that happens.
 #[derive(Clone, Default)]
 pub struct Interrupt {
-    asked: Arc<AtomicBool>,
+    requested: Arc<AtomicBool>,
     stops: Arc<Mutex<Vec<Stop>>>,
 }
 
@@ -16,12 +16,12 @@ impl Interrupt {
     /// Installs the signal handler. Only the first `Interrupt` of a process receives signals.
     pub fn listen() -> Self {
         let interrupt = Self::default();
-        let heard = interrupt.clone();
+        let shared = interrupt.clone();
         let listening = ctrlc::set_handler(move || {
-            if heard.asked.swap(true, Ordering::SeqCst) {
+            if shared.requested.swap(true, Ordering::SeqCst) {
                 std::process::exit(130);
             }
-            heard.stops.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|stop| stop());
+            shared.stops.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|stop| stop());
         });
         if let Err(error) = listening {
             tracing::warn!("cannot handle Ctrl-C, so it will exit immediately: {error}");
@@ -40,11 +40,11 @@ impl Interrupt {
 
     /// Whether the user has requested a stop.
     pub fn is_asked(&self) -> bool {
-        self.asked.load(Ordering::SeqCst)
+        self.requested.load(Ordering::SeqCst)
     }
 
     /// The cancellation flag, which is set when the user requests a stop.
     pub fn flag(&self) -> &AtomicBool {
-        &self.asked
+        &self.requested
     }
 }

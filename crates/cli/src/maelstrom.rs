@@ -66,7 +66,7 @@ fn has_passed(document: &Value) -> bool {
 }
 
 /// Runs and records one test, and returns its results as JSON.
-fn test(options: &Options, runs: &Path, prints: bool, interrupt: &Interrupt) -> anyhow::Result<Value> {
+fn test(options: &Options, runs: &Path, should_print: bool, interrupt: &Interrupt) -> anyhow::Result<Value> {
     let (workload, nodes) = (options.workload.name(), options.nodes.len());
     let network = Network { latency: Latency::Constant(options.latency), ..Network::default() };
     let file = RunFile {
@@ -109,7 +109,7 @@ fn test(options: &Options, runs: &Path, prints: bool, interrupt: &Interrupt) -> 
     }
     recorder.finish(file)?;
     report.warnings.iter().for_each(|warning| output::warning(warning));
-    if prints {
+    if should_print {
         statistics(&report, &folder);
         match analysis.undecided.as_ref().filter(|_| report.idle) {
             Some(why) => output::line(&format!("{}: {why}", output::strong("not checked"))),

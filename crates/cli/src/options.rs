@@ -90,7 +90,7 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
         && let Some(Problems(problems)) = error.downcast_mut()
     {
         for problem in problems.iter_mut().filter(|problem| problem.message.ends_with("has no such parameter")) {
-            if let Some(option) = problem.field.as_deref().and_then(option_meant) {
+            if let Some(option) = problem.field.as_deref().and_then(suggest_option) {
                 *problem = problem.clone().next(format!("did you mean {option}?"));
             }
         }
@@ -99,7 +99,7 @@ pub(crate) fn with_suggestions(mut failure: Failure, command: &str) -> Failure {
 }
 
 /// Returns the option that an unknown parameter most likely misspells.
-fn option_meant(parameter: &str) -> Option<String> {
+fn suggest_option(parameter: &str) -> Option<String> {
     let commands = [RunArgs::command(), ExploreArgs::command()];
     let options = commands.iter().flat_map(Command::get_arguments).filter_map(clap::Arg::get_long);
     did_you_mean(&parameter.replace('_', "-"), options).map(|meant| format!("--{meant}"))
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn parameters_are_options() {
+    fn unknown_options_are_rewritten_to_set() {
         let set = "rumormill run flood --set=loss=0.3 --set=anti_entropy=true --seed 3";
         assert_eq!(rewritten("rumormill run flood --loss 0.3 --anti-entropy --seed 3"), set);
         assert_eq!(rewritten("rumormill run flood --loss=0.3"), "rumormill run flood --set=loss=0.3");
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parameter_keeps_its_flag_when_a_newer_option_has_its_name() {
+    fn a_parameter_takes_precedence_over_a_newer_option() {
         assert_eq!(rewritten("rumormill run split --partition 2"), "rumormill run split --set=partition=2");
         for line in ["rumormill explore split --on slurm --partition big", "rumormill explore split --keep-going"] {
             assert_eq!(rewritten(line), line);
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_option_gets_a_suggestion() {
-        assert_eq!(option_meant("theads").as_deref(), Some("--threads"));
-        assert_eq!(option_meant("zebra"), None);
+        assert_eq!(suggest_option("theads").as_deref(), Some("--threads"));
+        assert_eq!(suggest_option("zebra"), None);
     }
 }

@@ -125,7 +125,7 @@ pub fn plural(number: u64, one: &str) -> String {
 pub fn bytes(bytes: u64) -> String {
     let units = [("GB", 1e9), ("MB", 1e6), ("kB", 1e3)];
     match units.into_iter().find(|(_, size)| bytes as f64 >= *size) {
-        Some((unit, size)) => format!("{} {unit}", three(bytes as f64 / size)),
+        Some((unit, size)) => format!("{} {unit}", three_digits(bytes as f64 / size)),
         None => format!("{bytes} B"),
     }
 }
@@ -134,14 +134,14 @@ pub fn bytes(bytes: u64) -> String {
 pub fn seconds(seconds: f64) -> String {
     match seconds {
         none if none <= 0.0 => "0 s".into(),
-        small if small < 1e-3 => format!("{} µs", three(small * 1e6)),
-        small if small < 1.0 => format!("{} ms", three(small * 1e3)),
-        some => format!("{} s", three(some)),
+        small if small < 1e-3 => format!("{} µs", three_digits(small * 1e6)),
+        small if small < 1.0 => format!("{} ms", three_digits(small * 1e3)),
+        some => format!("{} s", three_digits(some)),
     }
 }
 
 /// Formats a number with three significant digits.
-fn three(number: f64) -> String {
+fn three_digits(number: f64) -> String {
     let decimals = if number >= 100.0 {
         0
     } else if number >= 10.0 {
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_terminal_gets_styles_but_no_other_escapes() {
+    fn terminal_output_escapes_control_characters_except_styles() {
         let text = "\x1b[1ma\x1b[0m \x1b]0;title\x07\x1b[2J";
         assert_eq!(terminated(text, true), "\x1b[1ma\x1b[0m \\u001b]0;title\\u0007\\u001b[2J\n");
         assert_eq!(terminated(text, false), format!("{text}\n"));

@@ -41,7 +41,7 @@ impl Run for ShowArgs {
         }
         messages(&summary);
         targets(&summary);
-        moments(&summary);
+        print_highlights(&summary);
         recorded.damage().iter().for_each(|damage| output::note(&format!("{}: {}", damage.file, damage.why)));
         summary.notes.iter().for_each(|note| output::note(note));
         Ok(Exit::Success)
@@ -116,7 +116,7 @@ fn targets(summary: &Summary) {
 }
 
 /// Prints the faults and the slowest peers.
-fn moments(summary: &Summary) {
+fn print_highlights(summary: &Summary) {
     const SHOWN: usize = 20;
     if !summary.faults.is_empty() {
         output::line("");

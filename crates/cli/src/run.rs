@@ -125,8 +125,8 @@ impl Run for RunArgs {
             Some(cluster) => workbench.on_cluster(cluster),
             None => workbench,
         };
-        if let Some(asked) = &self.sweep {
-            return sweep(&self, asked, order, &workbench);
+        if let Some(requested) = &self.sweep {
+            return sweep(&self, requested, order, &workbench);
         }
         let mut resolved = workbench.resolve(order)?;
         print_notes(&resolved.experiment, &resolved.order.values);
@@ -137,7 +137,7 @@ impl Run for RunArgs {
         if self.watch {
             return serve::watch(resolved.order, workbench, &context.folders);
         }
-        go(resolved, &workbench, self.json)
+        run_and_report(resolved, &workbench, self.json)
     }
 }
 
@@ -149,7 +149,7 @@ pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
 }
 
 /// Starts the run, waits for it to end, and prints the result.
-pub(crate) fn go(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
+pub(crate) fn run_and_report(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
     let interrupt = Interrupt::listen();
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
         StartError::Record(error) => Failure::input(error),
@@ -192,8 +192,8 @@ fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
 }
 
 /// Runs several seeds for each value of one parameter.
-fn sweep(args: &RunArgs, asked: &str, order: Order, workbench: &Workbench) -> CommandResult {
-    let (parameter, points) = sweep::points(asked)?;
+fn sweep(args: &RunArgs, requested: &str, order: Order, workbench: &Workbench) -> CommandResult {
+    let (parameter, points) = sweep::points(requested)?;
     let (first, last) = args.seeds.map_or((order.seed, order.seed), seed_range);
     workbench.gallery.find(&order.experiment).iter().for_each(|it| print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
@@ -232,9 +232,9 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
 }
 
 /// Converts the values of `--check`. `None` keeps the experiment's properties.
-fn check(asked: &[String]) -> Option<Vec<String>> {
+fn check(requested: &[String]) -> Option<Vec<String>> {
     let name = |name: &String| if name == "all" { "*".to_string() } else { name.clone() };
-    (!asked.is_empty()).then(|| asked.iter().filter(|asked| *asked != "none").map(name).collect())
+    (!requested.is_empty()).then(|| requested.iter().filter(|value| *value != "none").map(name).collect())
 }
 
 /// Returns the default number of simulator threads.
@@ -243,9 +243,9 @@ fn threads_for(peers: u32) -> u32 {
 }
 
 fn record(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<PathBuf> {
-    let asked = args.record.clone();
-    if asked.is_some() || args.no_record {
-        return asked;
+    let requested = args.record.clone();
+    if requested.is_some() || args.no_record {
+        return requested;
     }
     if resolved.setup.peers > RECORDED_PEERS_MAX {
         output::note(&format!(

@@ -143,13 +143,13 @@ fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Resul
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::run)?;
     runtime.block_on(async {
         let serving = serve(options).await.map_err(Failure::input)?;
-        let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+        let (interrupt, requested) = (Interrupt::listen(), Arc::new(Notify::new()));
         interrupt.tell({
-            let asked = Arc::clone(&asked);
-            move || asked.notify_one()
+            let requested = Arc::clone(&requested);
+            move || requested.notify_one()
         });
         begin(&serving).await?;
-        asked.notified().await;
+        requested.notified().await;
         output::note("stopping the runs");
         if !serving.stop().await {
             output::note("a run did not stop in time; its processes exit with this one");

@@ -52,10 +52,10 @@ fn show(swept: &Swept) {
             shown(&point.value),
             format!("{completed} of {}", point.done),
             spread("virtual_seconds", output::seconds),
-            spread("messages_per_peer", few),
+            spread("messages_per_peer", format_number),
             spread("bytes_per_peer", |bytes| output::bytes(bytes as u64)),
-            spread("messages_dropped", few),
-            spread("events", few),
+            spread("messages_dropped", format_number),
+            spread("events", format_number),
             spread("wall_seconds", output::seconds),
         ];
         table.add_row(row.map(Cell::new));
@@ -85,7 +85,8 @@ fn show_gauges(swept: &Swept) {
     let head: Vec<&str> = std::iter::once(&swept.parameter).chain(gauges.iter().copied()).map(String::as_str).collect();
     let mut table = output::table(&head, &(0..head.len()).collect::<Vec<_>>());
     for point in &swept.points {
-        let cell = |name: &&String| point.measures.get(*name).map_or_else(|| "-".into(), |of| spread(of, few));
+        let cell =
+            |name: &&String| point.measures.get(*name).map_or_else(|| "-".into(), |of| spread(of, format_number));
         table.add_row(std::iter::once(shown(&point.value)).chain(gauges.iter().map(cell)).map(Cell::new));
     }
     output::print(&table);
@@ -99,7 +100,7 @@ fn spread(measure: &Measure, word: fn(f64) -> String) -> String {
 }
 
 /// Formats a number as an integer, or with one decimal if it is fractional and below 100.
-fn few(number: f64) -> String {
+fn format_number(number: f64) -> String {
     if number < 100.0 && number.fract() != 0.0 { format!("{number:.1}") } else { output::count(number.round() as u64) }
 }
 
@@ -108,11 +109,11 @@ fn shown(value: &serde_json::Value) -> String {
 }
 
 /// Parses a parameter's name and values, as in `peers=10,100,1000` or `loss=0..0.5:0.1`.
-pub(crate) fn points(asked: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
+pub(crate) fn points(spec: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
     let wrong =
         |message: String| Problem::field("sweep", message).next("for example: peers=10,100,1000 or loss=0..0.5:0.1");
-    let Some((name, list)) = asked.split_once('=') else {
-        return Err(wrong(format!("\"{asked}\" has no \"=\"")));
+    let Some((name, list)) = spec.split_once('=') else {
+        return Err(wrong(format!("\"{spec}\" has no \"=\"")));
     };
     let mut points = Vec::new();
     for part in parts(list) {
@@ -171,14 +172,14 @@ fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, String> {
 mod tests {
     use super::*;
 
-    fn listed(asked: &str) -> Result<String, String> {
-        let (name, points) = points(asked).map_err(|problem| problem.message)?;
+    fn listed(spec: &str) -> Result<String, String> {
+        let (name, points) = points(spec).map_err(|problem| problem.message)?;
         Ok(format!("{name}: {}", points.iter().map(shown).collect::<Vec<_>>().join(" | ")))
     }
 
     #[test]
-    fn values_are_listed_or_in_a_range() {
-        let listed = |asked| listed(asked).unwrap();
+    fn value_lists_and_ranges_are_parsed() {
+        let listed = |spec| listed(spec).unwrap();
         assert_eq!(listed("peers=10,100, 1000"), "peers: 10 | 100 | 1000");
         assert_eq!(listed("peers=10..50:20,100"), "peers: 10 | 30 | 50 | 100");
         assert_eq!(listed("peers=8..11"), "peers: 8 | 9 | 10 | 11");
@@ -189,7 +190,7 @@ mod tests {
 
     #[test]
     fn malformed_value_lists_are_rejected() {
-        for (asked, says) in [
+        for (spec, expected) in [
             ("peers", "has no \"=\""),
             ("peers=", "a value is missing"),
             ("peers=1,,2", "a value is missing"),
@@ -199,8 +200,8 @@ mod tests {
             ("peers=1..inf", "is not a number"),
             ("peers=0..1000000", "more than 1000"),
         ] {
-            let said = listed(asked).unwrap_err();
-            assert!(said.contains(says), "{asked}: {said}");
+            let error = listed(spec).unwrap_err();
+            assert!(error.contains(expected), "{spec}: {error}");
         }
     }
 }

@@ -103,15 +103,15 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     }
     let library = name.replace('-', "_");
     // Write to a sibling folder, so that the final rename is atomic.
-    let draft = Draft(parent.join(format!(".{name}-{}", std::process::id())));
+    let staging = StagingDir(parent.join(format!(".{name}-{}", std::process::id())));
     for (path, text) in template {
         let fill = |text: &str| {
             let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
             parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
         };
-        write(&draft.0.join(fill(path)), &fill(text))?;
+        write(&staging.0.join(fill(path)), &fill(text))?;
     }
-    fs::rename(&draft.0, &folder).map_err(|source| NewError::Write { path: folder.clone(), source })?;
+    fs::rename(&staging.0, &folder).map_err(|source| NewError::Write { path: folder.clone(), source })?;
     Ok(folder)
 }
 
@@ -175,9 +175,9 @@ fn write(path: &Path, text: &str) -> Result<(), NewError> {
 }
 
 /// A staging folder, removed on drop.
-struct Draft(PathBuf);
+struct StagingDir(PathBuf);
 
-impl Drop for Draft {
+impl Drop for StagingDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0); // already gone after a successful rename
     }

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_dependency_is_what_cargo_installed() {
+    fn the_source_is_parsed_from_cargo_install_list() {
         for (entry, expected) in [
             ("", Some(r#"version = "0.1.0""#)),
             (" (registry `corp`)", Some(r#"version = "0.1.0", registry = "corp""#)),

@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deviation_has_a_sign() {
+    fn deviation_is_a_signed_percentage() {
         assert_eq!([deviation(3.0, 2.0), deviation(1.0, 2.0)], [50.0, -50.0]);
     }
 }

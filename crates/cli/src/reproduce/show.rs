@@ -59,8 +59,8 @@ fn words(cell: &Cell, unit: Unit) -> String {
         (Cell::Count(count), _) => output::count(*count),
         (Cell::Number(seconds), Unit::Seconds) => output::seconds(*seconds),
         // A deviation that rounds to zero gets no sign.
-        (Cell::Number(hundredths), Unit::Deviation) if hundredths.abs() < 0.05 => "0.0 %".into(),
-        (Cell::Number(hundredths), Unit::Deviation) => format!("{hundredths:+.1} %"),
+        (Cell::Number(percent), Unit::Deviation) if percent.abs() < 0.05 => "0.0 %".into(),
+        (Cell::Number(percent), Unit::Deviation) => format!("{percent:+.1} %"),
         (Cell::Number(number), _) => format!("{number:.2}"),
         (Cell::Nothing, _) => "-".into(),
     }
