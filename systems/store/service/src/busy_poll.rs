@@ -60,12 +60,12 @@ mod tests {
     use super::*;
 
     /// Returns the indices of the calls to `until` that polled. The flag sets whether each poll finds work.
-    async fn polls(busy_poll: &mut BusyPoll, chances: u32, pays: bool) -> Vec<u32> {
+    async fn polls(busy_poll: &mut BusyPoll, chances: u32, finds_work: bool) -> Vec<u32> {
         let mut taken = Vec::new();
         for chance in 0..chances {
-            let looks = Cell::new(0);
-            busy_poll.until(|| looks.replace(looks.get() + 1) > 0 && pays).await;
-            taken.extend((looks.get() > 1).then_some(chance));
+            let checks = Cell::new(0);
+            busy_poll.until(|| checks.replace(checks.get() + 1) > 0 && finds_work).await;
+            taken.extend((checks.get() > 1).then_some(chance));
         }
         taken
     }

@@ -85,7 +85,7 @@ pub(crate) struct PendingCalls<A: Application> {
     node: NodeHandle<Store<A>>,
     waiting: RefCell<Vec<Option<Waiter<A>>>>,
     free: RefCell<Vec<usize>>,
-    asked: RefCell<Vec<ClientCall<A>>>,
+    queue: RefCell<Vec<ClientCall<A>>>,
     /// Sessions to close once the queued calls are submitted.
     closed: RefCell<Vec<SessionId>>,
     /// Administrative requests in flight, by ticket.
@@ -108,7 +108,7 @@ impl<A: Application> PendingCalls<A> {
             node,
             waiting: RefCell::default(),
             free: RefCell::default(),
-            asked: RefCell::default(),
+            queue: RefCell::default(),
             closed: RefCell::default(),
             admin_requests: RefCell::default(),
             next_ticket: Cell::new(0),
@@ -123,9 +123,9 @@ impl<A: Application> PendingCalls<A> {
     pub fn ask(&self, op: Op<A::Update, A::Query>, options: CallOptions, waiter: Waiter<A>) {
         let CallOptions { session, seen, order, wait, timeout } = options;
         let Some(place) = self.register(waiter) else { return };
-        let mut asked = self.asked.borrow_mut();
-        asked.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
-        if asked.len() == 1 {
+        let mut queue = self.queue.borrow_mut();
+        queue.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
+        if queue.len() == 1 {
             self.queued.notify_one();
         }
     }
@@ -146,7 +146,7 @@ impl<A: Application> PendingCalls<A> {
     }
 
     /// Sends an administrative command to a replica. Returns `None` if it does not exist or does not respond.
-    pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<AdminReply> {
+    pub async fn manage(&self, replica: u32, command: AdminCommand) -> Option<AdminReply> {
         let replica = self.node.id_of(replica)?;
         let ticket = self.next_ticket.replace(self.next_ticket.get() + 1);
         let (answer, answered) = oneshot::channel();
@@ -155,7 +155,7 @@ impl<A: Application> PendingCalls<A> {
             self.admin_requests.borrow_mut().pop_first();
         }
         self.admin_requests.borrow_mut().insert(ticket, answer);
-        self.node.request(Request::Manage { ticket, replica, errand }).await.ok()?;
+        self.node.request(Request::Manage { ticket, replica, errand: command }).await.ok()?;
         let reply = timeout(ADMIN_TIMEOUT, answered).await;
         self.admin_requests.borrow_mut().remove(&ticket);
         reply.ok()?.ok()
@@ -194,9 +194,9 @@ impl<A: Application> PendingCalls<A> {
     pub async fn submit_batches(&self) {
         loop {
             self.queued.notified().await;
-            while !self.asked.borrow().is_empty() || !self.closed.borrow().is_empty() {
+            while !self.queue.borrow().is_empty() || !self.closed.borrow().is_empty() {
                 if self.batches && self.is_waiting.get() {
-                    let _ = timeout(BATCH_DELAY, self.an_answer()).await;
+                    let _ = timeout(BATCH_DELAY, self.wait_for_answer()).await;
                 }
                 let (batch, closed) = self.next();
                 self.is_waiting.set(!batch.is_empty());
@@ -211,7 +211,7 @@ impl<A: Application> PendingCalls<A> {
     }
 
     /// Waits until a call of the last batch is answered.
-    async fn an_answer(&self) {
+    async fn wait_for_answer(&self) {
         while self.is_waiting.get() {
             self.answered.notified().await;
         }
@@ -220,13 +220,13 @@ impl<A: Application> PendingCalls<A> {
     /// Returns the next batch of calls and the sessions to close after it. A session is closed only after all queued
     /// calls, which would otherwise reopen it and leak it.
     fn next(&self) -> (Vec<ClientCall<A>>, Vec<SessionId>) {
-        let mut asked = self.asked.borrow_mut();
-        let count = asked.len().min(MAX_BATCH);
+        let mut queue = self.queue.borrow_mut();
+        let count = queue.len().min(MAX_BATCH);
         // The next batch is likely to be of similar size.
         let mut rest = Vec::with_capacity(count);
-        rest.extend(asked.drain(count..));
-        let batch = std::mem::replace(&mut *asked, rest);
-        (batch, if asked.is_empty() { self.closed.take() } else { Vec::new() })
+        rest.extend(queue.drain(count..));
+        let batch = std::mem::replace(&mut *queue, rest);
+        (batch, if queue.is_empty() { self.closed.take() } else { Vec::new() })
     }
 
     /// Delivers the front end's responses to their waiters, and returns any other indication.
@@ -310,8 +310,8 @@ mod tests {
             let key = Identity::load_or_create(&own).unwrap().key();
             Place { number, key, address, folder: number.to_string().into(), http: None, redis: None }
         };
-        let (nobody, any) = (([127, 0, 0, 1], 9).into(), ([127, 0, 0, 1], 0).into());
-        let (replicas, front_ends) = (vec![place(1, nobody)], vec![place(2, any)]);
+        let (unreachable, any) = (([127, 0, 0, 1], 9).into(), ([127, 0, 0, 1], 0).into());
+        let (replicas, front_ends) = (vec![place(1, unreachable)], vec![place(2, any)]);
         Cluster {
             replicas,
             front_ends,

@@ -104,34 +104,34 @@ impl Supervisor {
         let (stop, stopped) = watch::channel(false);
         let spec = Arc::new(spec);
         let mut started = Vec::new();
-        for places in cluster.processes(spec.apart) {
+        for nodes in cluster.processes(spec.apart) {
             // Start all processes at once. Set a damaged database aside only once another replica is known to be
             // intact.
-            let child = spawn(&spec, cluster, &places, OnDamage::Refuse)?;
-            started.push((places, child));
+            let child = spawn(&spec, cluster, &nodes, OnDamage::Refuse)?;
+            started.push((nodes, child));
         }
         let mut supervisor = Self { ready: Arc::default(), stop, monitors: Vec::new() };
         let (mut children, mut failed) = (Vec::new(), Vec::new());
-        for (places, mut child) in started {
-            match await_ready(cluster, &places, &mut child).await {
+        for (nodes, mut child) in started {
+            match await_ready(cluster, &nodes, &mut child).await {
                 Ok(ready) => supervisor.note(ready),
-                Err(error) if spec.founding || !is_replica(cluster, &places[0]) => return Err(error),
+                Err(error) if spec.founding || !is_replica(cluster, &nodes[0]) => return Err(error),
                 Err(error) => {
-                    failed.push((places, error));
+                    failed.push((nodes, error));
                     continue;
                 }
             }
-            children.push((places, Some(child)));
+            children.push((nodes, Some(child)));
         }
-        let has_replica = children.iter().any(|(places, _)| cluster.replicas.contains(&places[0]));
-        for (mut places, error) in failed {
+        let has_replica = children.iter().any(|(nodes, _)| cluster.replicas.contains(&nodes[0]));
+        for (mut nodes, error) in failed {
             if !has_replica {
                 log("no replica starts, so nothing was changed; repair one, or use `rumormill store restore`");
                 return Err(error);
             }
-            let retry = launch(&spec, cluster, &places).await;
+            let retry = launch(&spec, cluster, &nodes).await;
             // The store runs without a replica that still fails. Its front ends get processes of their own.
-            let orphans = if retry.is_err() { places.split_off(1) } else { Vec::new() };
+            let orphans = if retry.is_err() { nodes.split_off(1) } else { Vec::new() };
             for front_end in orphans {
                 let (child, ready) = launch(&spec, cluster, std::slice::from_ref(&front_end)).await?;
                 supervisor.note(ready);
@@ -140,13 +140,13 @@ impl Supervisor {
             let retry = retry.inspect_err(|error| log(&format!("{error}; the store runs without it")));
             let (child, ready) = retry.ok().unzip();
             supervisor.note(ready.unwrap_or_default());
-            children.push((places, child));
+            children.push((nodes, child));
         }
-        for (places, child) in children {
+        for (nodes, child) in children {
             let monitor = Monitor {
                 spec: Arc::clone(&spec),
                 cluster: cluster.clone(),
-                places,
+                nodes,
                 ready: Arc::clone(&supervisor.ready),
                 stopped: stopped.clone(),
                 log: Arc::clone(&log),
@@ -179,7 +179,7 @@ impl Supervisor {
 struct Monitor {
     spec: Arc<LaunchSpec>,
     cluster: Cluster,
-    places: Vec<Place>,
+    nodes: Vec<Place>,
     ready: Arc<Mutex<Vec<Ready>>>,
     stopped: watch::Receiver<bool>,
     log: LogCallback,
@@ -187,7 +187,7 @@ struct Monitor {
 
 impl Monitor {
     async fn supervise(mut self, mut running: Option<Child>) {
-        let who = who(&self.cluster, &self.places);
+        let who = who(&self.cluster, &self.nodes);
         let mut pause = PAUSE_MIN;
         loop {
             if let Some(mut child) = running {
@@ -227,9 +227,9 @@ impl Monitor {
     async fn restart(&self) -> Result<Child, SupervisorError> {
         // A store is bootstrapped only once, so a restart never bootstraps.
         let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
-        let (child, ready) = launch(&spec, &self.cluster, &self.places).await?;
+        let (child, ready) = launch(&spec, &self.cluster, &self.nodes).await?;
         let pid = child.id().unwrap_or_default();
-        (self.log)(&format!("{} restarted as process {pid}", who(&self.cluster, &self.places)));
+        (self.log)(&format!("{} restarted as process {pid}", who(&self.cluster, &self.nodes)));
         note(&self.ready, ready);
         Ok(child)
     }
@@ -247,41 +247,32 @@ fn is_replica(cluster: &Cluster, place: &Place) -> bool {
 }
 
 /// Names the nodes of a process: `replica 1 with front end 4`.
-fn who(cluster: &Cluster, places: &[Place]) -> String {
+fn who(cluster: &Cluster, nodes: &[Place]) -> String {
     let name = |place: &Place| {
         let role = if is_replica(cluster, place) { "replica" } else { "front end" };
         format!("{role} {}", place.number)
     };
-    let (first, others) = places.split_at(1);
+    let (first, others) = nodes.split_at(1);
     let others: Vec<String> = others.iter().map(name).collect();
     let first: String = first.iter().map(name).collect();
     if others.is_empty() { first } else { format!("{first} with {}", others.join(" and ")) }
 }
 
 /// Starts a process whose replica may recover from the others, and waits until it is ready.
-async fn launch(
-    spec: &LaunchSpec,
-    cluster: &Cluster,
-    places: &[Place],
-) -> Result<(Child, Vec<Ready>), SupervisorError> {
-    let mut child = spawn(spec, cluster, places, OnDamage::Recover)?;
-    await_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
+async fn launch(spec: &LaunchSpec, cluster: &Cluster, nodes: &[Place]) -> Result<(Child, Vec<Ready>), SupervisorError> {
+    let mut child = spawn(spec, cluster, nodes, OnDamage::Recover)?;
+    await_ready(cluster, nodes, &mut child).await.map(|ready| (child, ready))
 }
 
 /// Starts a process for the first of these nodes and the front ends that follow it.
-fn spawn(
-    spec: &LaunchSpec,
-    cluster: &Cluster,
-    places: &[Place],
-    on_damage: OnDamage,
-) -> Result<Child, SupervisorError> {
+fn spawn(spec: &LaunchSpec, cluster: &Cluster, nodes: &[Place], on_damage: OnDamage) -> Result<Child, SupervisorError> {
     let mut command = Command::new(&spec.program);
-    command.args(["store", if is_replica(cluster, &places[0]) { "replica" } else { "frontend" }, "--cluster"]);
+    command.args(["store", if is_replica(cluster, &nodes[0]) { "replica" } else { "frontend" }, "--cluster"]);
     command.arg(&spec.cluster_file).args(["--parent", &std::process::id().to_string()]);
-    for (place, option) in places.iter().zip(["--number"].into_iter().chain(std::iter::repeat("--front-end"))) {
+    for (place, option) in nodes.iter().zip(["--number"].into_iter().chain(std::iter::repeat("--front-end"))) {
         command.args([option, &place.number.to_string()]);
     }
-    if spec.founding && cluster.replicas.contains(&places[0]) {
+    if spec.founding && cluster.replicas.contains(&nodes[0]) {
         command.arg("--bootstrap");
     }
     if on_damage == OnDamage::Refuse {
@@ -289,17 +280,17 @@ fn spawn(
     }
     // Give the child its own process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
-    command.spawn().map_err(|source| SupervisorError::Start { who: who(cluster, places), source })
+    command.spawn().map_err(|source| SupervisorError::Start { who: who(cluster, nodes), source })
 }
 
 /// Waits for the readiness reports of all nodes in a process.
-async fn await_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
-    let not = |how: String| SupervisorError::NotReady { who: who(cluster, places), how };
+async fn await_ready(cluster: &Cluster, nodes: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
+    let not = |how: String| SupervisorError::NotReady { who: who(cluster, nodes), how };
     let stdout = child.stdout.take().ok_or_else(|| not("it has no output".into()))?;
-    let most = MAX_LINE_BYTES * places.len() as u64;
+    let most = MAX_LINE_BYTES * nodes.len() as u64;
     let mut lines = BufReader::new(tokio::io::AsyncReadExt::take(stdout, most)).lines();
     let mut ready = Vec::new();
-    while ready.len() < places.len() {
+    while ready.len() < nodes.len() {
         match timeout(READY_WITHIN, lines.next_line()).await {
             Err(_) => return Err(not(format!("it was not ready within {} s", READY_WITHIN.as_secs()))),
             Ok(Err(error)) => return Err(not(error.to_string())),
@@ -375,9 +366,9 @@ mod tests {
         let (program, cluster_file) = (program(folder.path()), folder.path().into());
         let spec = LaunchSpec { program, cluster_file, founding: false, apart: false };
         let died = Arc::new(Notify::new());
-        let told = Arc::clone(&died);
+        let on_exit = Arc::clone(&died);
         let scenario = async {
-            let supervisor = Supervisor::start(spec, &cluster, Arc::new(move |_| told.notify_one())).await.unwrap();
+            let supervisor = Supervisor::start(spec, &cluster, Arc::new(move |_| on_exit.notify_one())).await.unwrap();
             died.notified().await;
             tokio::time::sleep(3 * PAUSE_MIN).await;
             timeout(EXIT_WITHIN, supervisor.stop()).await.expect("it stops well before the readiness timeout");

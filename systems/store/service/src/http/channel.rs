@@ -80,8 +80,8 @@ impl RequestChannel {
                     Job::Admin { replica, command, answer } => {
                         let pending = Rc::clone(&pending);
                         spawn_local(async move {
-                            let said = pending.manage(replica, command).await;
-                            let _ = answer.send(said.map(|said| report(&pending, said)));
+                            let reply = pending.manage(replica, command).await;
+                            let _ = answer.send(reply.map(|reply| report(&pending, reply)));
                         });
                     }
                 }

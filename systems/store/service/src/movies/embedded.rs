@@ -34,7 +34,7 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(10);
 
 /// Three servers in this process.
 pub struct Embedded {
-    simulation: Simulation<Listened>,
+    simulation: Simulation<RecordingPeer>,
     services: [Service; SERVERS as usize],
     session: SessionId,
     calls: u64,
@@ -104,7 +104,7 @@ impl Embedded {
 
     fn answer(&self, ticket: u64) -> Option<Result<Option<bundle::Answer>, Failure>> {
         let front_end = self.simulation.state(FRONT_END)?;
-        let answered = front_end.heard.iter().find(|answered| answered.ticket == ticket)?;
+        let answered = front_end.received.iter().find(|answered| answered.ticket == ticket)?;
         Some(answered.result.clone())
     }
 
@@ -142,23 +142,23 @@ impl Servers for Embedded {
 
 /// Wraps a store peer and buffers its answers for the caller until the next request.
 #[derive(Clone, Debug, Serialize)]
-struct Listened {
+struct RecordingPeer {
     store: Store<Bundle>,
     #[serde(skip)]
-    heard: Vec<Answered<Bundle>>,
+    received: Vec<Answered<Bundle>>,
 }
 
-impl Listened {
+impl RecordingPeer {
     fn record_indications(&mut self, indications: Vec<Indication<Bundle>>) {
         for indication in indications {
             if let Indication::Answers(answers) = indication {
-                self.heard.extend(answers);
+                self.received.extend(answers);
             }
         }
     }
 }
 
-impl Protocol for Listened {
+impl Protocol for RecordingPeer {
     type Config = Config;
     type Message = Message<Bundle>;
     type Timer = Timer;
@@ -166,28 +166,28 @@ impl Protocol for Listened {
     type Indication = Indication<Bundle>;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let heard = cx.embed(|cx| self.store.on_start(cx));
-        self.record_indications(heard);
+        let received = cx.embed(|cx| self.store.on_start(cx));
+        self.record_indications(received);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<Bundle>) {
-        let heard = cx.embed(|cx| self.store.on_message(cx, from, message));
-        self.record_indications(heard);
+        let received = cx.embed(|cx| self.store.on_message(cx, from, message));
+        self.record_indications(received);
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
-        let heard = cx.embed(|cx| self.store.on_timer(cx, timer));
-        self.record_indications(heard);
+        let received = cx.embed(|cx| self.store.on_timer(cx, timer));
+        self.record_indications(received);
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request<Bundle>) {
-        self.heard.clear();
-        let heard = cx.embed(|cx| self.store.on_request(cx, request));
-        self.record_indications(heard);
+        self.received.clear();
+        let received = cx.embed(|cx| self.store.on_request(cx, request));
+        self.record_indications(received);
     }
 }
 
-impl Stacks<Store<Bundle>> for Listened {
+impl Stacks<Store<Bundle>> for RecordingPeer {
     const DISK_PREFIX: &'static str = "";
 
     fn config(config: &Config) -> &Config {
@@ -203,12 +203,12 @@ impl Stacks<Store<Bundle>> for Listened {
     }
 }
 
-impl Launch for Listened {
+impl Launch for RecordingPeer {
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         <Store<Bundle> as Launch>::config(parameters)
     }
 
     fn peer(config: &Config, seat: Seat) -> Self {
-        Self { store: Store::new(config, seat), heard: Vec::new() }
+        Self { store: Store::new(config, seat), received: Vec::new() }
     }
 }

@@ -64,8 +64,8 @@ impl Remote {
             (404, _) => Ok(None),
             (503, _) => Err(ServersError::Busy),
             (status, answer) => {
-                let said = answer["error"]["message"].as_str().unwrap_or("no reason given");
-                Err(ServersError::Other(format!("{}: status {status}: {said}", self.base)))
+                let message = answer["error"]["message"].as_str().unwrap_or("no reason given");
+                Err(ServersError::Other(format!("{}: status {status}: {message}", self.base)))
             }
         }
     }

@@ -64,8 +64,8 @@ fn capacity((setting, tally): &(Setting, Tally), weight: f64) -> f64 {
 /// gossiped in batches to all others, which is work for sender and receiver, and is executed there.
 fn expected(setting: &Setting, weight: f64) -> f64 {
     let (replicas, others) = (f64::from(setting.replicas), f64::from(setting.replicas - 1));
-    let told = setting.updates * others * (2.0 / f64::from(BATCH) + weight);
-    2.0 * replicas / (2.0 + told)
+    let gossip_cost = setting.updates * others * (2.0 / f64::from(BATCH) + weight);
+    2.0 * replicas / (2.0 + gossip_cost)
 }
 
 #[cfg(test)]
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn updates_that_cost_nothing_or_too_much_fail_the_claims() {
+    fn mispredicted_update_costs_fail_the_claims() {
         assert_eq!(holds(|replicas| replicas, 0.0), [true, false, false]);
         assert_eq!(holds(|replicas| replicas, 4.0), [true, true, false]);
     }

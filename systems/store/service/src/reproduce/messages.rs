@@ -16,14 +16,14 @@ struct Operation {
     shares: [f64; 3],
     /// The paper's formula.
     formula: Formula,
-    shows: Shows,
+    expectation: Expected,
 }
 
 /// Messages per operation, given the numbers of replicas and of updates per gossip message.
 type Formula = fn(f64, f64) -> f64;
 
 /// The claim about an operation's message count.
-enum Shows {
+enum Expected {
     /// The count matches the formula.
     Formula,
     /// The count is below the formula, because concurrent operations share messages.
@@ -31,11 +31,11 @@ enum Shows {
 }
 
 const OPERATIONS: [Operation; 5] = [
-    Operation { name: "query", shares: [0.0, 0.0, 0.0], formula: |_, _| 2.0, shows: Shows::Formula },
-    Operation { name: "causal update", shares: [1.0, 0.0, 0.0], formula: causal, shows: Shows::Formula },
-    Operation { name: "forced update", shares: [1.0, 1.0, 0.0], formula: forced, shows: Shows::Formula },
-    Operation { name: "forced, concurrent", shares: [1.0, 1.0, 0.0], formula: forced, shows: Shows::Fewer },
-    Operation { name: "immediate update", shares: [1.0, 0.0, 1.0], formula: immediate, shows: Shows::Formula },
+    Operation { name: "query", shares: [0.0, 0.0, 0.0], formula: |_, _| 2.0, expectation: Expected::Formula },
+    Operation { name: "causal update", shares: [1.0, 0.0, 0.0], formula: causal, expectation: Expected::Formula },
+    Operation { name: "forced update", shares: [1.0, 1.0, 0.0], formula: forced, expectation: Expected::Formula },
+    Operation { name: "forced, concurrent", shares: [1.0, 1.0, 0.0], formula: forced, expectation: Expected::Fewer },
+    Operation { name: "immediate update", shares: [1.0, 0.0, 1.0], formula: immediate, expectation: Expected::Formula },
 ];
 
 fn causal(replicas: f64, batch: f64) -> f64 {
@@ -51,7 +51,7 @@ fn immediate(replicas: f64, batch: f64) -> f64 {
 }
 
 /// Total number of clients in the runs with concurrency.
-const MANY: u32 = 420;
+const CONCURRENT_CLIENTS: u32 = 420;
 
 /// Returns the runs for the table of operations.
 pub(super) fn operations(quick: bool) -> Vec<Setting> {
@@ -62,8 +62,8 @@ impl Operation {
     fn setting(&self, replicas: u32, quick: bool) -> Setting {
         let [updates, forced, immediate] = self.shares;
         let setting = Setting { updates, forced, immediate, ..Setting::new(replicas) };
-        let (clients, front_ends, seconds) = match self.shows {
-            Shows::Fewer => (MANY / replicas, replicas, if quick { 1 } else { 10 }),
+        let (clients, front_ends, seconds) = match self.expectation {
+            Expected::Fewer => (CONCURRENT_CLIENTS / replicas, replicas, if quick { 1 } else { 10 }),
             // A single client, because concurrent calls would share messages.
             _ if setting.is_ordered() => (1, 1, if quick { 20 } else { 120 }),
             _ => (1, replicas, if quick { 20 } else { 120 }),
@@ -73,16 +73,16 @@ impl Operation {
 
     /// Returns whether the measured count supports the claim.
     fn holds(&self, ours: f64, formula: f64) -> bool {
-        match self.shows {
-            Shows::Formula => deviation(ours, formula).abs() <= TOLERANCE_PERCENT,
-            Shows::Fewer => ours < formula,
+        match self.expectation {
+            Expected::Formula => deviation(ours, formula).abs() <= TOLERANCE_PERCENT,
+            Expected::Fewer => ours < formula,
         }
     }
 
     fn claim(&self) -> String {
-        match self.shows {
-            Shows::Formula => format!("{}: within {TOLERANCE_PERCENT} % of the formula", self.name),
-            Shows::Fewer => format!("{}: fewer than the formula predicts", self.name),
+        match self.expectation {
+            Expected::Formula => format!("{}: within {TOLERANCE_PERCENT} % of the formula", self.name),
+            Expected::Fewer => format!("{}: fewer than the formula predicts", self.name),
         }
     }
 }
@@ -103,7 +103,7 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
     let (mut before, mut costlier) = (vec![0.0; measured.len() / OPERATIONS.len()], true);
     for (operation, rows) in OPERATIONS.iter().zip(measured.chunks(before.len())) {
         let costs: Vec<f64> = rows.iter().map(|(_, tally)| needed(tally)).collect();
-        if !matches!(operation.shows, Shows::Fewer) {
+        if !matches!(operation.expectation, Expected::Fewer) {
             costlier &= costs.iter().zip(&before).all(|(cost, before)| cost > before);
             before.clone_from(&costs);
         }
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn the_formulas_are_those_of_the_paper() {
+    fn formulas_match_the_published_message_counts() {
         assert_eq!(causal(3.0, 10.0), 2.2);
         assert_eq!([forced(5.0, 2.0), forced(4.0, 3.0)], [8.0, 7.0]);
         assert_eq!(immediate(5.0, 2.0), 18.0);

@@ -33,7 +33,7 @@ pub(super) struct Setting {
 const CALLS_MAX: u32 = 1 << 20;
 
 /// Minimum warm-up before messages are counted.
-const BEGIN: Duration = Duration::from_secs(5);
+const MIN_WARM_UP: Duration = Duration::from_secs(5);
 
 /// Maximum number of calls of one client.
 const CALLS_OF_CLIENT_MAX: u32 = 100_000;
@@ -57,7 +57,7 @@ impl Setting {
 
     /// Returns the run request and its tally, which skips the replicas' startup and first election.
     pub(super) fn ordered(&self) -> (Order, Tally) {
-        let begin = BEGIN.max(self.gossip_every * 2);
+        let begin = MIN_WARM_UP.max(self.gossip_every * 2);
         let millis = |span: Duration| format!("{}ms", span.as_millis());
         let calls = (CALLS_MAX / (self.clients * self.front_ends)).min(CALLS_OF_CLIENT_MAX);
         let mut order = Order::new("lazy-replication");
@@ -85,7 +85,7 @@ impl Setting {
 
     /// Returns the formulas' K: the number of updates that a serving replica accepts in a mean gossip interval.
     pub(super) fn updates_per_gossip(&self, tally: &Tally) -> f64 {
-        let takers = if self.is_ordered() { 1.0 } else { f64::from(self.replicas.min(self.front_ends)) };
-        tally.updates as f64 / takers / tally.span.as_secs_f64() * self.gossip_every.as_secs_f64()
+        let accepting = if self.is_ordered() { 1.0 } else { f64::from(self.replicas.min(self.front_ends)) };
+        tally.updates as f64 / accepting / tally.span.as_secs_f64() * self.gossip_every.as_secs_f64()
     }
 }

@@ -31,14 +31,14 @@ pub(super) struct Tally {
     pub(super) query_latency: Latency,
     pub(super) update_latency: Latency,
     /// Number of updates that each replica has accepted since the run began.
-    taken: BTreeMap<PeerId, u64>,
+    accepted: BTreeMap<PeerId, u64>,
     /// Number of accepted updates already gossiped, by sender and receiver.
-    told: BTreeMap<(PeerId, PeerId), u64>,
+    gossiped: BTreeMap<(PeerId, PeerId), u64>,
     in_flight: BTreeMap<EventId, Message>,
     /// Delivery events of consensus and barrier messages.
-    agreeing: BTreeSet<EventId>,
+    consensus_events: BTreeSet<EventId>,
     /// Each front end's pending calls: whether each is an update, and when it was sent.
-    asked: BTreeMap<PeerId, VecDeque<(bool, Instant)>>,
+    pending: BTreeMap<PeerId, VecDeque<(bool, Instant)>>,
 }
 
 /// The purpose of a message.
@@ -62,7 +62,7 @@ pub(super) struct Work {
     /// The number of replies among `messages`.
     pub(super) answered: u64,
     /// Updates received by gossip, which the replica must also execute.
-    pub(super) told: u64,
+    pub(super) gossiped: u64,
 }
 
 /// Accumulates latencies.
@@ -101,11 +101,11 @@ impl Tally {
             work: (1..=replicas).map(|number| (PeerId(number), Work::default())).collect(),
             query_latency: Latency::default(),
             update_latency: Latency::default(),
-            taken: BTreeMap::new(),
-            told: BTreeMap::new(),
+            accepted: BTreeMap::new(),
+            gossiped: BTreeMap::new(),
             in_flight: BTreeMap::new(),
-            agreeing: BTreeSet::new(),
-            asked: BTreeMap::new(),
+            consensus_events: BTreeSet::new(),
+            pending: BTreeMap::new(),
         }
     }
 
@@ -116,24 +116,24 @@ impl Tally {
 
     /// Returns the busiest replica's work per call, in messages. An update received by gossip counts as `weight`.
     pub(super) fn busiest(&self, weight: f64) -> f64 {
-        let of = |work: &Work| (work.messages as f64 + weight * work.told as f64) / work.answered as f64;
+        let of = |work: &Work| (work.messages as f64 + weight * work.gossiped as f64) / work.answered as f64;
         self.work.values().map(of).fold(0.0, f64::max)
     }
 
     /// Determines the purpose of a message that is being sent.
     fn classify(&mut self, event: &Event, other: PeerId) -> Message {
-        let is_agreeing = event.cause.is_some_and(|cause| self.agreeing.contains(&cause));
+        let caused_by_consensus = event.cause.is_some_and(|cause| self.consensus_events.contains(&cause));
         match &*event.name {
             "query" => Message::Call(false),
             "update" => Message::Call(true),
             "reply" => Message::Reply,
             "AppendEntries" | "barrier" => Message::Order,
             // A heartbeat that announces a commit looks like a periodic one, so it is classified by its cause.
-            _ if is_agreeing => Message::Order,
+            _ if caused_by_consensus => Message::Order,
             "gossip" => {
-                let taken = self.taken.get(&event.peer).copied().unwrap_or_default();
-                let told = self.told.insert((event.peer, other), taken).unwrap_or_default();
-                if taken > told { Message::Gossip(taken - told) } else { Message::Periodic }
+                let accepted = self.accepted.get(&event.peer).copied().unwrap_or_default();
+                let gossiped = self.gossiped.insert((event.peer, other), accepted).unwrap_or_default();
+                if accepted > gossiped { Message::Gossip(accepted - gossiped) } else { Message::Periodic }
             }
             _ => Message::Periodic,
         }
@@ -157,14 +157,14 @@ impl Tally {
         }
     }
 
-    fn delivered(&mut self, event: &Event, message: Message, asked: Option<(bool, Instant)>) {
+    fn delivered(&mut self, event: &Event, message: Message, pending: Option<(bool, Instant)>) {
         if let Some(work) = self.work.get_mut(&event.peer) {
             work.messages += u64::from(message != Message::Periodic);
             if let Message::Gossip(updates) = message {
-                work.told += updates;
+                work.gossiped += updates;
             }
         }
-        if let Some((is_update, at)) = asked {
+        if let Some((is_update, at)) = pending {
             let took = if is_update { &mut self.update_latency } else { &mut self.query_latency };
             took.add(event.time.since(at));
         }
@@ -179,7 +179,7 @@ impl Sink for Tally {
                 let message = self.classify(event, other);
                 self.in_flight.insert(event.id, message);
                 if let Message::Call(is_update) = message {
-                    self.asked.entry(event.peer).or_default().push_back((is_update, event.time));
+                    self.pending.entry(event.peer).or_default().push_back((is_update, event.time));
                 }
                 if counts {
                     self.sent(event, message);
@@ -187,15 +187,15 @@ impl Sink for Tally {
             }
             (Kind::Delivered, Some(_)) => {
                 let Some(message) = event.cause.and_then(|sent| self.in_flight.remove(&sent)) else { return };
-                let mut asked = None;
+                let mut pending = None;
                 match message {
-                    Message::Call(true) if self.is_lazy => *self.taken.entry(event.peer).or_default() += 1,
-                    Message::Order => _ = self.agreeing.insert(event.id),
-                    Message::Reply => asked = self.asked.get_mut(&event.peer).and_then(VecDeque::pop_front),
+                    Message::Call(true) if self.is_lazy => *self.accepted.entry(event.peer).or_default() += 1,
+                    Message::Order => _ = self.consensus_events.insert(event.id),
+                    Message::Reply => pending = self.pending.get_mut(&event.peer).and_then(VecDeque::pop_front),
                     _ => {}
                 }
                 if counts {
-                    self.delivered(event, message, asked);
+                    self.delivered(event, message, pending);
                 }
             }
             _ => {}
@@ -243,7 +243,7 @@ mod tests {
         assert_eq!((tally.updates, tally.replies, tally.queries), (1, 1, 0), "the first call preceded the measurement");
         assert_eq!((tally.gossip_messages, tally.carried, tally.periodic), (1, 2, 2));
         let [first, second] = [1, 2].map(|peer| tally.work[&PeerId(peer)]);
-        assert_eq!([(first.messages, first.told), (second.messages, second.told)], [(3, 0), (1, 2)]);
+        assert_eq!([(first.messages, first.gossiped), (second.messages, second.gossiped)], [(3, 0), (1, 2)]);
     }
 
     #[test]

@@ -65,7 +65,7 @@ impl Client {
     }
 
     /// Records the token of an answer.
-    pub fn saw(&mut self, token: &Token) {
+    pub fn record_token(&mut self, token: &Token) {
         self.token.label.clone_from(&token.label);
         self.token.time = token.time;
     }
@@ -73,7 +73,7 @@ impl Client {
     /// Continues from another session's token. Returns false if the merged label would have too many entries, which
     /// cannot happen with tokens of one store.
     #[must_use]
-    pub fn see(&mut self, token: &Token) -> bool {
+    pub fn merge_token(&mut self, token: &Token) -> bool {
         let merged = [&self.seen, &self.token].map(|own| {
             let mut merged = own.clone();
             merged.label.merge(&token.label);
@@ -107,8 +107,8 @@ mod tests {
             let slot = |nth: u64| Slot { replica: rumormill_core::PeerId(1_000 * store + nth), incarnation: 0 };
             Token { label: (1..=60).map(|nth| (slot(nth), 1)).collect(), time: store }
         };
-        assert!(client.see(&token(1)) && client.see(&token(2)) && client.see(&token(1)));
-        assert!(!client.see(&token(3)));
+        assert!(client.merge_token(&token(1)) && client.merge_token(&token(2)) && client.merge_token(&token(1)));
+        assert!(!client.merge_token(&token(3)));
         assert_eq!((client.seen.label.len(), client.token.label.len(), client.token.time), (120, 120, 2));
     }
 }

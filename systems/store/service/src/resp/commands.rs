@@ -24,7 +24,7 @@ pub(super) enum Effect {
         format: Format,
     },
     /// The reply depends on the answers to earlier commands.
-    Turn(fn(&mut Client) -> Reply),
+    Deferred(fn(&mut Client) -> Reply),
     /// The connection closes.
     Quit,
 }
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_read_as_redis_reads_them() {
+    fn integer_parsing_matches_redis() {
         let read = |text: &'static str| integer(text.as_bytes());
         assert_eq!(read("-9223372036854775808"), Ok(i64::MIN));
         for text in ["", "+1", "01", "1.0", " 1", "9223372036854775808", "-"] {

@@ -28,15 +28,15 @@ const LINGER: Duration = Duration::from_secs(10);
 
 /// The reason why parsing commands stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Taken {
+enum Stop {
     /// No complete command remains.
-    All,
+    NeedInput,
     /// The reply queue is full.
-    Some,
+    QueueFull,
     /// The connection closes once all replies are written.
-    Last,
+    Close,
     /// The connection closes at once.
-    Attack,
+    Abort,
 }
 
 /// Serves a connection until the client disconnects, sends QUIT or sends malformed input. A client that has only
@@ -45,13 +45,13 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
     let (mut stream, writer) = stream.into_split();
     let writer = Rc::new(Writer::new(client, writer));
     let (mut read, mut parser) = (BytesMut::with_capacity(READ_BYTES), CommandParser::default());
-    let (mut taken, mut ended) = (Taken::All, false);
+    let (mut stop, mut ended) = (Stop::NeedInput, false);
     loop {
-        if taken != Taken::Last {
-            taken = take(&mut parser, &mut read, &writer, pending);
+        if stop != Stop::Close {
+            stop = take(&mut parser, &mut read, &writer, pending);
         }
-        match taken {
-            Taken::Attack => {
+        match stop {
+            Stop::Abort => {
                 let client = writer.client.borrow().id;
                 tracing::warn!(
                     client,
@@ -59,17 +59,17 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
                 );
                 return Ok(());
             }
-            Taken::All if ended => taken = Taken::Last,
+            Stop::NeedInput if ended => stop = Stop::Close,
             _ => {}
         }
         if !writer.write()? {
-            writer.room().await?;
+            writer.wait_writable().await?;
             continue;
         }
-        if taken == Taken::Some && writer.replies.has_room() {
+        if stop == Stop::QueueFull && writer.replies.has_room() {
             continue;
         }
-        if taken == Taken::Last && writer.replies.is_empty() {
+        if stop == Stop::Close && writer.replies.is_empty() {
             return end(stream, writer).await;
         }
         if read.is_empty() && read.capacity() > 2 * READ_BYTES {
@@ -79,8 +79,8 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
         read.reserve(READ_BYTES);
         tokio::select! {
             biased;
-            () = writer.called(taken != Taken::All) => {}
-            count = stream.read_buf(&mut read), if taken == Taken::All => ended = count? == 0,
+            () = writer.woken(stop != Stop::NeedInput) => {}
+            count = stream.read_buf(&mut read), if stop == Stop::NeedInput => ended = count? == 0,
         }
     }
 }
@@ -97,14 +97,14 @@ async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
 }
 
 /// Executes complete commands for as long as the reply queue has room.
-fn take(parser: &mut CommandParser, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Taken {
+fn take(parser: &mut CommandParser, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Stop {
     while writer.replies.has_room() {
         let (length, last) = match parser.next(read) {
             Ok(Some(Found { words, length })) => (length, execute(&words, length, writer, pending)),
-            Ok(None) => return Taken::All,
+            Ok(None) => return Stop::NeedInput,
             Err(error) => {
                 writer.replies.ready(writer.client.borrow().version, Reply::Error(error.to_string()));
-                return Taken::Last;
+                return Stop::Close;
             }
         };
         read.advance(length);
@@ -112,13 +112,13 @@ fn take(parser: &mut CommandParser, read: &mut BytesMut, writer: &Rc<Writer>, pe
             return last;
         }
     }
-    Taken::Some
+    Stop::QueueFull
 }
 
 /// Executes a command of `length` bytes, or submits it to the store. Returns a value if the command ends the read loop.
-fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Option<Taken> {
+fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Option<Stop> {
     if is_http(words.first()?) {
-        return Some(Taken::Attack);
+        return Some(Stop::Abort);
     }
     let (replies, mut client) = (&writer.replies, writer.client.borrow_mut());
     let queued = client.transaction.as_ref().map_or(0, |transaction| transaction.weight());
@@ -126,7 +126,7 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
     let version = client.version;
     match effect {
         Effect::Reply(reply) => replies.ready(version, reply),
-        Effect::Turn(reply) => replies.turn(version, reply, &mut client),
+        Effect::Deferred(reply) => replies.defer(version, reply, &mut client),
         Effect::Ask { op, format } => {
             let wait = format.needs_result();
             let op = match op {
@@ -142,7 +142,7 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
         }
         Effect::Quit => {
             replies.ready(version, Reply::OK);
-            return Some(Taken::Last);
+            return Some(Stop::Close);
         }
     }
     None

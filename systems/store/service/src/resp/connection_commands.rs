@@ -139,11 +139,11 @@ fn name_of(order: Order) -> &'static str {
 /// `SESSION ORDER name` sets the order of later commands; without a name it returns the current order.
 pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
-        (b"get", []) => Ok(Effect::Turn(|client| Reply::text(client.token.to_string()))),
+        (b"get", []) => Ok(Effect::Deferred(|client| Reply::text(client.token.to_string()))),
         (b"set", [text]) => {
             let text = std::str::from_utf8(text).map_err(|_| "ERR session token: it is not text")?;
             let token: Token = text.parse().map_err(|error| format!("ERR {error}"))?;
-            if !client.see(&token) {
+            if !client.merge_token(&token) {
                 return Err("ERR session token: it belongs to another store than this connection's session".into());
             }
             Ok(Effect::Reply(Reply::OK))

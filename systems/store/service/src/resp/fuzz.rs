@@ -47,14 +47,14 @@ pub fn fuzz(bytes: &[u8]) {
         let version = client.version;
         let reply = match commands::effect(words, &mut client) {
             Effect::Reply(reply) => reply,
-            Effect::Turn(reply) => reply(&mut client),
+            Effect::Deferred(reply) => reply(&mut client),
             Effect::Quit => Reply::OK,
             Effect::Ask { format, .. } => {
                 let token = client.options(true, format.needs_result()).seen.map_or_else(Token::default, |seen| *seen);
                 let value = Answer::Values(words.iter().map(|word| Some(commands::own(word))).collect());
                 let results = [Ok(Some(bundle::Answer::Kv(value))), Ok(None), Err(Failure::Unknown)];
                 let result = results.into_iter().nth(words.len() % 3).unwrap_or(Ok(None));
-                client.saw(&Token { time: 1, ..token });
+                client.record_token(&Token { time: 1, ..token });
                 format.reply(result)
             }
         };

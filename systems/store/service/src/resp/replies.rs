@@ -25,7 +25,7 @@ const MAX_WAITING: usize = 512;
 const MAX_BYTES: usize = 8 << 20;
 
 /// Initial estimate of an answer's size.
-const FIRST_GUESS: usize = 64 << 10;
+const INITIAL_ESTIMATE: usize = 64 << 10;
 
 /// The pending replies, in command order.
 pub(super) struct Replies {
@@ -37,7 +37,7 @@ pub(super) struct Replies {
     /// Total weight of the pending replies.
     bytes: Cell<usize>,
     /// Estimated size of the next answer: a decaying maximum of recent ones.
-    guess: Cell<usize>,
+    estimate: Cell<usize>,
 }
 
 struct Slot {
@@ -54,7 +54,7 @@ enum State {
     /// The store has answered, but an earlier command is still pending.
     Answered(Format, Box<Answer<Bundle>>),
     /// The reply is computed once all earlier commands are answered.
-    Turn(fn(&mut Client) -> Reply),
+    Deferred(fn(&mut Client) -> Reply),
     /// The reply is ready.
     Known(Reply),
 }
@@ -62,7 +62,7 @@ enum State {
 impl Replies {
     pub fn new() -> Self {
         let (first, waiting, known, bytes) = (Cell::new(0), RefCell::default(), Cell::new(0), Cell::new(0));
-        Self { first, waiting, known, bytes, guess: Cell::new(FIRST_GUESS) }
+        Self { first, waiting, known, bytes, estimate: Cell::new(INITIAL_ESTIMATE) }
     }
 
     /// Accepts the answer to this command. Returns true if it is the first in the queue, and so can be written.
@@ -74,15 +74,15 @@ impl Replies {
         let format = std::mem::replace(format, Format::Plain);
         let weight = weight::of_answer(&answer.result) + weight::of_format(&format);
         self.bytes.set(self.bytes.get() - slot.weight + weight);
-        let guess = self.guess.get();
-        self.guess.set(weight.max(guess - guess / 8));
+        let estimate = self.estimate.get();
+        self.estimate.set(weight.max(estimate - estimate / 8));
         slot.weight = weight;
         if index > self.known.get() {
             slot.state = State::Answered(format, Box::new(Answer::take(answer)));
             return false;
         }
         if answer.result.is_ok() {
-            client.saw(&answer.token);
+            client.record_token(&answer.token);
         }
         slot.state = State::Known(format.reply(std::mem::replace(&mut answer.result, Ok(None))));
         self.known.set(index + 1);
@@ -100,11 +100,11 @@ impl Replies {
                 }
                 State::Answered(format, answer) => {
                     if answer.result.is_ok() {
-                        client.saw(&answer.token);
+                        client.record_token(&answer.token);
                     }
                     format.reply(answer.result)
                 }
-                State::Turn(reply) => reply(client),
+                State::Deferred(reply) => reply(client),
                 State::Known(reply) => reply,
             };
             slot.state = State::Known(reply);
@@ -148,14 +148,14 @@ impl Replies {
     }
 
     /// Appends a reply that depends on the earlier answers.
-    pub fn turn(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
-        self.push(version, State::Turn(reply), weight::PLACE);
+    pub fn defer(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
+        self.push(version, State::Deferred(reply), weight::OVERHEAD);
         self.advance(&mut self.waiting.borrow_mut(), client);
     }
 
     /// Appends a slot for the store's answer to a command of `command` bytes, and returns its number.
     pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
-        self.push(version, State::Open(format), weight::PLACE + command + self.guess.get())
+        self.push(version, State::Open(format), weight::OVERHEAD + command + self.estimate.get())
     }
 
     fn push(&self, version: Version, state: State, weight: usize) -> u64 {
@@ -228,14 +228,14 @@ mod tests {
         let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
         let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
         let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, Format::Plain, 20)).collect();
-        replies.turn(V2, newest, &mut client);
+        replies.defer(V2, newest, &mut client);
         replies.ready(V2, Reply::OK);
         assert!(!answer(&replies, numbers[2], 3, &mut client) && !answer(&replies, numbers[1], 2, &mut client));
         assert!(replies.write(&mut out, 1_000) && out.is_empty(), "the first is still pending");
         assert!(answer(&replies, numbers[0], 1, &mut client), "all replies are now ready");
         assert!(replies.write(&mut out, 1_000) && replies.is_empty());
         assert_eq!(&out[..], b"$1\r\nx\r\n$2\r\nxx\r\n$3\r\nxxx\r\n:2\r\n+OK\r\n");
-        replies.turn(V2, newest, &mut client);
+        replies.defer(V2, newest, &mut client);
         assert!(replies.write(&mut out, 1_000) && out.ends_with(b"+OK\r\n:2\r\n"), "no earlier reply is pending");
         assert!(!answer(&replies, numbers[1], 9, &mut client), "it was answered before");
         let last = replies.open(V2, Format::Plain, 20);

@@ -34,7 +34,7 @@ impl Transaction {
                 Queued::Asked(format)
             }
             Effect::Reply(reply) => Queued::Known(reply),
-            Effect::Turn(_) | Effect::Quit => return Err(NOT_ALLOWED.into()),
+            Effect::Deferred(_) | Effect::Quit => return Err(NOT_ALLOWED.into()),
         });
         Ok(Effect::Reply(Reply::Simple("QUEUED")))
     }

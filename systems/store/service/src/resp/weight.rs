@@ -9,14 +9,14 @@ use super::answer::{Format, Queued};
 use super::reply::Reply;
 
 /// Fixed overhead of each answer or reply.
-pub(super) const PLACE: usize = 256;
+pub(super) const OVERHEAD: usize = 256;
 
 /// Overhead of each item in a collection.
 const ITEM: usize = 64;
 
 /// Estimates the size of an answer. Redis clients never receive answers from the ratings application.
 pub(super) fn of_answer(result: &Result<Option<BundleAnswer>, Failure>) -> usize {
-    PLACE
+    OVERHEAD
         + match result {
             Ok(Some(BundleAnswer::Kv(answer))) => of_kv(answer),
             _ => 0,
@@ -42,7 +42,7 @@ pub(super) fn of_format(format: &Format) -> usize {
 }
 
 pub(super) fn of_reply(reply: &Reply) -> usize {
-    PLACE
+    OVERHEAD
         + match reply {
             Reply::Simple(_) | Reply::Integer(_) | Reply::Null => 0,
             Reply::Error(why) => why.len(),

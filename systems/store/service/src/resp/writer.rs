@@ -31,14 +31,14 @@ pub(super) struct Writer {
     /// Whether the connection's task is waiting for replies to be written.
     is_waiting: Cell<bool>,
     /// Whether the connection's task has been woken.
-    is_called: Cell<bool>,
+    is_woken: Cell<bool>,
 }
 
 impl Writer {
     pub fn new(client: Client, stream: OwnedWriteHalf) -> Self {
         let (out, task) = (RefCell::default(), RefCell::default());
         let (client, replies) = (RefCell::new(client), Replies::new());
-        Self { client, replies, out, stream, task, is_waiting: Cell::new(false), is_called: Cell::new(false) }
+        Self { client, replies, out, stream, task, is_waiting: Cell::new(false), is_woken: Cell::new(false) }
     }
 
     /// Writes all ready replies. Returns false if the socket would block.
@@ -65,16 +65,16 @@ impl Writer {
     }
 
     /// Waits until the socket is writable. Safe to cancel.
-    pub async fn room(&self) -> io::Result<()> {
+    pub async fn wait_writable(&self) -> io::Result<()> {
         self.stream.writable().await
     }
 
     /// Waits until the connection's task has work: a write did not complete or, if `is_waiting`, replies were written.
     /// Safe to cancel.
-    pub async fn called(&self, is_waiting: bool) {
+    pub async fn woken(&self, is_waiting: bool) {
         self.is_waiting.set(is_waiting);
         poll_fn(|cx| {
-            if self.is_called.take() {
+            if self.is_woken.take() {
                 return Poll::Ready(());
             }
             match &mut *self.task.borrow_mut() {
@@ -96,7 +96,7 @@ impl Connection<Bundle> for Writer {
         // On an error, the task retries the write, fails too, and closes the connection.
         let is_written = matches!(Self::write(self), Ok(true));
         if (!is_written || self.is_waiting.get())
-            && !self.is_called.replace(true)
+            && !self.is_woken.replace(true)
             && let Some(task) = &*self.task.borrow()
         {
             task.wake_by_ref();

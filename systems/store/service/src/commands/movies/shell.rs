@@ -35,18 +35,18 @@ type Shared = Rc<RefCell<Box<dyn Servers>>>;
 
 /// The type of prompt, which selects the completion and the history.
 #[derive(Clone, Copy)]
-enum Asked {
+enum PromptKind {
     Word,
     Movie,
     Number,
 }
 
 /// The reason why a prompt got no input.
-enum Unanswered {
+enum PromptError {
     /// Ctrl-C cancels the current action.
-    Dropped,
+    Cancelled,
     /// Ctrl-D ends the input.
-    Over,
+    EndOfInput,
 }
 
 pub(super) struct Shell {
@@ -62,7 +62,7 @@ impl Shell {
         let servers: Shared = Rc::new(RefCell::new(servers));
         let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
         let mut editor = Editor::with_history(config.build(), MemHistory::new())?;
-        editor.set_helper(Some(Completion { servers: Rc::clone(&servers), asked: Asked::Number }));
+        editor.set_helper(Some(Completion { servers: Rc::clone(&servers), kind: PromptKind::Number }));
         Ok(Self { servers, editor, words: MemHistory::new(), movies: MemHistory::new() })
     }
 
@@ -71,14 +71,14 @@ impl Shell {
         let Ok(user) = user.map_or_else(|| self.user(), |id| Ok(UserId(id))) else { return };
         output::line(MENU);
         // Ctrl-C exits at this prompt; at the others it only cancels the action.
-        while let Ok(word) = self.ask("action: ", Asked::Word) {
-            if let Err(Unanswered::Over) = self.run_action(&word, user) {
+        while let Ok(word) = self.ask("action: ", PromptKind::Word) {
+            if let Err(PromptError::EndOfInput) = self.run_action(&word, user) {
                 return;
             }
         }
     }
 
-    fn run_action(&mut self, word: &str, user: UserId) -> Result<(), Unanswered> {
+    fn run_action(&mut self, word: &str, user: UserId) -> Result<(), PromptError> {
         match word.to_ascii_lowercase().as_str() {
             "find" => self.perform(Action::Find, user),
             "view" => self.perform(Action::View, user),
@@ -86,7 +86,7 @@ impl Shell {
             "rate" => self.rate(user),
             "delete" => self.perform(Action::Delete, user),
             "change" => self.change(),
-            "quit" | "exit" => Err(Unanswered::Over),
+            "quit" | "exit" => Err(PromptError::EndOfInput),
             _ => {
                 output::line(MENU);
                 Ok(())
@@ -95,47 +95,47 @@ impl Shell {
     }
 
     /// Reads a line that is not blank.
-    fn ask(&mut self, prompt: &str, asked: Asked) -> Result<String, Unanswered> {
+    fn ask(&mut self, prompt: &str, kind: PromptKind) -> Result<String, PromptError> {
         if let Some(completion) = self.editor.helper_mut() {
-            completion.asked = asked;
+            completion.kind = kind;
         }
-        self.swap_history(asked);
+        self.swap_history(kind);
         let line = self.read(prompt);
-        if let (Ok(line), Asked::Word | Asked::Movie) = (&line, asked) {
+        if let (Ok(line), PromptKind::Word | PromptKind::Movie) = (&line, kind) {
             // The line is usable even if it cannot be added to the history.
             let _ = self.editor.add_history_entry(line);
         }
-        self.swap_history(asked);
+        self.swap_history(kind);
         line
     }
 
     /// Swaps this prompt's history into or out of the editor.
-    fn swap_history(&mut self, asked: Asked) {
-        match asked {
-            Asked::Word => mem::swap(self.editor.history_mut(), &mut self.words),
-            Asked::Movie => mem::swap(self.editor.history_mut(), &mut self.movies),
-            Asked::Number => {}
+    fn swap_history(&mut self, kind: PromptKind) {
+        match kind {
+            PromptKind::Word => mem::swap(self.editor.history_mut(), &mut self.words),
+            PromptKind::Movie => mem::swap(self.editor.history_mut(), &mut self.movies),
+            PromptKind::Number => {}
         }
     }
 
-    fn read(&mut self, prompt: &str) -> Result<String, Unanswered> {
+    fn read(&mut self, prompt: &str) -> Result<String, PromptError> {
         loop {
             match self.editor.readline(prompt) {
                 Ok(line) if line.trim().is_empty() => {}
                 Ok(line) => return Ok(line.trim().to_string()),
-                Err(ReadlineError::Interrupted) => return Err(Unanswered::Dropped),
-                Err(ReadlineError::Eof) => return Err(Unanswered::Over),
+                Err(ReadlineError::Interrupted) => return Err(PromptError::Cancelled),
+                Err(ReadlineError::Eof) => return Err(PromptError::EndOfInput),
                 Err(error) => {
                     output::note(&format!("cannot read the input: {error}"));
-                    return Err(Unanswered::Over);
+                    return Err(PromptError::EndOfInput);
                 }
             }
         }
     }
 
-    fn user(&mut self) -> Result<UserId, Unanswered> {
+    fn user(&mut self) -> Result<UserId, PromptError> {
         loop {
-            let text = self.ask("your user id: ", Asked::Number)?;
+            let text = self.ask("your user id: ", PromptKind::Number)?;
             match text.parse() {
                 Ok(id) => return Ok(UserId(id)),
                 Err(_) => output::line("INVALID: a user id is a whole number, for example 7"),
@@ -144,8 +144,8 @@ impl Shell {
     }
 
     /// Prompts for a movie. Returns `None` if the servers are busy or no movie matches.
-    fn movie(&mut self) -> Result<Option<Movie>, Unanswered> {
-        let text = self.ask("movie: ", Asked::Movie)?;
+    fn movie(&mut self) -> Result<Option<Movie>, PromptError> {
+        let text = self.ask("movie: ", PromptKind::Movie)?;
         let result = action::movie(&mut **self.servers.borrow_mut(), &text);
         let (mut found, total) = match result {
             Ok((movie, _)) => return Ok(Some(movie)),
@@ -157,7 +157,7 @@ impl Shell {
         };
         output::line(&action::which(&text, &found, total, true));
         loop {
-            let choice = self.ask("number: ", Asked::Number)?;
+            let choice = self.ask("number: ", PromptKind::Number)?;
             let by_number =
                 choice.parse::<usize>().ok().and_then(|nth| nth.checked_sub(1)).filter(|nth| *nth < found.len());
             let by_id = || found.iter().position(|(movie, _)| choice.trim_start_matches('#').parse() == Ok(movie.id.0));
@@ -168,17 +168,17 @@ impl Shell {
         }
     }
 
-    fn perform(&mut self, action: Action, user: UserId) -> Result<(), Unanswered> {
+    fn perform(&mut self, action: Action, user: UserId) -> Result<(), PromptError> {
         let Some(movie) = self.movie()? else { return Ok(()) };
         let outcome = action.execute(&mut **self.servers.borrow_mut(), &movie, user);
         output::line(&outcome.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         Ok(())
     }
 
-    fn rate(&mut self, user: UserId) -> Result<(), Unanswered> {
+    fn rate(&mut self, user: UserId) -> Result<(), PromptError> {
         let Some(movie) = self.movie()? else { return Ok(()) };
         let score = loop {
-            match self.ask("rating, 0 to 5: ", Asked::Number)?.parse::<Score>() {
+            match self.ask("rating, 0 to 5: ", PromptKind::Number)?.parse::<Score>() {
                 Ok(score) => break score,
                 Err(error) => output::line(&format!("INVALID: {error}")),
             }
@@ -188,11 +188,11 @@ impl Shell {
         Ok(())
     }
 
-    fn change(&mut self) -> Result<(), Unanswered> {
+    fn change(&mut self) -> Result<(), PromptError> {
         let shown = action::change(&mut **self.servers.borrow_mut(), None, None);
         output::line(&shown.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         let server = loop {
-            match self.ask("server: ", Asked::Number)?.parse() {
+            match self.ask("server: ", PromptKind::Number)?.parse() {
                 Ok(number) => break number,
                 Err(_) => output::line("INVALID: expected a server's number, for example 1"),
             }
@@ -206,7 +206,7 @@ impl Shell {
 /// Completes actions and titles.
 struct Completion {
     servers: Shared,
-    asked: Asked,
+    kind: PromptKind,
 }
 
 impl Completer for Completion {
@@ -214,12 +214,12 @@ impl Completer for Completion {
 
     fn complete(&self, line: &str, place: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
         let typed = &line[..place];
-        let all = match self.asked {
-            Asked::Word => {
+        let all = match self.kind {
+            PromptKind::Word => {
                 let typed = typed.to_ascii_lowercase();
                 WORDS.iter().filter(|word| word.starts_with(&typed)).map(ToString::to_string).collect()
             }
-            Asked::Movie => {
+            PromptKind::Movie => {
                 let query = Query::Titles { prefix: typed.to_string(), most: TITLES };
                 match self.servers.borrow_mut().query(query) {
                     Ok(Answer::Titles(titles)) => {
@@ -229,7 +229,7 @@ impl Completer for Completion {
                     _ => Vec::new(),
                 }
             }
-            Asked::Number => Vec::new(),
+            PromptKind::Number => Vec::new(),
         };
         Ok((0, all))
     }

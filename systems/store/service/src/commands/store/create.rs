@@ -20,7 +20,7 @@ const REPLICAS: u32 = 3;
 const FRONT_ENDS: u32 = 1;
 
 /// Maximum lease duration. It is bounded because an eviction waits for the lease to expire.
-const LEASE_MOST_MS: u64 = 60_000;
+const MAX_LEASE_MS: u64 = 60_000;
 
 /// Opens the store in `folder`, creating it if there is none.
 pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
@@ -33,27 +33,27 @@ pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::R
 /// Resumes an existing store. The arguments may change its settings, but not its nodes.
 fn resume(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::read(file)?;
-    let there = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
-    let said = [args.replicas, args.front_ends, args.spares];
-    if said.iter().zip(there).any(|(said, there)| said.is_some_and(|said| said != there)) {
-        let [replicas, front_ends, spares] = there;
+    let existing = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
+    let requested = [args.replicas, args.front_ends, args.spares];
+    if requested.iter().zip(existing).any(|(new, old)| new.is_some_and(|new| new != old)) {
+        let [replicas, front_ends, spares] = existing;
         bail!(
             "{} has {replicas} replicas, {front_ends} front ends and {spares} spares: omit these options, or choose \
              another folder with --dir",
             file.display(),
         );
     }
-    cluster.settings = settings(args, cluster.settings, there[0])?;
-    move_clients(&mut cluster, args)?;
+    cluster.settings = settings(args, cluster.settings, existing[0])?;
+    apply_client_addresses(&mut cluster, args)?;
     for place in [&cluster.replicas, &cluster.front_ends, &cluster.spares].into_iter().flatten() {
         [Some(place.address), place.http, place.redis].into_iter().flatten().for_each(|address| ports.keep(address));
     }
-    move_links(&mut cluster, ports)?;
+    reassign_node_ports(&mut cluster, ports)?;
     Ok(cluster)
 }
 
 /// Reassigns node addresses whose ports another program has taken. No node is running, so all will read the change.
-fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
+fn reassign_node_ports(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     let Cluster { replicas, front_ends, spares, .. } = cluster;
     for place in [replicas, front_ends, spares].into_iter().flatten() {
         if UdpSocket::bind(place.address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
@@ -65,7 +65,7 @@ fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
 
 /// Applies `--http` and `--redis` to the first front end, and checks that all client addresses are free. The check
 /// fails if the store is already running.
-fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
+fn apply_client_addresses(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     if let Some(first) = cluster.front_ends.first_mut() {
         for (place, wanted) in [(&mut first.http, args.http), (&mut first.redis, args.redis)] {
             if wanted.port() != 0 {
@@ -85,7 +85,7 @@ fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
 
 /// Applies the arguments to the previous settings.
 fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Settings> {
-    let span = |said: Option<Duration>, before| said.map_or(before, |span| span.as_millis() as u64);
+    let span = |requested: Option<Duration>, before| requested.map_or(before, |span| span.as_millis() as u64);
     let settings = Settings {
         ack: args.ack.unwrap_or(before.ack),
         gossip_ms: span(args.gossip_every, before.gossip_ms),
@@ -107,8 +107,8 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
 /// Checks `--lease` and `--ack`.
 pub(super) fn check(settings: &Settings, replicas: u32) -> anyhow::Result<()> {
     let least = settings.lease_least_ms();
-    if settings.lease_ms.is_some_and(|lease| !(least..=LEASE_MOST_MS).contains(&lease)) {
-        bail!("--lease must be between {least}ms, so that connected replicas always hold one, and {LEASE_MOST_MS}ms");
+    if settings.lease_ms.is_some_and(|lease| !(least..=MAX_LEASE_MS).contains(&lease)) {
+        bail!("--lease must be between {least}ms, so that connected replicas always hold one, and {MAX_LEASE_MS}ms");
     }
     if let Ack::Replicas(more) = settings.ack
         && more >= replicas

@@ -13,7 +13,7 @@ use super::server::Server;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// A change that takes longer than this prints a progress note.
-const SILENCE: Duration = Duration::from_secs(2);
+const PROGRESS_NOTE_AFTER: Duration = Duration::from_secs(2);
 
 /// The type of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ impl Verb {
         }
     }
 
-    fn meanwhile(self, number: u32) -> String {
+    fn progress_note(self, number: u32) -> String {
         match self {
             Self::Add => format!("adding replica {number}: it receives a snapshot from the others"),
             Self::Remove => format!("removing replica {number}: it hands its updates to the others"),
@@ -54,7 +54,7 @@ impl Verb {
 /// Requests a membership change and waits for its completion.
 pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
     let (server, number) = (Server::find(&args.server)?, args.number);
-    let (sender, told) = mpsc::channel();
+    let (sender, response) = mpsc::channel();
     thread::Builder::new()
         .name("change".into())
         .spawn(move || {
@@ -62,10 +62,10 @@ pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
             let _ = sender.send(server.put(&format!("/v1/replicas/{number}/member"), &verb.body()));
         })
         .map_err(Failure::run)?;
-    let mut answer = told.recv_timeout(SILENCE);
+    let mut answer = response.recv_timeout(PROGRESS_NOTE_AFTER);
     if matches!(answer, Err(RecvTimeoutError::Timeout)) {
-        output::note(&verb.meanwhile(number));
-        answer = told.recv().map_err(|_| RecvTimeoutError::Disconnected);
+        output::note(&verb.progress_note(number));
+        answer = response.recv().map_err(|_| RecvTimeoutError::Disconnected);
     }
     let row = answer.map_err(Failure::run)??;
     if args.json.json {
@@ -79,19 +79,19 @@ pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
 /// Prints the status of each replica and spare.
 pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let server = Server::find(&args.server)?;
-    let mut told = server.get("/v1/replicas")?;
-    let Some(rows) = told["replicas"].as_array().cloned() else {
+    let mut response = server.get("/v1/replicas")?;
+    let Some(rows) = response["replicas"].as_array().cloned() else {
         return Err(Failure::Run(anyhow!("{} is not a store's front end", server.url())));
     };
     // A front end of an older version has no such route.
-    told["contents"] = server.get("/v1/contents").unwrap_or_default();
+    response["contents"] = server.get("/v1/contents").unwrap_or_default();
     if args.json.json {
-        output::json(&told);
+        output::json(&response);
     } else {
         output::print(&table(&rows));
-        output::note(&comparison(&told["contents"]));
+        output::note(&comparison(&response["contents"]));
     }
-    Ok(if told["contents"]["verdict"] == "diverged" { Exit::Failed } else { Exit::Success })
+    Ok(if response["contents"]["verdict"] == "diverged" { Exit::Failed } else { Exit::Success })
 }
 
 /// Formats the result of comparing the replicas' contents.
@@ -112,8 +112,8 @@ fn comparison(contents: &Value) -> String {
 
 /// For fuzzing: formats bytes as a front end's status response.
 pub(super) fn fuzz(bytes: &[u8]) {
-    let told: Value = serde_json::from_slice(bytes).unwrap_or_default();
-    let _ = table(told["replicas"].as_array().map_or(&[][..], Vec::as_slice)).to_string();
+    let response: Value = serde_json::from_slice(bytes).unwrap_or_default();
+    let _ = table(response["replicas"].as_array().map_or(&[][..], Vec::as_slice)).to_string();
 }
 
 fn table(rows: &[Value]) -> Table {

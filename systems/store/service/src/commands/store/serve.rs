@@ -43,7 +43,7 @@ pub(super) fn front_end(args: &OneArgs) -> CommandResult {
 /// Called once the nodes have started.
 type OnStart<'a> = &'a dyn Fn(&Cluster) -> Result<(), ClusterError>;
 
-fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> CommandResult {
+fn run(args: &OneArgs, node_numbers: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> CommandResult {
     if let Some(pid) = args.parent {
         parent::tie_to(pid).map_err(Failure::run)?;
     }
@@ -52,12 +52,12 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
     // For a child process, `store up` has already saved the token and printed the warning.
     if args.parent.is_none() {
         token::protect(&folder)?;
-        super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| who.1.contains(&place.number)));
+        super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| node_numbers.1.contains(&place.number)));
     }
     // One thread, because two would only pass the same work back and forth. No `LocalSet`, whose tasks wake each other
     // through the operating system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
-    let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, who, args, on_start));
+    let done = runtime.map_err(Failure::run)?.block_on(run_nodes(&cluster, &folder, node_numbers, args, on_start));
     match done {
         Ok(()) => Ok(Exit::Success),
         Err(error @ ServeError::Cluster(ClusterError::NoSuch { .. })) => Err(Failure::input(error)),
@@ -69,12 +69,12 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> Com
 async fn run_nodes(
     cluster: &Cluster,
     folder: &Path,
-    who: (Option<u32>, &[u32]),
+    node_numbers: (Option<u32>, &[u32]),
     args: &OneArgs,
     on_start: OnStart<'_>,
 ) -> Result<(), ServeError> {
     let on_damage = if args.keep_damaged { OnDamage::Refuse } else { OnDamage::Recover };
-    let process = Process::start_with(cluster, folder, who, (args.found, on_damage)).await?;
+    let process = Process::start_with(cluster, folder, node_numbers, (args.found, on_damage)).await?;
     on_start(cluster)?;
     process.ready().iter().for_each(output::json_line);
     tokio::select! {
@@ -85,14 +85,14 @@ async fn run_nodes(
 
 /// Waits for Ctrl-C or a request to terminate.
 async fn shutdown_requested() {
-    let heard = |kind| async move {
+    let wait_for = |kind| async move {
         match signal(kind) {
             Ok(mut signal) => drop(signal.recv().await),
             Err(_) => std::future::pending().await,
         }
     };
     tokio::select! {
-        () = heard(SignalKind::terminate()) => {}
-        () = heard(SignalKind::interrupt()) => {}
+        () = wait_for(SignalKind::terminate()) => {}
+        () = wait_for(SignalKind::interrupt()) => {}
     }
 }

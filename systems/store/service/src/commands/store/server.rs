@@ -28,8 +28,9 @@ impl Server {
         let address = args.server.clone().map_or_else(|| only(&stores), Ok);
         let server = address.and_then(|address| Self::at(&address)).map_err(Failure::Input)?;
         let url = server.url();
-        let is_it = |store: &&RunningService| store.addresses.iter().any(|address| url == format!("http://{address}"));
-        if let Some(folder) = stores.iter().find(is_it).and_then(|store| store.folder.as_deref()) {
+        let has_url =
+            |store: &&RunningService| store.addresses.iter().any(|address| url == format!("http://{address}"));
+        if let Some(folder) = stores.iter().find(has_url).and_then(|store| store.folder.as_deref()) {
             token::adopt(folder)?;
         }
         Ok(server)

@@ -109,15 +109,15 @@ async fn supervise(args: &UpArgs, mut cluster: Cluster, folder: &Path, import: O
 /// own thread, so that the supervisor keeps restarting processes meanwhile.
 async fn fill(ready: &[Ready], Import { data, bar }: Import) -> anyhow::Result<()> {
     let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end cannot import data")?;
-    let (sender, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
+    let (sender, receiver) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
     std::thread::Builder::new().name("fill".into()).spawn(move || {
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, &data, &bar));
-        let settled =
+        let converged =
             filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
         // The receiver is gone after an interrupt.
-        let _ = sender.send(settled);
+        let _ = sender.send(converged);
     })?;
-    for replica in told.await?? {
+    for replica in receiver.await?? {
         output::note(&format!("replica {replica} does not have all of the data yet; it gets the rest by gossip"));
     }
     Ok(())

@@ -132,7 +132,7 @@ fn read<const N: usize>(
     let is_named = |cell: &str, name: &str| cell.replace(|c: char| !c.is_alphanumeric(), "").eq_ignore_ascii_case(name);
     // Track the best header candidate: its number of recognized columns, its first missing column, and its text.
     let (mut named, mut column, mut header, mut titles) = (0, columns[0][0], String::new(), 0);
-    let (places, width) = loop {
+    let (indices, width) = loop {
         let row = table.next_row().map_err(failed)?.filter(|_| titles <= TITLE_ROWS_MAX);
         // Under a header that lacks a column, the order of the columns is unknown.
         let Some(row) = row.filter(|row| header.is_empty() || !is_data(row)) else {
@@ -143,9 +143,11 @@ fn read<const N: usize>(
             let width = row.cells().len();
             break (std::array::from_fn(|place| (place < width).then_some(place)), width);
         }
-        let places = columns.map(|names| row.cells().position(|cell| names.iter().any(|name| is_named(cell, name))));
-        let Some(absent) = places[..N - 1].iter().position(Option::is_none) else { break (places, row.cells().len()) };
-        let found = places.iter().flatten().count();
+        let indices = columns.map(|names| row.cells().position(|cell| names.iter().any(|name| is_named(cell, name))));
+        let Some(absent) = indices[..N - 1].iter().position(Option::is_none) else {
+            break (indices, row.cells().len());
+        };
+        let found = indices.iter().flatten().count();
         if !row.is_comment && (found > named || header.is_empty()) {
             (named, column, header) = (found, columns[absent][0], shown(row));
         }
@@ -153,14 +155,14 @@ fn read<const N: usize>(
     };
     while let Some(row) = table.next_row().map_err(failed)? {
         let (line, count) = (Line { file, row }, row.cells().len());
-        if row.is_comment && (count != width || places[0] == Some(0)) {
+        if row.is_comment && (count != width || indices[0] == Some(0)) {
             continue;
         }
-        if places.iter().flatten().any(|place| *place >= count) || row.cells().skip(width).any(|cell| !cell.is_empty())
+        if indices.iter().flatten().any(|place| *place >= count) || row.cells().skip(width).any(|cell| !cell.is_empty())
         {
             return Err(line.error("as many fields as the header", &format!("{count} fields: {}", shown(row))));
         }
-        each(&line, places.map(|place| place.map_or("", |place| row.cell(place))))?;
+        each(&line, indices.map(|place| place.map_or("", |place| row.cell(place))))?;
     }
     Ok(())
 }

@@ -149,7 +149,7 @@ fn all_of_movielens_is_read_and_averages_are_exact() {
 /// Generated files with the irregularities of ml-latest-small: quoted and accented titles, titles without a year or
 /// with a trailing space, a repeated title, unrated movies, and gaps between the ids.
 #[test]
-fn all_of_a_generated_data_set_is_read_and_averages_are_exact() {
+fn a_generated_data_set_imports_with_exact_averages() {
     let movie = |nth: u32| {
         let (id, year) = (nth * nth + 1, 1900 + nth % 120);
         match nth % 6 {
@@ -203,7 +203,7 @@ fn imported_exactly(data: &Data) -> Ratings {
 }
 
 #[test]
-fn every_layout_gives_the_same_data_zipped_or_not() {
+fn all_layouts_parse_identically_from_folders_and_archives() {
     let flags = "0|0|0|0|0|1|0|0|1|0|0|0|0|0|0|0|0|0|0";
     let item = [b"7|Caf\xe9, The (2001)|01-Jan-2001||http://example.org/7|", flags.as_bytes()].concat();
     let catalogue = "movieId,title,genres\n7,\"Café, The (2001)\",Comedy|Drama\n".as_bytes();
