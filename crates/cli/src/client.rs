@@ -57,13 +57,12 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// Creates an HTTP client that sends this process's access token and has the response timeout `within`.
-#[must_use]
-pub fn agent(within: Duration) -> Agent {
+/// Configures an HTTP client that sends the token of this process, and waits `within` for each response.
+pub fn config(within: Duration) -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
     let config = agent_config().timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
     // The read timeout also covers the wait for the response, so it must be at least `within`.
     let config = config.timeout_per_read(Some(IDLE_TIMEOUT.max(within))).timeout_per_write(Some(IDLE_TIMEOUT));
-    config.middleware(crate::token::send).build().into()
+    config.middleware(crate::token::send)
 }
 
 /// An HTTP client bound to one running server.
@@ -86,7 +85,7 @@ impl Server {
         if !parsed.is_some_and(|uri| is_address(&uri)) {
             return Err(Failure::Input(anyhow!("{address}: write a node's address, such as http://127.0.0.1:7300")));
         }
-        Ok(Self { url, agent: agent(within) })
+        Ok(Self { url, agent: config(within).build().into() })
     }
 
     /// Creates a client for the `named` server or else for the first server on the loopback `ports` that satisfies the

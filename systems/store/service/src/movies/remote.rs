@@ -1,5 +1,6 @@
 //! A ratings client for a running store, over a front end's HTTP API.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use rumormill_store_protocol::Service;
@@ -8,7 +9,7 @@ use serde_json::{Value, json};
 use ureq::http::{Method, Request};
 
 use super::servers::{Servers, ServersError};
-use rumormill_cli::client::{agent, escaped};
+use rumormill_cli::client::{self, escaped};
 
 /// The header that carries the session token.
 const SESSION: &str = "rumormill-session";
@@ -35,7 +36,9 @@ impl Remote {
             let why = format!("{url}: a server's address begins with http://, as `rumormill store up` prints it");
             return Err(ServersError::Other(why));
         }
-        Ok(Self { agent: agent(TIMEOUT), base, token: None })
+        // Bypass the environment's proxy for loopback addresses, which would mean the proxy's own machine.
+        let proxy = ureq::Proxy::try_from_env().filter(|_| !is_local(&base));
+        Ok(Self { agent: client::config(TIMEOUT).proxy(proxy).max_redirects(10).build().into(), base, token: None })
     }
 
     fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {
@@ -191,4 +194,27 @@ fn movie(value: &Value) -> Option<(Movie, Average)> {
     };
     let average = Average { sum: value["sum"].as_u64().unwrap_or(0), count: value["ratings"].as_u64().unwrap_or(0) };
     Some((movie, average))
+}
+
+/// Returns whether the URL's host is a loopback address.
+fn is_local(base: &str) -> bool {
+    let host = base.parse::<ureq::http::Uri>().ok().and_then(|uri| uri.host().map(String::from));
+    let is_loopback = |host: &str| host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
+    host.is_some_and(|host| host.eq_ignore_ascii_case("localhost") || is_loopback(&host))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn loopback_addresses_bypass_the_proxy() {
+        for url in ["http://127.0.0.1:8080", "http://127.9.9.9", "http://localhost:80/", "http://[::1]:8080"] {
+            let remote = Remote::at(url).unwrap_or_else(|error| panic!("{error}"));
+            assert!(remote.agent.config().proxy().is_none() && is_local(url), "{url}");
+        }
+        for url in ["http://192.168.0.7:8080", "http://localhost.example.org", "http://example.org/127.0.0.1"] {
+            assert!(!is_local(url), "{url}");
+        }
+    }
 }

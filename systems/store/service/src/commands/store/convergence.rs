@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 
 use rumormill_cli::bar::Bar;
-use rumormill_cli::client::{Server, agent};
+use rumormill_cli::client::{self, Server};
 
 /// Interval between status requests.
 const POLL_EVERY: Duration = Duration::from_millis(50);
@@ -114,7 +114,7 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
 
 fn replicas(http: SocketAddr) -> anyhow::Result<Vec<Replica>> {
     // A new client has no pooled connection to a front end that has since restarted.
-    let front_end = Server { url: format!("http://{http}"), agent: agent(TIMEOUT) };
+    let front_end = Server { url: format!("http://{http}"), agent: client::config(TIMEOUT).build().into() };
     let ReplicaList { mut replicas } = front_end.json("/v1/replicas")?;
     // Spares receive no updates until they are added.
     replicas.retain(|replica| replica.member != Some(false));
