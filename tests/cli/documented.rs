@@ -123,7 +123,8 @@ mod bug_searches {
     }
 }
 
-/// These commands need servers, earlier runs or real values for placeholders. Each command's own tests run it.
+/// These commands are only parsed, because they need servers, earlier runs or values for placeholders. Other tests run
+/// them.
 #[test]
 fn all_other_commands_parse() {
     let folder = folder();

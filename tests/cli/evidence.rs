@@ -1,4 +1,4 @@
-//! `rumormill explore` says what it exercised, and does not pass a protocol that did nothing.
+//! `rumormill explore` reports what it exercised, and does not pass a protocol that did nothing.
 
 use serde_json::json;
 
@@ -18,7 +18,7 @@ def on_request(self, cx, call):
 
 const TIMER: &str = "def on_start(self, cx): cx.set_timer(0.01)\ndef on_timer(self, cx, timer): cx.done()\n";
 
-/// Explores one peer of a Python class with this body, in an experiment with these further arguments.
+/// Explores a single-peer Python protocol with the class body `body`. `more` holds extra experiment arguments.
 fn explore(body: &str, more: &str, options: &[&str]) -> Said {
     let folder = folder();
     write(folder.path(), body, more);

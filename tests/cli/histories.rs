@@ -11,7 +11,7 @@ fn check_verdicts(histories: &Path) -> usize {
     let (folder, expected) = (folder(), fs::read_to_string(histories.join("expected.csv")).unwrap());
     for row in expected.lines().skip(1) {
         let [file, model, valid] = row.split(',').collect::<Vec<_>>()[..] else { panic!("{row}") };
-        // It reads a value that nothing wrote, which Elle does not count as an anomaly.
+        // This history reads a value that was never written, which Elle does not count as an anomaly.
         let valid = if file == "elle-cli/elle-rw-register.edn" { "false" } else { valid };
         let path = histories.join(file);
         let arguments = ["check", "--json", path.to_str().unwrap(), "--model"].into_iter().chain(model.split(' '));

@@ -1,4 +1,4 @@
-//! Programs with their own sockets as the peers of an experiment.
+//! Experiments whose peers are external programs that open their own sockets.
 
 use std::fs;
 use std::path::Path;

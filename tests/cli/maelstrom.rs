@@ -81,7 +81,7 @@ fn a_kill_loses_memory_and_availability_but_not_the_services() {
     assert_eq!(anomalies(&finish(forgetful).expect(1).json()), ["lost"]);
 }
 
-/// The start of a node in Python: `init` is its first message, and `me` its name.
+/// The common prefix of the Python nodes: `init` is the node's first message, and `me` its name.
 const PRELUDE: &str = "\
 import json, sys, time
 def send(dest, **body): print(json.dumps(dict(src=me, dest=dest, body=body)))
@@ -101,10 +101,10 @@ fn scripted(flags: &str, code: &str) -> Said {
     finish(start(folder().path(), &format!("{SHORT} {flags}"), &["-c", &script(code)]))
 }
 
-/// Every client gets its first operation at once, however busy the machine is.
+/// Flags that give every client its first operation immediately, even on a busy machine.
 const SHORT: &str = "--time-limit 0.3 --recovery-time 0.1 --concurrency 20 --rate 2000";
 
-/// For a test that needs several operations of one client.
+/// Flags for tests that need several operations per client.
 const ROUNDS: &str = "--time-limit 1.5 --rate 100";
 
 const ECHO: &str = "reply(m, echo=b['echo'])";

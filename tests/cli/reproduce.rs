@@ -60,7 +60,7 @@ fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
     for operation in ["query", "causal update", "forced update", "immediate update"] {
         assert_eq!(rows.iter().filter(|row| row[0] == operation).count(), 3, "{operation}");
     }
-    // Verify the claims independently from the numbers.
+    // Check the claims against the raw numbers, independently of the command's verdict.
     let costs = column(&found, "Messages per operation", "ours");
     let formula = column(&found, "Messages per operation", "formula");
     assert_eq!(costs.len(), formula.len());
@@ -98,7 +98,7 @@ fn swim_detection_times_match_the_papers() {
         .sum();
     assert_eq!(std::fs::read_to_string(folder.path().join("swim.csv")).unwrap().lines().count(), cells + 1);
     assert_eq!((&found["holds"], said.err.as_str()), (&true.into(), ""), "{found:#}");
-    // Verify the claims independently from the numbers.
+    // Check the claims against the raw numbers, independently of the command's verdict.
     let periods = column(&found, "First detection", "ours");
     let errors = column(&found, "First detection", "± error");
     assert!(periods.len() >= 3 && periods.iter().all(|mean| (1.2..2.0).contains(mean)), "{periods:?}");
@@ -159,7 +159,7 @@ fn egoist_best_response_has_lower_cost_than_heuristic_policies() {
     assert_eq!(part["tables"].as_array().unwrap().len(), 1);
 }
 
-/// The findings of one part of a quick reproduction, or of all parts in a full run. All their claims hold.
+/// Runs one part of a quick reproduction (all parts in a full run), asserts its claims, and returns its results.
 fn reproduced(name: &str, part: &str) -> Value {
     let folder = folder();
     let part = if is_full() { &[][..] } else { &[part] };

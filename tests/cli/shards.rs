@@ -33,7 +33,7 @@ fn merged_shards_equal_one_run() {
         for shard in [3, 1, 2, 1] {
             assert!(run(folder.path(), &format!("{command} --shard {shard}/3")).code <= Some(code));
         }
-        // Each shard is named twice.
+        // The folder is passed twice: duplicate shards must count once.
         assert_eq!(without_wall_time(run(folder.path(), "merge . . --json").expect(code).json()), local, "{command}");
     }
 }

@@ -25,7 +25,7 @@ const RENAMED: [(&str, &str, &str); 6] = [
     ("store", "", "roam_after>migrate_after=2 council_timeout>election_timeout=200ms flaw>bug=no-prev"),
 ];
 
-/// Runs a command and returns its JSON. Exit code 1 is a run that reached its time limit.
+/// Runs a command and returns its JSON. Exit code 1 means that the run reached its time limit.
 fn json(directory: &Path, line: &str) -> Value {
     let said = run(directory, line.split_whitespace().chain(["--json"]));
     assert!(matches!(said.code, Some(0 | 1)), "{line}\n{said:#?}");

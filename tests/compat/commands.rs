@@ -85,7 +85,7 @@ fn every_experiment_parameter_and_choice_is_accepted() {
         |words: &[&str]| run(directory.path(), [&["run"], words, &["--time-limit=1ms", "--no-record"]].concat());
     for row in fixture::rows("parameters.txt") {
         for words in alternatives(&row) {
-            // Exit code 1 is a run that reached its time limit; 2 is rejected input.
+            // Exit code 1 means that the run reached its time limit; 2 would mean rejected input.
             let said = start(&words);
             assert!(matches!(said.code, Some(0 | 1)), "{}\n{said:#?}", words.join(" "));
         }

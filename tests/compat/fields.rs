@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// A set of fields.
 pub type Fields = BTreeSet<String>;
 
 /// Expands the notation of `json.txt`, in which `runs[]{ seed:n name:s }` is two fields.

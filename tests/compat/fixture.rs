@@ -8,7 +8,6 @@ use tempfile::TempDir;
 
 use crate::support::{folder, root};
 
-/// The path of a fixture.
 pub fn path(name: &str) -> PathBuf {
     root().join("tests/compat/fixtures").join(name)
 }

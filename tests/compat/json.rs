@@ -70,7 +70,7 @@ impl Scenario {
         }
     }
 
-    /// Checks one step. One that only reads is repeated until the server has reached the frozen state.
+    /// Checks one step. A read-only step is retried until its output has all the `frozen` fields.
     fn check(&mut self, step: &[String], status: i32, frozen: &Fields) {
         let step: Vec<String> = step.iter().map(|word| self.expand(word)).collect();
         let step: Vec<&str> = step.iter().map(String::as_str).collect();
@@ -107,7 +107,7 @@ fn frames(lab: &Server, path: &str, messages: &[&str], frozen: &Fields) -> Strin
         && let Ok(Message::Text(text)) = socket.read()
     {
         let frame: Value = serde_json::from_str(&text).unwrap();
-        // A valid message has no reply, so a step ends with a seek to the event "end". Only that may be refused.
+        // Valid messages get no reply, so each step ends with an invalid seek to "end". No other error is allowed.
         assert!(frame["problem"].as_str().is_none_or(|problem| problem.contains("\"end\"")), "{frame}");
         fields::of_value(&mut found, "[]", &frame);
         frames.push(frame);

@@ -13,7 +13,7 @@ use crate::support::{folder, run, within};
 /// The digest of `run child --seed 7` in 6e0076a.
 const DIGEST: &str = "04ded385d081c9aaa6728e80bc88fc76";
 
-/// A folder whose `experiments` has the child, as `child` and, in the mode that batches, as `batches`.
+/// Creates a project with two experiments that run the child: `child`, and `batches` with batching enabled.
 fn project() -> TempDir {
     let directory = folder();
     let experiments = directory.path().join("experiments");

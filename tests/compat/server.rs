@@ -45,7 +45,6 @@ impl Server {
         Self { _child: child, ready, http, token }
     }
 
-    /// Sends a request.
     pub fn request(&self, method: &str, path: &str, body: Option<&Value>) -> Answer {
         request(&self.http, &self.token, method, path, body)
     }

@@ -51,7 +51,7 @@ fn a_store_directory_and_a_backup_of_format_2_keep_their_deadlines() {
     for dir in ["store", "restored"] {
         let store = Server::start(directory.path(), &format!("store up --dir {dir} --json"));
         let mut stream = TcpStream::connect(store.ready["front_ends"][0]["redis"].as_str().unwrap()).unwrap();
-        // The first command succeeds only if the key has a deadline, and an earlier one.
+        // `PEXPIREAT ... GT` succeeds only if the key already has an earlier expiry time.
         let commands =
             "PEXPIREAT session 4102444800001 GT\r\nMGET count lock gone session\r\nTTL lock\r\nDBSIZE\r\nQUIT\r\n";
         stream.write_all(commands.as_bytes()).unwrap();
@@ -118,7 +118,8 @@ fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
     let numbers: String = (0..30_000).map(|number| format!("{number}\n")).collect();
     assert!(fs::read_to_string(directory.path().join("new/sub/numbers")).unwrap() == numbers);
 
-    // Without the stored versions this edit would be a conflict, and with other chunks `numbers` would count as changed.
+    // If the stored versions were lost, this edit would conflict. If chunking had changed, `numbers` would count as
+    // modified.
     fs::write(directory.path().join("notes/greeting"), "edited").unwrap();
     let report = sync("notes");
     assert_eq!((&report["local_changes"], &report["conflicts"]), (&1.into(), &json!([])));

@@ -126,7 +126,7 @@ impl Lab {
         }
     }
 
-    /// Opens a run's WebSocket, as a page does.
+    /// Opens a run's WebSocket, as the browser does.
     pub async fn watch(&self, run: &str, origin: Option<&str>) -> Result<Live, Error> {
         let address = format!("ws://{}/api/runs/{run}/live", self.host());
         let mut request = address.into_client_request().unwrap();
@@ -140,7 +140,7 @@ impl Lab {
     }
 }
 
-/// A page's WebSocket.
+/// The client end of a run's WebSocket.
 pub struct Live {
     pub socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
 }

@@ -51,7 +51,6 @@ impl Service {
     }
 }
 
-/// Formats an HTTP response.
 pub fn http(status: &str, body: &str) -> String {
     let length = body.len();
     format!("HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")

@@ -1,4 +1,4 @@
-//! A real store against a ledger of acknowledged writes: damaged disks, backups, and too many clients.
+//! Checks that a real store keeps acknowledged writes through disk damage, backups and client overload.
 
 use std::collections::BTreeSet;
 use std::fs;

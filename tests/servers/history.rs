@@ -75,7 +75,6 @@ impl Writer {
         }
     }
 
-    /// The key of a writer's set.
     pub fn set(number: usize) -> String {
         format!("promised:{number}")
     }

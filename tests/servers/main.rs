@@ -1,4 +1,4 @@
-//! Tests of real server processes on this machine, driven through their public interfaces and killed.
+//! Tests that run real server processes on this machine, use their public interfaces and crash them.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

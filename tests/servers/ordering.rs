@@ -15,7 +15,7 @@ use crate::support::http::send;
 use crate::support::processes::signal;
 use crate::support::{eventually, folder};
 
-/// A gossip interval so long that gossip cannot explain what a replica knows.
+/// A gossip interval so long that updates cannot spread by gossip during a test.
 const SLOW_GOSSIP: [&str; 2] = ["--gossip-every", "5s"];
 
 /// Connects to a front end and sets the session's ordering.

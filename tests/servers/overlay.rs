@@ -13,7 +13,6 @@ use crate::support::{Running, eventually, folder, rumormill, run};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// An overlay node process.
 struct Node {
     child: Running,
     line: Value,

@@ -90,7 +90,7 @@ fn node_clients_and_connect_redis_work_with_their_defaults() {
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
 }
 
-/// The commands that the libraries above depend on, for a machine without them.
+/// Tests the commands that the libraries above use, so that they are covered even without the libraries.
 #[test]
 fn the_commands_of_cache_and_session_libraries_work() {
     let folder = folder();

@@ -25,7 +25,7 @@ const COMMANDS: &str = "get K,set K V,set K V,set K V O,set K V O O,set K V ex S
     expire K S O,pexpire K M O O,expireat K A,pexpireat K B,persist K,ttl K,ttl K,pttl K,ping,ping V,echo V,select 0,\
     select V";
 
-/// Rarer ones: those that end a transaction, or empty the store.
+/// Commands generated less often: transaction control, flushes and invalid commands.
 const RARE: &str = "multi,exec,discard,flushdb,flushall async,flushdb V,get,nosuch K";
 
 /// Times to live differ by multiples of this many seconds, and are compared in this unit.
@@ -186,7 +186,7 @@ fn every_supported_command_is_answered_as_by_redis() {
                 }
                 _ => draw(&mut rng, COMMANDS, nth, now),
             };
-            // The pages of a scan differ, and a transaction cannot follow cursors.
+            // Skip scans in transactions: the servers paginate differently, and a transaction cannot follow cursors.
             if !(is_in_transaction && command[0].ends_with("scan")) {
                 is_in_transaction = compare(command);
             }

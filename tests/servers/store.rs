@@ -14,7 +14,6 @@ use crate::support::{Running, eventually, rumormill};
 /// The timeout for stopping a store on a busy machine.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A running store.
 pub struct Store {
     pub child: Running,
     /// The JSON line that it printed when ready.

@@ -39,7 +39,6 @@ impl Case {
         Self { seed, peers, parameters, topology, plan }
     }
 
-    /// Sets a parameter.
     pub fn with(mut self, name: &str, value: Value) -> Self {
         self.parameters.0.insert(name.into(), value);
         self

@@ -7,7 +7,7 @@ use std::process::Command;
 pub struct SmallDisk<'a>(pub &'a Path);
 
 impl<'a> SmallDisk<'a> {
-    /// Mounts one of a size such as `1m`, or marks the test as skipped.
+    /// Mounts a tmpfs with a size such as `1m`. If that fails, marks the test as skipped.
     pub fn mount(folder: &'a Path, size: &str) -> Option<Self> {
         let mounted =
             Command::new("mount").args(["-t", "tmpfs", "-o", &format!("size={size}"), "none"]).arg(folder).output();

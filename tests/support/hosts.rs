@@ -14,7 +14,7 @@ use serde_json::Value;
 use super::processes::children;
 use super::{Running, Said, finish, folder};
 
-/// Dropping it kills all processes of the hosts and removes the namespaces.
+/// A set of virtual hosts. Dropping it kills their processes and removes the namespaces.
 pub struct Hosts {
     /// The network namespaces: that of the bridge, then those of the hosts.
     namespaces: Vec<String>,

@@ -9,16 +9,13 @@ use serde_json::Value;
 /// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
-    /// The status code.
     pub status: u16,
     /// The status line and the header lines.
     pub head: String,
-    /// The body.
     pub body: String,
 }
 
 impl Answer {
-    /// The body as JSON.
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error} in {self:#?}"))
     }
@@ -30,7 +27,6 @@ impl Answer {
         self
     }
 
-    /// The value of a header.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.head.lines().find_map(|line| {
             let (key, value) = line.split_once(':')?;

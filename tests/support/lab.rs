@@ -11,7 +11,6 @@ use super::{Running, eventually, rumormill};
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// A running lab.
 pub struct Lab {
     child: Running,
     /// Host and port.
@@ -20,7 +19,6 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Starts a lab in this folder.
     pub fn start(folder: &Path, arguments: &[&str]) -> Self {
         let mut command = rumormill(folder);
         command.args(["lab", "--no-open", "--listen", "127.0.0.1:0"]).args(arguments);
@@ -29,17 +27,14 @@ impl Lab {
         Self { child, address, token }
     }
 
-    /// The lab's process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Sends a GET request.
     pub fn get(&self, path: &str) -> Answer {
         request(&self.address, &self.token, "GET", path, None)
     }
 
-    /// Sends a POST request with a JSON body.
     pub fn post(&self, path: &str, body: &Value) -> Answer {
         request(&self.address, &self.token, "POST", path, Some(body))
     }

@@ -37,7 +37,6 @@ pub fn is_peer(pid: u32) -> bool {
     words.split(|&byte| byte == 0).nth(1) == Some(b"peer")
 }
 
-/// Whether the process has opened a socket.
 pub fn has_socket(pid: u32) -> bool {
     let files = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
     files.filter_map(|file| fs::read_link(file.path()).ok()).any(|file| file.to_string_lossy().starts_with("socket:"))

@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// A child process that ends when this value is dropped.
 pub struct Running {
     child: Child,
-    /// Standard output, once a line was requested. The mutex lets a test's threads share a server.
+    /// Lines of standard output, captured from the first read on. The mutex lets a test's threads share a server.
     lines: Mutex<Option<Receiver<String>>>,
     is_graceful: bool,
 }
@@ -56,7 +56,6 @@ impl Running {
         serde_json::from_str(&self.lines().next().expect("the process prints a line")).unwrap()
     }
 
-    /// Waits for the process to exit.
     #[track_caller]
     pub fn exits_within(&mut self, limit: Duration) -> ExitStatus {
         eventually(limit, || self.child.try_wait().unwrap()).expect("the process exits")

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 
-/// Below the ephemeral ports, and below those that stores and BitDrizzle's nodes choose.
+/// The first reservable port. The range is below the ephemeral ports and the ports of stores and BitDrizzle nodes.
 const FIRST: u16 = 10_000;
 const PAIRS: u32 = 500;
 

@@ -17,7 +17,7 @@ use crate::support::{Said, eventually};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// Copying the test build takes seconds, so only the tests of copying do it.
+/// Uses the binary in place. Copying it takes seconds, so only the tests of that feature do so.
 const INSTALLED: &str = "--remote-binary $(command -v rumormill)";
 const EXPLORE: &str = "rumormill explore flood-faults --peers 6 --seeds 1..12";
 
@@ -91,7 +91,7 @@ impl Cluster {
         self.shell(1, &self.configured(&format!("echo $$ >pid; exec {line}"))).spawn().unwrap()
     }
 
-    /// Signals the last command that was spawned.
+    /// Sends a signal to the most recently spawned command.
     fn signal(&self, name: &str) {
         self.submit(&format!("kill -{name} $(cat pid)")).expect(0);
     }
@@ -105,7 +105,7 @@ impl Cluster {
         assert!(held.is_some(), "never: {what}\n{}", self.run(2, "ps ax").out);
     }
 
-    /// The command lines of a host's processes of this program.
+    /// Returns the command lines of the Rumormill processes on a host.
     fn processes(&self, host: usize) -> Vec<String> {
         let all = self.run(host, "for it in /proc/[0-9]*/cmdline; do tr '\\0' ' ' <$it; echo; done").out;
         let is_ours = |line: &&str| line.split(' ').next().unwrap().ends_with("rumormill");
@@ -116,7 +116,7 @@ impl Cluster {
         self.processes(host).iter().filter(|line| line.split(' ').nth(1) == Some(subcommand)).count()
     }
 
-    /// Waits until these hosts have no process of this program, and Slurm has no job.
+    /// Waits until these hosts have no Rumormill process, and Slurm has no job.
     #[track_caller]
     fn is_left_clean(&self, hosts: &[usize]) {
         self.until("no process is left", || hosts.iter().all(|&host| self.processes(host).is_empty()));

@@ -38,7 +38,7 @@ struct Event {
     other: u32,
 }
 
-/// Checks a recorded run, also that no message arrives before it was sent, and returns its events.
+/// Checks a recorded run, including that no message arrives before it was sent, and returns its events.
 fn checked(cluster: &Cluster, report: &Value) -> Vec<Event> {
     let run = report["run"].as_str().unwrap();
     cluster.submit(&format!("rumormill check {run}")).expect(0);
@@ -127,7 +127,7 @@ fn no_process_outlives_the_coordinator_or_its_agent() {
     let Some(cluster) = Cluster::new() else { return };
     for (engine, signal) in [(SLURM, "INT"), (SLURM, "KILL"), (SSH, "KILL")] {
         let run = spawn(&cluster, engine, "time_limit('10m')");
-        // Neither the key of the run nor anything else follows the subcommand.
+        // The agent has no arguments, so the process list does not reveal the run's key.
         assert!(cluster.processes(2).iter().any(|line| line.trim_end().ends_with("/rumormill agent")));
         if signal == "INT" {
             let agent = "grep -lzx 'agen[t]' /proc/[0-9]*/cmdline | cut -d/ -f3";

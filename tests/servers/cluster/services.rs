@@ -8,7 +8,7 @@ use crate::support::{Said, folder, root, within};
 
 const GUIDE: &str = include_str!("../../../docs/deploy.md");
 
-/// The guide's line with this start and this text, with paths for `host`.
+/// Returns the guide's line that begins with `start` and contains `text`, with its paths adapted to `host`.
 fn documented(start: &str, text: &str, host: usize) -> String {
     let line = GUIDE.lines().find(|line| line.starts_with(start) && line.contains(text)).unwrap();
     line.replace("/usr/local/bin/", "").replace("/var/lib/rumormill/", &format!("disk{host}/"))
@@ -52,7 +52,7 @@ fn the_store_survives_a_partition_and_a_power_cut() {
     hosts.power_off(1);
     until(&hosts, 2, &redis(2, "get c"), "before-cut");
     until(&hosts, 2, &redis(3, "set d during-cut"), "OK");
-    // Its database is lost too, so it must not start as a new replica.
+    // Host 1 also loses its database. It must not bootstrap a new replica when it restarts.
     assert!(hosts.read("disk1/store/cluster.json").contains("\"founded\": true"));
     hosts.run(2, "find disk1/store/replica-1 -type f -size +1k -delete").expect(0);
     hosts.boot(1);

@@ -76,7 +76,7 @@ fn errors_of_squeue_lose_no_result() {
     let said = cluster.submit(&search).expect(0).complains(&["Socket timed out", "collect jobs/", "--resume"]);
     assert_eq!(said.json(), local);
 
-    // The second shard never ends, and once the first has, the job seems stuck.
+    // The second shard hangs. Once the first has finished, `squeue` reports that the job cannot be scheduled.
     cluster.write_script("wrapper", "[ $3 = 2 ] && [ ! -e ../../resumed ] && sleep 1000; exec rumormill \"$@\"");
     cluster.write_script("squeue", "[ -e jobs/*/shards/1.shard ] && echo PENDING PartitionConfig || echo RUNNING None");
     let said = cluster.submit(&format!("{search} --remote-binary $PWD/bin/wrapper")).expect(1);
@@ -89,7 +89,7 @@ fn errors_of_squeue_lose_no_result() {
 #[test]
 fn a_job_on_another_cluster_is_tracked_there_and_says_why_it_waits() {
     let Some(cluster) = Cluster::new() else { return };
-    // Real federation needs slurmdbd. These stand for a second cluster, and refuse a command that is not for it.
+    // Real federation needs slurmdbd. These scripts mock a second cluster, and reject commands not addressed to it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {
         let filter = "for it; do shift; [ \"$it\" = --clusters=east ] && found=1 || set -- \"$@\" \"$it\"; done";
         let call = format!("PATH=${{PATH#*:}} {name} \"$@\"");

@@ -82,7 +82,7 @@ fn our_nodes_form_a_ring_with_a_model_of_bitdrizzle() {
     mixed_ring(&root().join("tests/servers/drizzle/model"));
 }
 
-/// Three nodes that run this source and three of ours form a ring, share values, leave and crash.
+/// Three BitDrizzle nodes from `source` and three Rumormill nodes form a ring, share values, leave and crash.
 fn mixed_ring(source: &Path) {
     assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
     let (folder, ports) = (folder(), Ports::claim());

@@ -1,4 +1,4 @@
-//! Real nodes against a ledger of acknowledged writes: stops, leaves, damaged disks and backups.
+//! Checks that a real ring keeps acknowledged writes through stops, departures, disk damage and backups.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};

@@ -1,4 +1,4 @@
-//! `ring put` and `ring get` harm no local file, and content is immutable.
+//! `ring put` and `ring get` do not damage local files, and stored content is immutable.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};
@@ -88,7 +88,7 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
 fn a_folder_of_many_files_is_stored_completely() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
-    // More files than connections, and one that is too large to be among the concurrent ones.
+    // More files than connections, including one that is too large for concurrent transfer.
     let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
     let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
     for (name, text) in &files {

@@ -15,7 +15,7 @@ fn word_count() -> String {
     root().join("examples/jobs/word-count.wat").display().to_string()
 }
 
-/// Text with words and lines that cross the pieces, and one word that is longer than two of them.
+/// Returns text whose words and lines span piece boundaries, including a word longer than two pieces.
 fn text() -> String {
     let mut rng = Rng::new(1);
     let mut word = |_| ["a ", "žluťoučký\t", "bb\r\n", "longer-than-the-others ", " "][rng.below(5) as usize];

@@ -127,7 +127,6 @@ fn a_prompt_script_sizes_small_rings_and_stores_a_file_in_pieces() {
     assert_eq!(said.out.matches(&"0123456789".repeat(300)).count(), 2, "{said:#?}");
 }
 
-/// A ring node process.
 struct Node {
     child: Running,
     folder: PathBuf,
@@ -198,14 +197,14 @@ fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
 
     drop(three);
     let three = Node::start(folder.path(), &["--dir", "three"]);
-    // A restarted node takes no calls until it has met a read quorum.
+    // A restarted node rejects requests until it has contacted a read quorum.
     three.await_size(3);
     let got = three.run_json(&["get", key, "--output", "copy"]).expect(0).json();
     assert_eq!((&got["files"], &got["hash"]), (&7.into(), &put["hash"]));
     let same = std::process::Command::new("diff").args(["-r", "photos", "copy"]).current_dir(folder.path()).status();
     assert!(same.unwrap().success());
 
-    // A second put finds the blocks, and a second get keeps the files.
+    // Repeating the put reuses the stored blocks, and repeating the get rewrites no file.
     let again = two.run_json(&["put", "photos"]).expect(0).json();
     assert_eq!(again["hash"], put["hash"]);
     assert!(again["found"].as_u64() > Some(30), "{again}");

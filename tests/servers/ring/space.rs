@@ -81,7 +81,7 @@ fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
     {
         write_random(&path.join(name), seed, bytes);
     }
-    // Its listing takes several blocks.
+    // The long names make the directory listing span several blocks.
     (0..120).for_each(|nth| write_random(&path.join(format!("b/{nth:0250}")), 3 + nth % 3, 8));
     nodes[0].run(&["put", "a", "--key", "a"]).expect(0);
     let b = nodes[1].run(&["put", "b", "--sign", "b", "--json"]).expect(0).json();

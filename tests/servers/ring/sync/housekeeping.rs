@@ -1,4 +1,5 @@
-//! Ignore rules, mounts, backups and permissions: none of them deletes or exposes a file, and the trash undoes the rest.
+//! Ignore rules, mounts, backups and permissions never make sync delete or expose a file. The trash restores deleted
+//! files.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};

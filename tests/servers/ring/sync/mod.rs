@@ -197,7 +197,7 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     let all = setup.contents("a");
     fs::remove_dir_all(setup.at("a/files")).unwrap();
     assert_eq!(setup.once("a", &[]).expect(1).complains(&["--confirm-deletions"]).json()["held_deletions"], 12);
-    // The deletion stays held when the missing files are no longer the majority.
+    // The mass deletion stays blocked even when the missing files are no longer the majority.
     (0..30).for_each(|number| setup.write(format!("a/more/{number}"), "more"));
     (0..2).for_each(|_| drop(setup.once("a", &[]).expect(1)));
     setup.sync("b");
@@ -236,7 +236,7 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
 
     // A file that becomes ignored is not deleted elsewhere.
     setup.write("a/.ringignore", "*.log\rbuild");
-    // The new rules apply to b from the round after the one that brings them.
+    // The new rules take effect in `b` one sync after it downloads them.
     setup.sync("a b b");
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]));
     setup.write("a/.ringignore", "fine\n{unclosed");

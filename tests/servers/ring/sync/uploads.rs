@@ -1,4 +1,4 @@
-//! Uploads that garbage collection interrupts, quotas, and devices that register at once.
+//! Uploads interrupted by garbage collection, quotas, and concurrent device registration.
 
 use std::fs;
 use std::io::{self, Read as _, Write as _};
@@ -24,7 +24,7 @@ enum Fault {
     IsOutdated,
 }
 
-/// Starts a proxy for a node that has lost its client's upload.
+/// Starts a fault-injecting proxy. It drops upload registrations, as if the node had forgotten the upload.
 fn proxy(node: &Node, fault: Fault, after_bytes: usize) -> String {
     let (listener, node) = (TcpListener::bind("127.0.0.1:0").unwrap(), node.http().replace("http://", ""));
     let (address, shared) = (listener.local_addr().unwrap().to_string(), Arc::new((Once::new(), AtomicUsize::new(0))));
@@ -114,7 +114,7 @@ fn an_index_that_the_ring_lacks_is_published_again() {
 fn content_that_was_published_without_its_blocks_is_repaired() {
     for is_upgrade in [false, true] {
         let setup = Setup::new();
-        // The collection comes at the checkpoint after 16 MiB, so the index is whole.
+        // Garbage is collected at the checkpoint after 16 MiB, so the index stays intact.
         setup.write("a/large", random(17 << 20));
         setup.through(&proxy(&setup.node, Fault::HidesCollection, 16 << 20), "sync a --name=shared --once").expect(0);
         if is_upgrade {
