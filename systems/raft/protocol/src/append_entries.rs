@@ -62,7 +62,8 @@ impl<C: Command> Raft<C> {
         }
         self.follow(cx, Some(leader));
         self.heard_at = cx.now;
-        // A learner still times out and requests to join: the leader may be addressing its old incarnation.
+        // A learner keeps its timeout running, so that it sends a join request: the leader may be addressing its old
+        // incarnation.
         if self.role() != Role::Learner {
             self.deadline = cx.now + self.election_timeout;
         }
@@ -89,8 +90,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Rejects AppendEntries because the logs differ before the entries, with a hint of where they may match. Finding
-    /// the match takes one round trip per conflicting term.
+    /// Rejects an AppendEntries that fails the consistency check, with a hint of where the logs may match. Finding the
+    /// match takes one round trip per conflicting term.
     fn reject_entries(&self, cx: &mut Context<'_, Self>, leader: PeerId, round: u64, prev_index: u64, prev_term: u64) {
         let before = self.log.last_up_to(prev_index.saturating_sub(1), prev_term);
         // Committed entries always match, so the hint need not go below the commit index.

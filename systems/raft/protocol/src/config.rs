@@ -8,10 +8,10 @@ const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 /// The configuration that all members share.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Minimum election timeout; each timeout is drawn from up to twice this value. A follower also refuses to vote for
-    /// this long after it has heard from its leader.
+    /// Minimum election timeout; each timeout is random, between this value and twice this value. A follower also
+    /// refuses to vote for this long after it has heard from its leader.
     pub timeout: Duration,
-    /// Heartbeat interval. Each interval is drawn at random, up to a quarter shorter.
+    /// Maximum heartbeat interval. Random jitter shortens each interval by up to 25 %.
     #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
     /// Maximum number of AppendEntries with entries in flight to one follower. Later proposals are batched.
@@ -32,7 +32,7 @@ pub struct Config {
 pub enum InjectedBug {
     /// The vote is not persisted, so a member that restarts can vote twice in one term.
     ForgetsVotes,
-    /// Entries of earlier terms are committed by counting replicas (figure 8 of the paper).
+    /// Entries of earlier terms are committed by counting replicas (figure 8 of the Raft paper).
     CountsOldTerms,
     /// A peer that lost its disk returns as the same member, without its votes and acknowledged entries.
     ReusesIncarnations,
@@ -42,11 +42,11 @@ pub enum InjectedBug {
     CountsStaleVotes,
     /// A follower commits up to the end of its own log, not only up to the last entry that the leader has checked.
     CommitsUncheckedEntries,
-    /// A follower truncates its log after the entries of every AppendEntries, also of a delayed one.
+    /// A follower truncates its log after the entries of every AppendEntries, even a delayed one.
     AlwaysTruncates,
     /// Entries are acknowledged before they are durable.
     AcknowledgesEarly,
-    /// A membership change starts before the previous one is committed (figure 4.2).
+    /// A membership change starts before the previous one is committed (figure 4.2 of Ongaro's dissertation).
     OverlapsChanges,
 }
 

@@ -11,7 +11,6 @@ use super::progress::Progress;
 /// Maximum number of heartbeat rounds whose start time is kept. Older ones are dropped.
 const ROUNDS_MAX: usize = 256;
 
-/// The leader's volatile state.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct LeaderState {
     /// When this leader was elected.
@@ -26,11 +25,10 @@ pub(super) struct LeaderState {
     pub candidate: Option<JoiningMember>,
     /// Whether TimeoutNow was sent. Its receiver may be elected at any time, which voids the lease.
     pub handed_over: bool,
-    /// The target of a leadership transfer that is waiting for it to catch up.
+    /// The target of a pending leadership transfer, until the target has caught up.
     pub hand_to: Option<Member>,
     /// Pending ReadIndex requests, as (request ID, round that a quorum must acknowledge).
     pub confirms: VecDeque<(u64, u64)>,
-    /// The current heartbeat round.
     round: u64,
     /// The last round that a quorum has acknowledged and all later ones, as (round, start time).
     rounds: VecDeque<(u64, Instant)>,
@@ -95,7 +93,7 @@ impl LeaderState {
     }
 }
 
-/// Returns the highest value that more than half of the numbers reach, or 0 if there are none.
+/// Returns the highest `n` such that a majority of `numbers` is at least `n`, or 0 if `numbers` is empty.
 pub(super) fn majority(mut numbers: Vec<u64>) -> u64 {
     numbers.sort_unstable_by(|left, right| right.cmp(left));
     numbers.get(numbers.len() / 2).copied().unwrap_or(0)

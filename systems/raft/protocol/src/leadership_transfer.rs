@@ -14,7 +14,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Starts a leadership transfer to the member at this peer.
+    /// Starts a leadership transfer to peer `to`.
     pub(super) fn transfer_leadership(&mut self, cx: &mut Context<'_, Self>, to: PeerId) {
         let member = self.log.members().iter().copied().find(|member| member.peer == to);
         let State::Leader(lead) = &mut self.state else { return };

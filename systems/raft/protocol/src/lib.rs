@@ -17,8 +17,8 @@
 //! leader has removed the old incarnation and added the new one. The layer above receives its [join
 //! request](Indication::Knocks) and decides whether to admit it.
 //!
-//! **Rollbacks.** A disk that was restored from a copy has also forgotten promises, but looks intact. Members that may
-//! meet one call [`Raft::guard_against_rollback`].
+//! **Rollbacks.** A disk that was restored from a copy has also forgotten promises, but looks intact. Members exposed
+//! to that risk call [`Raft::guard_against_rollback`].
 //!
 //! **Durability.** A member responds only once its writes are durable: the runtime holds back an activation's messages
 //! until then. A leader counts itself towards a quorum at once, because an entry cannot leave it, and so cannot be
@@ -83,9 +83,9 @@ pub struct Raft<C> {
     election_timeout: Duration,
     /// When the election timeout expires.
     deadline: Instant,
-    /// The state of the rollback guard, from a start until this member has caught up.
+    /// The rollback guard, which is active from startup until this member has caught up.
     guard: Option<rollback::Guard>,
-    /// Whether members can come back from a rollback.
+    /// Whether this peer, as leader, treats a message from a replaced incarnation as a join request.
     readmits: bool,
 }
 
@@ -104,7 +104,7 @@ enum State {
 struct Ballot {
     /// Whether this is a PreVote.
     beforehand: bool,
-    /// Whether a leadership transfer started it, so that voters do not ignore it.
+    /// Whether a leadership transfer started this election. Voters then vote even if they have a current leader.
     is_transfer: bool,
     /// The members that granted their vote, including the candidate.
     votes: BTreeSet<Member>,
@@ -200,7 +200,7 @@ impl<C: Command> Protocol for Raft<C> {
             Err(persistent_state::Unreadable) if cx.neighbors.is_empty() => {
                 return cx.halt("the Raft log cannot be decoded, and no other peer has a copy; restore a backup");
             }
-            // Its votes and acknowledged entries are unknown, as after a lost disk.
+            // This member's votes and acknowledged entries are unknown, as if it had lost its disk.
             Err(persistent_state::Unreadable) => {
                 cx.warn("the Raft log cannot be decoded; it is set aside, and this peer rejoins as a new member");
                 Stored::<C>::set_aside(cx);
@@ -277,7 +277,7 @@ impl<C: Command> Protocol for Raft<C> {
 }
 
 impl<C: Command> Raft<C> {
-    /// Returns whether the disk holds a member's state that can be decoded, or `None` if it holds none.
+    /// Returns whether the member state on disk can be decoded, or `None` if the disk has no such state.
     #[must_use]
     pub fn is_readable(cx: &mut Context<'_, Self>) -> Option<bool> {
         Stored::load(cx).map_or(Some(false), |stored| stored.map(|_| true))

@@ -24,7 +24,7 @@ pub(super) struct Log<C> {
     mark: SnapshotMetadata,
     /// The entries after the snapshot.
     slots: VecDeque<Slot<C>>,
-    /// The configuration entries among them, as (index, members) in log order.
+    /// The configuration entries in `slots`, as (index, members) in log order.
     changes: Vec<(u64, Vec<Member>)>,
 }
 
@@ -61,7 +61,7 @@ impl<C: Command> Log<C> {
         if is_intact { Ok(log) } else { Err(Unreadable) }
     }
 
-    /// The log's keys on the disk, in the order in which they can be removed.
+    /// Returns the log's disk keys in a crash-safe deletion order: last entry first, snapshot metadata last.
     pub fn keys(cx: &Context<'_, Raft<C>>) -> Vec<Vec<u8>> {
         let mut keys = vec![SNAPSHOT_METADATA.to_vec()];
         cx.scan(ENTRY, |key, _| keys.push(key.to_vec()));
@@ -69,7 +69,6 @@ impl<C: Command> Log<C> {
         keys
     }
 
-    /// The metadata of the compacted prefix.
     pub fn snapshot_metadata(&self) -> &SnapshotMetadata {
         &self.mark
     }
@@ -108,7 +107,7 @@ impl<C: Command> Log<C> {
         self.changes.last().map_or(self.mark.index, |(index, _)| *index)
     }
 
-    /// The metadata for a snapshot of everything up to this entry.
+    /// Returns the metadata for a snapshot whose last entry is at `index`.
     pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
         let term = self.term_at(index)?;
         let change = self.changes.iter().rev().find(|(at, _)| *at <= index);

@@ -14,7 +14,7 @@ use super::progress::Progress;
 use super::request::{Change, Indication, Refusal};
 use super::{InjectedBug, Raft, State};
 
-/// Election timeouts for which the leader waits to hear from a joining or removed member.
+/// How long the leader waits for a response from a joining or removed member, in election timeouts.
 const CATCH_UP_TIMEOUTS: u32 = 10;
 
 impl<C: Command> Raft<C> {

@@ -163,7 +163,7 @@ pub enum Body<C> {
     TakeOver,
 }
 
-/// Traces show this text, so it has the paper's names.
+/// Traces show this text, so it uses the RPC names of the Raft paper.
 impl<C: fmt::Debug> fmt::Debug for Body<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut write = |name, fields: &[(&str, &dyn fmt::Debug)]| {

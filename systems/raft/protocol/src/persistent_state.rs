@@ -14,7 +14,6 @@ const ID: &[u8] = b"id";
 /// The disk key of the term and the vote.
 const VOTE: &[u8] = b"vote";
 
-/// This member's identity.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Id {
     pub incarnation: u32,
@@ -49,7 +48,7 @@ impl<C: Command> Stored<C> {
         Ok(Some(Self { id: decode(&id)?, vote, log: Log::load(cx)? }))
     }
 
-    /// Moves all state out of the way without deleting it.
+    /// Quarantines all persistent state without deleting it.
     pub fn set_aside(cx: &mut Context<'_, Raft<C>>) {
         Log::keys(cx).iter().map(Vec::as_slice).chain([VOTE, ID]).for_each(|key| cx.set_aside(key));
     }

@@ -11,7 +11,7 @@ use serde::Serialize;
 pub(super) struct Progress {
     /// The match index: the follower's log is known to match the leader's up to here.
     pub matched: u64,
-    /// The leader's round when `matched` last rose.
+    /// The heartbeat round in which `matched` last increased.
     matched_in: u64,
     /// The index of the next entry to send.
     pub next: u64,

@@ -9,7 +9,7 @@ use super::progress::Progress;
 use super::request::{Indication, Refusal};
 use super::{InjectedBug, Raft, State, Timer, persistent_state};
 
-/// Election timeouts after which the need for a snapshot is reported again.
+/// The interval between reports that a follower needs a snapshot, in election timeouts.
 const SNAPSHOT_RETRY_TIMEOUTS: u32 = 4;
 
 impl<C: Command> Raft<C> {
@@ -188,7 +188,7 @@ impl<C: Command> Raft<C> {
         });
         let quorum_index = majority(matched.collect());
         debug_assert!(quorum_index <= last, "no match index is beyond the leader's log");
-        // An entry of an earlier term can be overwritten even if a quorum has stored it (figure 3.7).
+        // An entry of an earlier term can be overwritten even if a quorum has stored it (dissertation, figure 3.7).
         let is_own = self.log.term_at(quorum_index) == Some(self.vote.term);
         if quorum_index > self.commit && (is_own || cx.config.flaw == Some(InjectedBug::CountsOldTerms)) {
             self.commit_to(cx, quorum_index);

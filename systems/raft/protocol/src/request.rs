@@ -127,7 +127,7 @@ pub enum Indication<C> {
         /// The read index. All entries up to it are committed and have been reported.
         index: u64,
     },
-    /// ReadIndex failed: this member is not the leader, or is no longer.
+    /// ReadIndex failed: this member is not the leader, or has lost leadership.
     #[doc(alias = "ReadIndex")]
     Unconfirmed {
         /// The request's ID.

@@ -67,7 +67,7 @@ impl<C: Command> Raft<C> {
     }
 
     /// Grants the term's vote to the first candidate whose log is up to date. For a PreVote, only reports whether it
-    /// would. `last_entry` ends the candidate's log, as (term, index).
+    /// would. `last_entry` is the candidate's last log entry, as (term, index).
     pub(super) fn on_request_vote(
         &mut self,
         cx: &mut Context<'_, Self>,

@@ -18,7 +18,7 @@ use serde::Serialize;
 use super::message::{Body, Command, Member};
 use super::{Indication, Raft, State};
 
-/// The election timeouts for which a member waits for all others.
+/// How long a restarted member waits for responses from all other members, in election timeouts.
 const WAIT_TIMEOUTS: u32 = 3;
 
 /// This key exists while the disk is known to be rolled back and the log has not caught up.
@@ -27,25 +27,24 @@ const ROLLED_BACK: &[u8] = b"rolled back";
 /// The state of the recovery protocol since this member started.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Guard {
-    /// The end of the wait.
+    /// The deadline for responses to the probes.
     until: Instant,
     is_rolled_back: bool,
-    /// The peers that have answered, until all have.
+    /// The peers that have responded, or `None` once all have.
     answered: Option<BTreeSet<PeerId>>,
-    /// The highest term in their answers.
+    /// The highest term in any response.
     term: u64,
-    /// The most up-to-date last entry in their answers, as (term, index).
+    /// The most up-to-date last entry in any response, as (term, index).
     last: (u64, u64),
 }
 
 impl<C: Command> Raft<C> {
-    /// Makes this member safe against a rollback of its disk. Call it right after every start; all members must.
-    ///
-    /// A restart while another member is down then delays this member by about three election timeouts. If the runtime
+    /// Makes this member safe against a rollback of its disk. Every member must call it right after every start.  A
+    /// restart while another member is down then delays this member by about three election timeouts. If the runtime
     /// [reports a rollback](Context::is_rolled_back), this member does not vote until every other one has answered.
     pub fn guard_against_rollback(&mut self, cx: &mut Context<'_, Self>) {
         self.readmits = true;
-        // A new incarnation has promised nothing.
+        // A new incarnation has no votes or acknowledgments that it could have forgotten.
         if self.log.last_index() == 0 {
             return;
         }
@@ -59,8 +58,8 @@ impl<C: Command> Raft<C> {
         self.probe(cx);
     }
 
-    /// Asks the members that have not answered. A probe is a PreVote that claims a leadership transfer, which no
-    /// candidate sends.
+    /// Probes the members that have not responded. A probe is a PreVote with the leadership transfer flag, a
+    /// combination that no candidate sends.
     pub(super) fn probe(&self, cx: &mut Context<'_, Self>) {
         for peer in self.unanswered(cx.me) {
             self.report_log(cx, peer, true);
@@ -103,7 +102,7 @@ impl<C: Command> Raft<C> {
         self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() && last >= guard.last)
     }
 
-    /// Ends the wait, and later the guard, as soon as that is possible.
+    /// Stops waiting for responses as soon as possible, and removes the guard once this member has caught up.
     pub(super) fn advance_guard(&mut self, cx: &mut Context<'_, Self>) {
         if self.guard.is_none() {
             return;
@@ -150,8 +149,8 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// At the leader: a rollback can bring back an incarnation that was replaced. It believes that it is a member, and
-    /// never asks to join.
+    /// At the leader: reports a join request on behalf of a replaced incarnation that a rollback has revived. That
+    /// incarnation still considers itself a member, so it never sends one.
     pub(super) fn readmit(&self, cx: &mut Context<'_, Self>, sender: Member) {
         let State::Leader(lead) = &self.state else { return };
         let is_replaced = self.log.members().iter().any(|member| member.peer == sender.peer && *member != sender);

@@ -12,7 +12,7 @@ const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 pub struct Config {
     /// Number of voters. A leader needs the votes of more than half of them.
     pub peers: u32,
-    /// Minimum election timeout; each timeout is drawn from up to twice this value.
+    /// Minimum election timeout; each timeout is random, between this value and twice this value.
     pub timeout: Duration,
     /// Heartbeat interval.
     #[doc(alias = "heartbeat_interval")]

@@ -71,7 +71,7 @@ pub enum Timer {
     /// Heartbeat of the leader of this term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
-    /// Leader stability: the peer is done if the number of leader changes still has this value.
+    /// Leader stability check. Carries the count of leader changes; the peer is done if that count is still current.
     Calm(u32),
 }
 
@@ -292,7 +292,6 @@ impl Election {
         }
     }
 
-    /// Sends a heartbeat to every peer.
     fn heartbeat(&self, cx: &mut Context<'_, Self>) {
         let term = self.vote.term;
         cx.send_all(cx.neighbors.iter().copied(), &Message::Beat { term });
@@ -318,7 +317,7 @@ impl Election {
         self.show(cx);
     }
 
-    /// Publishes the role, the term and the vote for the lab's page.
+    /// Publishes the role, the term and the vote for display in the lab.
     fn show(&self, cx: &mut Context<'_, Self>) {
         cx.show_role(self.role.name(), format_args!("term {}", self.vote.term));
         cx.show_cell("Votes", "term", self.vote.term);

@@ -6,7 +6,7 @@ use rumormill_core::property::{Property, World};
 
 use super::{Election, Role};
 
-/// Returns Election Safety (section 5.2 and figure 3 of the paper) and eventual agreement on a leader.
+/// Returns Election Safety (section 5.2 and figure 3 of the Raft paper) and eventual agreement on a leader.
 pub(super) fn properties() -> Vec<Property<Election>> {
     vec![
         Property::never(

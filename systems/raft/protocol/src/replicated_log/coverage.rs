@@ -1,4 +1,4 @@
-//! The abstract states that guide a search of Raft, and the situations that it should reach.
+//! Coverage for a guided search of Raft: state abstractions, and conditions that some run should reach.
 
 use std::hash::Hash;
 
@@ -19,13 +19,13 @@ pub(super) fn coverage() -> Vec<Coverage<ReplicatedLog>> {
     ]
 }
 
-/// Asserts that a condition sometimes holds of a member.
+/// Asserts that at some point a member satisfies `holds`.
 fn any(name: &'static str, holds: fn(&Member) -> bool) -> Coverage<ReplicatedLog> {
     Coverage::<ReplicatedLog>::sometimes(name, move |world| world.peers().any(|peer| holds(&peer.state.raft)))
         .after_changes()
 }
 
-/// Whether it leads, and for a candidate beyond PreVote the kind of its election.
+/// Returns whether the member is the leader and, for a candidate past PreVote, whether a transfer started its election.
 fn role(raft: &Member) -> (bool, Option<bool>) {
     let election = match &raft.state {
         State::Candidate(ballot) if !ballot.beforehand => Some(ballot.is_transfer),
@@ -34,14 +34,14 @@ fn role(raft: &Member) -> (bool, Option<bool>) {
     (raft.role() == Role::Leader, election)
 }
 
-/// The roles, the order of the terms, and the votes within one term.
+/// Abstracts two members' election state: their roles, whose term is higher and, in equal terms, their votes.
 fn elections(me: &Member, other: &Member) -> impl Hash + use<> {
     let votes = me.voted_for().map(|mine| other.voted_for().map(|theirs| mine == theirs));
     let order = other.term().cmp(&me.term());
     (role(me), role(other), order, order.is_eq().then_some((votes, me.leader.is_some())))
 }
 
-/// How the logs differ, and whether a commit index has passed the point where they do.
+/// Abstracts two members' logs: how they differ, and whether `me` has committed a conflicting entry.
 fn logs(me: &Member, other: &Member) -> impl Hash + use<> {
     let order_at = |index| me.term_at(index).zip(other.term_at(index)).map(|(mine, theirs)| mine.cmp(&theirs));
     let conflicts = |index: &u64| order_at(*index).is_some_and(std::cmp::Ordering::is_ne);
@@ -52,7 +52,7 @@ fn logs(me: &Member, other: &Member) -> impl Hash + use<> {
     (role(me).0, role(other).0, conflict, ends, me.log.last_term() == me.term())
 }
 
-/// How the memberships differ, and whether they are committed.
+/// Abstracts two members' configurations: how they differ, and whether each is committed.
 fn members(me: &Member, other: &Member) -> impl Hash + use<> {
     let lacks =
         |one: &Member, other: &Member| other.members().iter().filter(|it| !one.members().contains(it)).count().min(2);

@@ -34,10 +34,10 @@ pub enum Message {
     /// InstallSnapshot: the leader's state machine and its snapshot metadata.
     #[doc(alias = "InstallSnapshot")]
     Snapshot {
-        /// Snapshot metadata.
+        /// The snapshot's last index, term and membership.
         #[doc(alias = "snapshot_metadata")]
         mark: SnapshotMetadata,
-        /// State machine.
+        /// The state machine as of that index.
         #[doc(alias = "state_machine")]
         kept: StateMachine,
     },

@@ -1,5 +1,5 @@
-//! Raft's properties: the five safety properties of the paper's figure 3, and that every submitted entry is eventually
-//! applied.
+//! Raft's properties: the five safety properties of figure 3 of the Raft paper, and that every submitted entry is
+//! eventually applied.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +68,7 @@ impl<T: Copy + Default + PartialEq> Seen<T> {
     }
 }
 
-/// The term that a peer leads.
+/// Returns the peer's term if the peer is a leader.
 fn led_term(peer: &Of<'_>) -> Option<u64> {
     (peer.is_up && peer.state.raft.role() == Role::Leader).then(|| peer.state.raft.term())
 }
@@ -83,7 +83,8 @@ fn election_safety(seen: &mut Seen<Option<u64>>, peer: &Of<'_>, world: &All<'_>)
     }
 }
 
-/// By induction, it is enough that new entries of equal index and term are equal and follow entries of equal term.
+/// Checks Log Matching by induction: new entries with the same index and term must be equal, and their predecessors
+/// must have the same term.
 fn log_matching(seen: &mut Seen<(u64, u64)>, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let log = &peer.state.raft.log;
     let Some((index, term)) = seen.update(peer, (log.last_index(), log.last_term())) else { return Ok(()) };
@@ -108,16 +109,16 @@ fn log_matching(seen: &mut Seen<(u64, u64)>, peer: &Of<'_>, world: &All<'_>) -> 
 #[derive(Clone, Default)]
 struct Commits {
     seen: Seen<(Option<u64>, u64)>,
-    /// Entries that were the highest committed one: the index, its term, and the peer that knew it and that peer's
-    /// term. Only the last one of each term is kept.
+    /// The highest committed entry observed in each term, as (index, entry's term, observing peer, observer's term).
     highest: Vec<(u64, u64, u32, u64)>,
 }
 
-/// Given log matching, a leader that has a committed entry has all before it.
+/// Checks Leader Completeness. By Log Matching, it suffices to check the highest committed entry.
 fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let raft = &peer.state.raft;
     let Some((led, _)) = commits.seen.update(peer, (led_term(peer), raft.commit())) else { return Ok(()) };
-    // A sole member commits an entry before its own write is durable, so a crash can undo that unseen.
+    // Skip single-member groups: they commit before the write is durable, so a crash can undo a commit that no other
+    // peer has seen.
     let is_higher = commits.highest.last().is_none_or(|(index, ..)| raft.commit() > *index) && raft.members().len() > 1;
     if let Some(term) = raft.term_at(raft.commit()).filter(|_| is_higher) {
         commits.highest.pop_if(|(.., known_in)| *known_in == raft.term());

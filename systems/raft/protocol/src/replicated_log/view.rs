@@ -1,4 +1,4 @@
-//! Publishes a peer's role, term and log for the lab's page.
+//! Publishes a peer's role, term and log for display in the lab.
 
 use rumormill_core::Context;
 
@@ -15,7 +15,7 @@ const REQUESTS: [(&str, &str); 4] = [
 /// The published view before an activation.
 pub(super) struct Shown {
     role: (Role, u64),
-    /// The last index and its term identify a log (Log Matching); then the commit index.
+    /// (last index, last term, commit index). By Log Matching, the first two identify the log.
     log: (u64, Option<u64>, u64),
 }
 
@@ -25,7 +25,7 @@ impl Shown {
         Self { role: (raft.role(), raft.term()), log: (last, raft.term_at(last), raft.commit()) }
     }
 
-    /// Publishes what has changed since.
+    /// Publishes the values that have changed since `self` was captured.
     pub fn update(self, raft: &Raft<ClientEntry>, cx: &mut Context<'_, ReplicatedLog>) {
         let now = Self::of(raft);
         if now.role != self.role {

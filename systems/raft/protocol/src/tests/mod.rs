@@ -30,7 +30,6 @@ fn member(peer: u64, incarnation: u32) -> Member {
 }
 
 impl Group {
-    /// Starts `count` peers.
     fn new(count: u64) -> Self {
         let peers = (1..=count).map(|peer| {
             let others: Vec<PeerId> = (1..=count).filter(|&other| other != peer).map(PeerId).collect();
@@ -46,7 +45,6 @@ impl Group {
         group
     }
 
-    /// Starts and bootstraps `count` peers.
     fn bootstrapped(count: u64) -> Self {
         let mut group = Self::new(count);
         for peer in 1..=count {

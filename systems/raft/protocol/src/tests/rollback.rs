@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Entry 7 is committed at members 1 and 2 only. Member 2 is rolled back to before it, and 3 stands for election while
-/// 1 cannot be reached.
+/// Commits command 7 at members 1 and 2 only, and rolls member 2 back to before that. Member 3 then campaigns while
+/// member 1 is unreachable.
 fn election_after_a_rollback(guarded: bool) -> Group {
     let mut group = Group::with_leader(3);
     let copy = group.peer(2).host.disk.borrow().clone();
@@ -15,7 +15,7 @@ fn election_after_a_rollback(guarded: bool) -> Group {
     group.indications.retain(|(peer, _)| *peer != 2);
     group.boot(2);
     if guarded {
-        // As recorded at a start that reports the rollback.
+        // Write the marker that a member persists when the runtime reports a rollback.
         group.peer(2).host.disk.borrow_mut().insert((PeerId(2), b"rolled back".to_vec()), Vec::new());
         let effects = group.peer(2).activate(Raft::guard_against_rollback);
         group.take(2, effects);

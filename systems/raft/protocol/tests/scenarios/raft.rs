@@ -155,7 +155,7 @@ struct Adversary {
     simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,
     now: Duration,
-    /// When it last attacked a leader.
+    /// When the adversary last attacked a leader.
     acted: Duration,
     /// The votes seen so far, as (voter, term). Voter 0 stands for the term's leader.
     seen: BTreeSet<(u32, u64)>,
@@ -271,7 +271,7 @@ fn number(event: &Event, key: &str) -> Option<u64> {
     digits.split(|char: char| !char.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// What all runs together exercised.
+/// Counts of the protocol features exercised, summed over all runs.
 #[derive(Clone, Copy, Debug, Default)]
 struct Work {
     runs: u64,
