@@ -16,7 +16,7 @@ const DAY: u16 = 24 * 60;
 pub struct Clock {
     minute: u16,
     alarm: Machine<Alarm, u16>,
-    /// The lines displayed so far.
+    /// The display's output so far, one string per line.
     shown: Vec<String>,
 }
 

@@ -14,7 +14,6 @@ use crate::validation::ChartError;
 /// A state's index in its chart.
 pub(crate) type Id = u16;
 
-/// Maximum number of states in a chart.
 pub(crate) const STATES_MAX: usize = 1 << 15;
 
 /// A state's response to a signal, if its guard holds.
@@ -24,7 +23,6 @@ pub(crate) struct Rule<D, P> {
     pub(crate) target: Option<Target>,
 }
 
-/// The target of a transition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Target {
     pub(crate) id: Id,
@@ -124,8 +122,8 @@ impl<D, P> Chart<D, P> {
         self.ancestors(id).skip(1).any(|id| id == outer)
     }
 
-    /// Returns the sorted signals that any state has a rule for. Those of a [handler function](State::handle) are
-    /// unknown.
+    /// Returns the sorted signals that any state has a rule for. Signals that only a [handler function](State::handle)
+    /// handles are not included.
     #[must_use]
     pub fn signals(&self) -> Vec<&'static str> {
         let regions = self.nodes.iter().flat_map(|node| &node.regions).flat_map(Self::signals);

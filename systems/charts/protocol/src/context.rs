@@ -18,10 +18,9 @@ pub const QUEUE_MAX: usize = 500;
 #[error("the event queue is full ({QUEUE_MAX} events)")]
 pub struct Full;
 
-/// A machine's event queues.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Queues<P> {
-    /// Completion events, which precede all others.
+    /// Completion events, which are processed before all other events.
     pub(crate) ends: VecDeque<Event<P>>,
     pub(crate) next: VecDeque<Event<P>>,
     pub(crate) deferred: VecDeque<Event<P>>,
@@ -35,7 +34,6 @@ impl<P> Queues<P> {
         Self { ends: VecDeque::new(), next: VecDeque::new(), deferred: VecDeque::new(), sent: Vec::new() }
     }
 
-    /// Removes and returns the next event.
     pub(crate) fn pop(&mut self) -> Option<Event<P>> {
         self.ends.pop_front().or_else(|| self.next.pop_front())
     }

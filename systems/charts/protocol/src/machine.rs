@@ -31,13 +31,13 @@ impl<D, P> Machine<D, P> {
         Self::named(chart, chart.name(), data)
     }
 
-    /// Like `start`, with a name of its own.
+    /// Like `start`, but names the machine `name`.
     #[must_use]
     pub fn named(chart: &Chart<D, P>, name: impl Into<Cow<'static, str>>, data: D) -> Self {
         Self::named_at(chart, name, data, Instant::ZERO)
     }
 
-    /// Like `named`, with its clock at `now`.
+    /// Like `named`, but starts the machine's clock at `now`.
     #[must_use]
     pub fn named_at(chart: &Chart<D, P>, name: impl Into<Cow<'static, str>>, data: D, now: Instant) -> Self {
         let (mut data, mut queues, mut timers, mut spy) =
@@ -123,7 +123,7 @@ impl<D, P> Machine<D, P> {
         std::mem::take(&mut self.queues.sent)
     }
 
-    /// Removes and returns the record of entered (true) and exited states.
+    /// Drains the recorded entries and exits, as (whether entered, state).
     pub(crate) fn take_moves(&mut self) -> Vec<(bool, &'static str)> {
         std::mem::take(&mut self.spy.moves)
     }

@@ -65,7 +65,7 @@ pub(crate) fn dispatch<D, P>(
     cx: &mut Cx<'_, D, P>,
 ) -> bool {
     let (from, mut asked) = (place.state, Some(place.state));
-    // Without a spy log, skip directly to the state that has a rule for the signal.
+    // With the spy log off, skip directly to the state that has a rule for the signal.
     let can_skip = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
     while let Some(mut id) = asked {
         let mut nth = None;
@@ -136,9 +136,7 @@ enum Reaction {
     Nothing,
     /// No guard held.
     GuardFailed,
-    /// An internal transition.
     Internal,
-    /// A transition to this target.
     Transition(Target),
 }
 
@@ -167,7 +165,7 @@ fn react<D, P>(node: &Node<D, P>, nth: Option<usize>, event: &Event<P>, cx: &mut
     rule.target.map_or(Reaction::Internal, Reaction::Transition)
 }
 
-/// Compares signal names. Most equal ones are the same literal, so pointers are compared first.
+/// Compares signal names, by pointer first because equal names are usually the same literal.
 #[inline]
 fn is_same(one: &str, other: &str) -> bool {
     std::ptr::eq(one, other) || one == other

@@ -35,7 +35,6 @@ pub struct Snapshot<D, P = ()> {
     last_timer: u64,
 }
 
-/// A timer that has not fired yet.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct PendingTimer<P> {
     id: TimerId,
@@ -62,7 +61,7 @@ pub enum SnapshotError {
     /// The snapshot's active state has since gained an initial substate, so a machine cannot rest in it.
     #[error("the snapshot was taken in \"{state}\", which now has the initial substate \"{initial}\"")]
     Passed {
-        /// The state.
+        /// The snapshot's active state.
         state: &'static str,
         /// Its initial substate.
         initial: &'static str,

@@ -42,7 +42,6 @@ enum Line {
     Done(&'static str, Cow<'static, str>),
     /// The end of a step, with the numbers of pending and deferred events.
     Over(usize, usize),
-    /// Free text.
     Text(Cow<'static, str>),
 }
 
@@ -66,8 +65,7 @@ pub(crate) struct Spy {
     pub(crate) is_on: bool,
     lines: VecDeque<Line>,
     steps: VecDeque<Step>,
-    /// The states entered (true) or exited, which the caller drains after each event. Beyond the limit, new ones are
-    /// dropped.
+    /// Entries and exits as (whether entered, state), drained after each event. Records beyond `LINES_MAX` are dropped.
     pub(crate) moves: Vec<(bool, &'static str)>,
 }
 
@@ -85,7 +83,6 @@ impl Spy {
         }
     }
 
-    /// Records an internal transition.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
     pub(crate) fn hook(&mut self, signal: &Cow<'static, str>, state: &'static str) {
@@ -103,7 +100,6 @@ impl Spy {
         }
     }
 
-    /// Records the end of a step.
     #[inline]
     pub(crate) fn over(&mut self, queued: usize, deferred: usize) {
         if self.is_on {
@@ -111,7 +107,6 @@ impl Spy {
         }
     }
 
-    /// Records free text.
     pub(crate) fn say(&mut self, text: impl Into<Cow<'static, str>>) {
         if self.is_on {
             keep(&mut self.lines, Line::Text(text.into()));
@@ -126,7 +121,6 @@ impl Spy {
         }
     }
 
-    /// Records a transition.
     #[inline]
     pub(crate) fn step(&mut self, signal: Option<&Cow<'static, str>>, from: &'static str, to: &'static str) {
         if self.is_on {

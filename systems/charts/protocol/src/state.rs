@@ -13,7 +13,6 @@ pub(crate) type Action<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>) + Send + Sync>;
 /// The action of a transition.
 pub(crate) type Reaction<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync>;
 
-/// The guard of a transition.
 pub(crate) type Guard<D, P> = Box<dyn Fn(&D, &Event<P>) -> bool + Send + Sync>;
 
 /// A state's response to a signal, as declared.
@@ -169,8 +168,8 @@ impl<D, P> On<D, P> {
         self.to(target, Entry::Initial)
     }
 
-    /// Finishes the rule as a transition to the shallow history of `target`: its last active child is entered afresh.
-    /// Without a history, it acts like [`go`](On::go).
+    /// Finishes the rule as a transition to the shallow history of `target`: its last active child is entered through
+    /// its initial transitions. Without a history, it acts like [`go`](On::go).
     #[doc(alias = "history")]
     pub fn go_back(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::ShallowHistory)

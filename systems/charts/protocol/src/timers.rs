@@ -13,7 +13,6 @@ use crate::context::{Full, QUEUE_MAX};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TimerId(pub(crate) u64);
 
-/// A pending time event.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Timer<P> {
     pub(crate) event: Event<P>,
@@ -22,7 +21,7 @@ pub(crate) struct Timer<P> {
 }
 
 impl<P> Timer<P> {
-    /// A period of zero becomes one nanosecond, or the timer would fire forever at the same instant.
+    /// A zero period is raised to 1 ns; otherwise the timer would fire forever at the same instant.
     pub(crate) fn new(event: Event<P>, every: Option<Duration>) -> Self {
         Self { event, every: every.map(|every| every.max(Duration::from_nanos(1))) }
     }
@@ -60,7 +59,6 @@ impl<P> Timers<P> {
         before - self.ahead.len()
     }
 
-    /// Returns when the next timer is due.
     pub(crate) fn due(&self) -> Option<Instant> {
         self.ahead.keys().next().map(|(due, _)| *due)
     }
@@ -72,7 +70,7 @@ impl<P: Clone> Timers<P> {
         let first = self.ahead.first_entry().filter(|first| first.key().0 <= until)?;
         let ((due, id), timer) = first.remove_entry();
         self.now = self.now.max(due);
-        // The timer stops repeating once the time saturates.
+        // Stop repeating when the next due time would overflow.
         if let Some(every) = timer.every.filter(|every| due + *every > due) {
             self.ahead.insert((due + every, id), timer.clone());
         }

@@ -25,7 +25,7 @@ pub enum ChartError {
     /// A state's initial state is not one of its substates.
     #[error("the initial state of \"{state}\" is \"{initial}\", which is not one of its substates")]
     Outside {
-        /// The state.
+        /// The state that declares the initial state.
         state: &'static str,
         /// Its initial state.
         initial: &'static str,

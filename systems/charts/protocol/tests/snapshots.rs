@@ -9,7 +9,6 @@ use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// The data that the chart's actions change.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Notes {
     count: u32,

@@ -13,7 +13,6 @@ pub(super) const LINE: f64 = 20.0;
 /// The width of a character in pixels, for a wide font.
 const LETTER: f64 = 8.0;
 
-/// The shape of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
     State,
@@ -54,7 +53,7 @@ pub(super) struct Edge {
 pub(super) struct Piece {
     pub(super) width: f64,
     pub(super) height: f64,
-    /// Outermost first.
+    /// The boxes, outermost first.
     pub(super) frames: Vec<Frame>,
     pub(super) edges: Vec<Edge>,
 }
@@ -137,7 +136,6 @@ impl Piece {
         }));
     }
 
-    /// Returns a state's rectangle.
     pub(super) fn area(&self, state: usize) -> Option<Area> {
         self.frames.iter().find(|frame| frame.state == Some(state)).map(|frame| frame.area)
     }

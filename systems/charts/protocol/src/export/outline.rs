@@ -8,7 +8,7 @@ use rumormill_core::chart::{Chart, Entry, State};
 /// treated as a top-level state.
 pub(super) struct Outline<'a> {
     pub(super) chart: &'a Chart,
-    /// The index of each state by name. Of duplicates, the first counts.
+    /// The index of each state by name. A duplicate name maps to its first state.
     numbers: BTreeMap<&'a str, usize>,
     /// The children of each state.
     inner: Vec<Vec<usize>>,
@@ -17,7 +17,6 @@ pub(super) struct Outline<'a> {
 /// A step of a depth-first traversal of the outline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part<'a> {
-    /// The start of a state.
     State(usize),
     /// The start of a region of this state. The unnamed region holds its ordinary substates.
     Region(usize, Option<&'a str>),

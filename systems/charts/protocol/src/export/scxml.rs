@@ -97,8 +97,8 @@ impl Writer<'_, '_> {
         region.map_or_else(|| format!("{}.states", id(&self.outline.state(number).name)), id)
     }
 
-    /// Returns the ID of a region's initial state. SCXML cannot rest in a compound state, so a placeholder stands for
-    /// that.
+    /// Returns the ID of a region's initial state, or of a placeholder if it has none: SCXML requires an active
+    /// substate.
     fn begins(&self, number: usize, region: Option<&str>) -> String {
         let begins = self.outline.begins(number, region);
         let itself = || format!("{}.itself", id(&self.outline.state(number).name));

@@ -12,7 +12,6 @@ pub(super) struct Svg(pub(super) Piece);
 /// The margin, in pixels.
 const MARGIN: f64 = 10.0;
 
-/// The arrowhead marker.
 const ARROWHEAD: &str = "<defs><marker id=\"tip\" viewBox=\"0 0 8 8\" refX=\"8\" refY=\"4\" markerWidth=\"8\" markerHeight=\"8\" \
     orient=\"auto\"><path d=\"M0 0 8 4 0 8z\"/></marker></defs>";
 
