@@ -1,4 +1,4 @@
-//! The startup configuration of a peer process: one document on its standard input.
+//! The startup configuration of a peer process, which it reads from standard input.
 
 use std::io::Read;
 use std::net::{IpAddr, SocketAddr};

@@ -25,7 +25,7 @@ pub const MAX_CHAIN_BYTES: usize = 32 + 1 + MAX_GRANTS * (32 + 1 + 10 + 1 + 64);
 /// The domain separation prefix of the signed bytes, so that a grant's signature is valid in no other context.
 const DOMAIN: &[u8] = b"rumormill pass 1\0";
 
-/// A permission in a network. Each one includes those before it.
+/// A permission in a network. Each variant implies the preceding ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Right {
@@ -99,7 +99,7 @@ pub enum CapabilityError {
     /// A key in the chain has been revoked.
     #[error("the capability chain was revoked")]
     Revoked,
-    /// The chain grants too little.
+    /// The chain grants a lower right than is required.
     #[error("the capability chain grants {} permission, but this needs {} permission", .has.name(), .needs.name())]
     Right {
         /// The right that the chain grants.

@@ -98,7 +98,7 @@ impl Skew {
     /// Creates a skew that replaces any earlier one: from `since` on, the clock is `offset_ns` ahead and runs
     /// `drift_ppm` parts per million faster.
     pub fn new(since: Instant, offset_ns: i64, drift_ppm: i32) -> Self {
-        // A clock cannot show less than zero, so it is set back that far at most.
+        // Clamp the offset so that the clock never reads less than zero.
         let offset_ns = offset_ns.max(-(since.as_nanos() as i64));
         Self { since, offset_ns, drift_ppm: drift_ppm.max(-999_999) }
     }

@@ -1,4 +1,4 @@
-//! The control protocol between a peer process and its supervisor: postcard documents over one loopback TCP connection,
+//! The control protocol between a peer process and its supervisor: postcard messages over one loopback TCP connection,
 //! each prefixed with its length as a big-endian u32.
 
 use std::io;
@@ -10,16 +10,16 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-/// Maximum size of a document, in bytes.
+/// Maximum size of a control message, in bytes.
 pub(crate) const MAX_DOCUMENT_BYTES: usize = 4 << 20;
 
-/// Maximum size of the first document, which arrives before the process is authenticated.
+/// Maximum size of the first message, which arrives before the process is authenticated.
 pub(crate) const MAX_HELLO_BYTES: usize = 256;
 
 /// A message from a process to its supervisor.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Up {
-    /// The first document, which authenticates the process.
+    /// The first message, which authenticates the process.
     Hello { token: [u8; 32], unit: u32, generation: u32 },
     /// All peers of the process have registered with the tracker and can boot.
     Ready,
@@ -93,7 +93,7 @@ pub(crate) async fn write<T: Serialize>(to: &mut (impl AsyncWrite + Unpin), docu
     to.write_all(&bytes).await
 }
 
-/// Reads one document of at most `limit` bytes. Returns `None` at the end of the connection.
+/// Reads one message of at most `limit` bytes. Returns `None` at the end of the connection.
 pub(crate) async fn read<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
     limit: usize,

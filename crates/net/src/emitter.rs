@@ -20,7 +20,7 @@ pub(crate) const MAX_WAITING_EVENTS: usize = 65_536;
 /// Maximum size of an event's text, in bytes. A recording keeps no more than this either.
 const MAX_TEXT_BYTES: usize = 8 << 10;
 
-/// The size at which a batch of events is closed. It is well below the control connection's document limit.
+/// The size at which a batch of events is closed. It is well below the size limit of a control message.
 const PART_BYTES: usize = 2 << 20;
 
 /// The bits of an event's sequence number that count within an incarnation. The other ten hold the incarnation.
@@ -53,8 +53,8 @@ impl Outbox {
         Self { recording, community: Box::leak(protocol.into()), ..Self::default() }
     }
 
-    /// Takes up to `most` events, or fewer if more would not fit in a document. Also returns the number of events
-    /// dropped since the last call.
+    /// Takes up to `most` events, limited to what fits in a control message. Also returns the number of events dropped
+    /// since the last call.
     pub fn take_events(&mut self, most: usize) -> Option<(Vec<Event>, u64)> {
         if self.events.is_empty() && self.dropped == 0 {
             return None;
@@ -123,7 +123,7 @@ impl TraceEmitter {
         })
     }
 
-    /// The non-generic part of [`TraceEmitter::event`], which is instantiated at every call site.
+    /// The non-generic part of [`TraceEmitter::event`], split off so that it is not instantiated at every call site.
     fn write(&self, time: Instant, kind: Kind, fill: &mut dyn FnMut(&mut Event)) -> Option<EventId> {
         let mut outbox = self.outbox.borrow_mut();
         let id = EventId::new(self.peerid, self.next.replace(self.next.get() + 1));
@@ -139,7 +139,6 @@ impl TraceEmitter {
         Some(id)
     }
 
-    /// Updates the counters.
     pub fn count(&self, count: impl FnOnce(&mut Counts)) {
         self.status(|status| count(&mut status.counts));
     }

@@ -102,7 +102,7 @@ pub fn protocol_id(name: &str) -> u32 {
     u32::from_be_bytes([a, b, c, d])
 }
 
-/// The versions of a protocol that a handshake can tell apart. Version `n` adds `n - 1` to the [`protocol_id`].
+/// The number of protocol versions that a handshake can distinguish. Version `n` adds `n - 1` to the [`protocol_id`].
 pub(crate) const PROTOCOL_VERSIONS: u32 = 256;
 
 /// Returns the maximum size of a frame whose body has at most `body` bytes.

@@ -141,7 +141,7 @@ impl Identity {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             opened => drop(opened.and_then(|file| file.take(33).read_to_end(&mut bytes)).map_err(failed)?),
         }
-        // An empty file never held a key: a full disk could leave one.
+        // A full disk can leave an empty file. It never held a key, so it is safe to replace.
         if bytes.is_empty() {
             let fresh = Self::random()?;
             return write(&path, fresh.secret.as_bytes()).map(|()| fresh).map_err(failed);
@@ -167,7 +167,6 @@ impl Identity {
         Signature(self.secret.sign(bytes).to_bytes())
     }
 
-    /// Returns the secret seed.
     pub(crate) fn seed(&self) -> &[u8; 32] {
         self.secret.as_bytes()
     }

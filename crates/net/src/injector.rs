@@ -29,7 +29,6 @@ pub(crate) struct FaultInjector {
     busy_until: BTreeMap<(u32, u32), Instant>,
 }
 
-/// The decision about one message.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Decision {
     /// The message is dropped, for this reason.
@@ -170,7 +169,7 @@ impl FaultInjector {
                 let jitter = (self.rng.unit() * regions.jitter).max(0.0);
                 span + Duration::try_from_secs_f64(span.as_secs_f64() * jitter).unwrap_or_default()
             }
-            // For an unknown latency model, no latency is better than a wrong one.
+            // An unknown latency model adds no delay, rather than a wrong one.
             _ => Duration::ZERO,
         }
     }

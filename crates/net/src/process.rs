@@ -28,13 +28,13 @@ use crate::injector::FaultInjector;
 use crate::members::Members;
 use crate::peer::{Command, Handle, Peer, Shared, World};
 
-/// Maximum number of events in one document to the supervisor, normally far below [`MAX_DOCUMENT_BYTES`].
+/// Maximum number of events in one report to the supervisor. A report is normally far below [`MAX_DOCUMENT_BYTES`].
 const MAX_BATCH: usize = 4_096;
 
 /// The sampling interval of link queue lengths.
 const MEASURE_EVERY: Duration = Duration::from_millis(250);
 
-/// Maximum number of documents queued for the reporter.
+/// Maximum number of reports queued for the supervisor.
 const MAX_REPORTS: usize = 64;
 
 /// Maximum number of concurrent dials in one process. When all peers dial each other, more would only time out.
@@ -50,8 +50,7 @@ pub(crate) const EXIT_TIMEOUT: Duration = STOP_TIMEOUT.saturating_add(FLUSH_TIME
 /// How long the peers may take to stop gracefully.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long the rest of the trace may take to reach the supervisor, which can be busy with that of many other
-/// processes.
+/// The timeout for flushing the trace to the supervisor, which may be busy with the traces of many other processes.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// An error that ends a peer process.
@@ -97,7 +96,7 @@ pub fn peer_main_with<P: Launch + 'static>(
     run_process(assignment, &|parameters| configure(parameters).map(Config::new::<P>))
 }
 
-/// Builds the erased configuration, which identifies the protocol.
+/// Builds the type-erased configuration, which identifies the protocol.
 type Configure<'a> = &'a dyn Fn(&Parameters) -> Result<Config<Local>, ParameterError>;
 
 /// Not generic and out of line, so that the runtime is compiled once for all protocols.
@@ -341,7 +340,6 @@ impl Starting {
     }
 }
 
-/// Returns a panic's message.
 pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")

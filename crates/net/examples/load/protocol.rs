@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// Number of one-way messages that one acknowledgement covers.
 const ACKNOWLEDGED_AT_ONCE: u64 = 64;
 
-/// A workload.
 #[derive(Clone, Debug)]
 pub struct Work {
     pub to: PeerId,

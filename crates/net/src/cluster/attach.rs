@@ -1,4 +1,4 @@
-//! An agent's end of the bootstrap.
+//! The agent's side of the bootstrap: connecting to the coordinator.
 
 use std::fs::File;
 use std::io::{self, Read as _, Write as _};
@@ -28,7 +28,7 @@ pub async fn attach() -> io::Result<Channel> {
     let variable = |name| std::env::var(name).unwrap_or_default();
     let (channel, own, coordinator) = match line.split(' ').collect::<Vec<_>>()[..] {
         ["stdio"] => {
-            // The client's address and port, then the server's.
+            // The variable holds the client's address and port, then the server's.
             let connection = variable("SSH_CONNECTION");
             let address = |word| connection.split(' ').nth(word).and_then(|it| it.parse().ok());
             let [coordinator, own] = [0, 2].map(|word| address(word).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)));
@@ -53,7 +53,7 @@ pub async fn attach() -> io::Result<Channel> {
     Ok(channel)
 }
 
-/// Reads a short line, and nothing beyond it.
+/// Reads a short line without buffering, so that no later input is consumed.
 fn read_line(input: &mut File) -> io::Result<String> {
     let (mut line, mut byte) = (String::new(), [0]);
     while line.len() < 200 && input.read(&mut byte)? == 1 && byte != *b"\n" {

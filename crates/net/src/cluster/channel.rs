@@ -21,15 +21,15 @@ const QUEUED: usize = 8;
 
 const HEARTBEAT: Duration = Duration::from_secs(1);
 
-/// After this much silence the other end counts as dead.
+/// The other end is considered dead if nothing arrives for this long.
 const SILENCE: Duration = Duration::from_secs(12);
 
 /// One end of a connection.
 #[derive(Debug)]
 pub struct Channel {
-    /// Dropping it and its clones closes the connection.
+    /// The sending half. Dropping it and all its clones closes the connection.
     pub sender: Sender,
-    /// The other end's messages.
+    /// The receiving half.
     pub receiver: Receiver,
 }
 
@@ -65,7 +65,7 @@ impl Channel {
 }
 
 impl Sender {
-    /// Sends a message, and waits while the other end is behind. A broken connection shows at the [`Receiver`].
+    /// Sends a message, waiting while the queue is full. Connection errors are reported by the [`Receiver`].
     pub async fn send<T: Serialize>(&self, message: &T) {
         match postcard::to_stdvec(message) {
             Ok(bytes) => _ = self.0.send(bytes).await,
@@ -75,7 +75,7 @@ impl Sender {
 }
 
 impl Receiver {
-    /// The next message. It is cancel safe.
+    /// Receives the next message. This method is cancel safe.
     ///
     /// # Errors
     /// When the connection is closed, broken or silent, or the message is not a `T`.

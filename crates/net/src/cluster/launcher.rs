@@ -18,11 +18,11 @@ use tokio::time::timeout;
 use super::ClusterError;
 use crate::supervisor::child::{read_line, tail_with};
 
-/// Begins the lines of the script and the agent. Others, such as those of a login script, are skipped.
+/// The prefix of status lines from the script and the agent. Other output, such as a login banner, is skipped.
 pub(super) const MARK: &str = "rumormill:";
 
-/// One line without single quotes, `!` or backslashes, so that any login shell passes it on. Cached builds that were
-/// not used for a week are removed.
+/// The bootstrap script. It is one line without single quotes, `!` or backslashes, so that any login shell passes it on
+/// unchanged. It also removes cached builds that were not used for a week.
 const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumormill; d=$c/BUILD; \
     [ -n \"$b\" ] || { b=$d/rumormill; touch -c \"$d\"; }; \
     if [ -x \"$b\" ]; then echo rumormill:have $(uname -n); else echo rumormill:need $(uname -n); fi; \
@@ -36,7 +36,7 @@ const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumor
 /// How long a host may take for each step, once it runs the script.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Adds the cause and the remedy to a host's output, if that shows why an executable of this machine cannot start there.
+/// Appends an explanation and a remedy if a host's output shows why this machine's executable cannot run there.
 #[must_use]
 pub fn with_advice(output: &str) -> String {
     let advice = if output.contains("GLIBC_") && output.contains("not found") {
@@ -84,18 +84,18 @@ impl Launchers {
     }
 }
 
-/// A launcher while it starts its agents.
+/// An `ssh` or `srun` process during the bootstrap.
 pub(super) struct Launcher {
     pub process: Process,
     pub stdin: ChildStdin,
     pub stdout: BufReader<ChildStdout>,
     stderr: JoinHandle<String>,
-    /// Its hosts, for errors.
+    /// The name of its hosts in error messages.
     name: String,
 }
 
 impl Launcher {
-    /// Starts it. `on_line` sees each line of its standard error.
+    /// Spawns the launcher. `on_line` is called with each line of its standard error.
     pub fn spawn(mut command: Command, name: &str, on_line: impl FnMut(&str) + Send + 'static) -> io::Result<Self> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // After SIGKILL, srun would leave its allocation behind.
@@ -107,8 +107,8 @@ impl Launcher {
         Ok(Self { process, stdin, stdout, stderr, name: name.into() })
     }
 
-    /// Starts the agents on its `count` hosts, up to the line that tells them how to connect. `wait` limits the time
-    /// until the first host answers.
+    /// Starts the agents on `count` hosts and checks their builds. They then wait for connection instructions. `wait`
+    /// is the timeout for the first host's response.
     pub async fn bootstrap(&mut self, program: &Program<'_>, count: u32, wait: Duration) -> Result<(), ClusterError> {
         self.write_line(program.remote.unwrap_or_default()).await;
         let mut is_needed = false;
@@ -140,7 +140,7 @@ impl Launcher {
         Ok(())
     }
 
-    /// A failed write shows as a missing answer, together with its cause.
+    /// Sends a line to the hosts. Write errors are ignored, because the next read fails and reports the cause.
     pub async fn write_line(&mut self, line: &str) {
         let _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
     }
@@ -158,7 +158,7 @@ impl Launcher {
         Ok(())
     }
 
-    /// The next answer of any host, and the host's name.
+    /// Reads the next status line from any host, and returns the status and the host's name.
     pub async fn answer(&mut self, wait: Duration) -> Result<(String, String), ClusterError> {
         let next = async {
             loop {
@@ -178,7 +178,7 @@ impl Launcher {
         }
     }
 
-    /// Ends the launcher. The error has its last output, or else `why`.
+    /// Terminates the launcher and returns an error with its last output, or with `why` if there is none.
     pub async fn failure(&mut self, host: Option<String>, why: &str) -> ClusterError {
         let mut output = timeout(Duration::from_millis(500), &mut self.stderr).await;
         if output.is_err() && self.process.is_running() {

@@ -35,7 +35,7 @@ pub const MAX_HOSTS: u32 = 256;
 pub enum Engine {
     /// The Slurm cluster that this machine submits to.
     Slurm,
-    /// These destinations of OpenSSH, each `[user@]host[:port]`.
+    /// OpenSSH, with destinations of the form `[user@]host[:port]`.
     Ssh(Vec<String>),
 }
 
@@ -68,9 +68,9 @@ impl FromStr for Engine {
 pub struct Cluster {
     /// The mechanism that starts the agents.
     pub engine: Engine,
-    /// The number of hosts. For SSH the default is all that are named, and for Slurm 1.
+    /// The number of hosts. Defaults to all destinations for SSH, and to 1 for Slurm.
     pub hosts: Option<u32>,
-    /// The CPUs of each Slurm task.
+    /// The number of CPUs per Slurm task.
     pub cpus: Option<u32>,
     /// The Slurm partition.
     pub partition: Option<String>,
@@ -78,11 +78,11 @@ pub struct Cluster {
     pub slurm_options: Vec<String>,
     /// The path of this same build on the hosts. Without it, the program is copied there.
     pub remote_binary: Option<String>,
-    /// The Python interpreter on the hosts. Without it, they look for one like this machine's.
+    /// The Python interpreter on the hosts. By default, each host looks for one of the same version as this machine's.
     pub remote_python: Option<String>,
 }
 
-/// An agent that is connected.
+/// A connected agent.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Agent {
@@ -98,14 +98,14 @@ pub struct Agent {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClusterError {
-    /// A program of the engine cannot be started.
+    /// `ssh` or a Slurm command cannot be started.
     #[error("cannot run {program}: {source}; {}", if *program == "ssh" {
         "install the OpenSSH client"
     } else {
         "run this on a Slurm login node, or use --on ssh://HOST"
     })]
     Missing {
-        /// Its name.
+        /// The program's name.
         program: &'static str,
         /// The cause.
         source: io::Error,
@@ -116,7 +116,7 @@ pub enum ClusterError {
     /// A host cannot be reached, or its agent does not start.
     #[error("cannot start an agent on {host}: {why}")]
     Host {
-        /// Its name.
+        /// The host's name.
         host: String,
         /// The cause.
         why: String,
@@ -124,7 +124,7 @@ pub enum ClusterError {
     /// A host has another build of this program.
     #[error("{host} has a different build ({theirs}) than this machine ({ours}); {advice}")]
     Build {
-        /// Its name.
+        /// The host's name.
         host: String,
         /// The host's build.
         theirs: String,
@@ -133,7 +133,7 @@ pub enum ClusterError {
         /// A suggested remedy.
         advice: &'static str,
     },
-    /// Something failed on this machine.
+    /// A local I/O error.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -142,13 +142,13 @@ pub enum ClusterError {
 #[derive(Serialize, Deserialize)]
 struct Hello {
     host: String,
-    /// The two ends of its connection to the coordinator.
+    /// The agent's local address on its connection to the coordinator.
     own: IpAddr,
     coordinator: IpAddr,
 }
 
 impl Cluster {
-    /// This engine with its defaults.
+    /// Creates a configuration with the default settings for `engine`.
     #[must_use]
     pub fn new(engine: Engine) -> Self {
         let slurm_options = Vec::new();
@@ -169,8 +169,8 @@ impl Cluster {
         self.hosts.unwrap_or(if let Engine::Ssh(hosts) = &self.engine { hosts.len() as u32 } else { 1 })
     }
 
-    /// Starts one agent on each host. Under Slurm it waits in the queue for as long as that takes. Dropping the future
-    /// ends all that it has started.
+    /// Starts one agent on each host. Under Slurm, it waits in the job queue without a timeout. Dropping the future
+    /// terminates all processes that it has started.
     ///
     /// # Errors
     /// When any agent cannot be started; then none is left running.

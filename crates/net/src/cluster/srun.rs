@@ -1,4 +1,4 @@
-//! Starts agents with one `srun`. They dial back over QUIC, and both sides prove the key of the run.
+//! Starts agents with one `srun`. They connect back over QUIC, and both sides authenticate with the run's key.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -22,13 +22,13 @@ use crate::link::{Transport, open_endpoint};
 use crate::members::Trust;
 use crate::tls::{Handshakes, server_name};
 
-/// What srun prints before it waits for ever for more than the partition's limits allow.
+/// The message that srun prints when a request exceeds the partition's limits. It then waits forever.
 const BEYOND_LIMITS: &str = "Requested partition configuration not available";
 
-/// The range of the time between two questions about a queued job. It doubles each time.
+/// The initial and maximum interval for polling a queued job. The interval doubles after each poll.
 const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 
-/// Inside an allocation, the user is told about a step that has not started after about this time.
+/// The approximate delay before the user is told that a job step inside an allocation has not started.
 const STEP_NOTICE: Duration = Duration::from_secs(8);
 
 /// A line in which srun says why it has not started the tasks.
@@ -120,7 +120,7 @@ pub(super) async fn connect(
             Err(error) = launcher.answer(STEP_TIMEOUT) => return Err(error),
         }
     }
-    // h2 comes before h10.
+    // Sort by length first, so that `h2` precedes `h10`.
     agents.sort_by_key(|(hello, _)| (hello.host.len(), hello.host.clone()));
     let Launcher { process, stdin, mut stdout, .. } = launcher;
     tokio::spawn(async move {
@@ -134,7 +134,7 @@ fn trusting(identity: &Identity) -> Trust {
     Trust::Listed(Arc::new([identity.key()].into()))
 }
 
-/// A socket that talks only to the holders of this identity.
+/// Opens an endpoint that accepts only peers that authenticate as `identity`.
 fn endpoint(identity: &Identity) -> io::Result<(Endpoint, Transport)> {
     let transport = Transport::new(&Handshakes::new(identity, &trusting(identity)).map_err(io::Error::other)?);
     let (endpoint, _) = open_endpoint(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, identity, &transport)?;
@@ -147,7 +147,7 @@ async fn greet(incoming: quinn::Incoming) -> io::Result<(Hello, Channel)> {
     Ok((channel.receiver.recv().await?, channel))
 }
 
-/// The agent's side.
+/// Connects an agent to its coordinator.
 pub(super) async fn dial(coordinator: SocketAddr, identity: &Identity) -> io::Result<Channel> {
     let (endpoint, transport) = endpoint(identity)?;
     let connecting = endpoint.connect_with(transport.client(coordinator), coordinator, &server_name(&identity.key()));

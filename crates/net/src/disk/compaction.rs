@@ -14,7 +14,7 @@ use super::{DiskError, StorageEngine};
 /// Less garbage than this is not worth a compaction.
 const MIN_BYTES: u64 = 4 << 20;
 
-/// A database or a value file is compacted when one part in this many is garbage.
+/// A database or a value file is compacted when the fraction of garbage reaches `1 / PARTS`.
 const PARTS: u8 = 5;
 
 /// The options of a new database with large values.
@@ -53,8 +53,8 @@ impl Garbage {
     }
 }
 
-/// The first compaction finds the garbage in the value files, and the second rewrites them. Replaced files are deleted at
-/// the next flush, which needs something to write: hence the empty commits.
+/// Compacts twice: the first pass finds the garbage in the value files, and the second rewrites them. Replaced files
+/// are deleted at the next flush, which needs something to write: hence the empty commits.
 fn compact(storage: &StorageEngine, keys: &Keyspace) -> Result<(), DiskError> {
     let flush = || {
         storage.commit(Vec::new())?;

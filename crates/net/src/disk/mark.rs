@@ -13,7 +13,6 @@ use std::path::Path;
 pub(super) const MARK: &str = "disk.mark";
 const ORIGIN: &str = "disk.origin";
 
-/// The open mark file.
 pub(super) struct Mark(File);
 
 /// The information in a folder's mark.
@@ -33,7 +32,7 @@ impl Mark {
             read => read?,
         };
         Ok(match bytes.as_chunks::<8>().0 {
-            // The count is there twice, so that a damaged mark is not taken for a damaged database.
+            // The count is stored twice, so that a corrupt mark is not mistaken for a corrupt database.
             [count, again, stamp @ ..] if count == again => {
                 let is_copy = !origin(folder).is_ok_and(|origin| origin == stamp);
                 Evidence { commits: u64::from_be_bytes(*count), is_copy }
@@ -58,7 +57,7 @@ impl Mark {
     }
 }
 
-/// Makes a folder count as a copy.
+/// Removes the origin file, so that the folder is treated as a copy when it is next opened.
 pub(crate) fn forget_origin(folder: &Path) -> io::Result<()> {
     fs::remove_file(folder.join(ORIGIN)).and_then(|()| rumormill_fs::sync_directory(folder))
 }

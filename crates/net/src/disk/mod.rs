@@ -3,7 +3,7 @@
 //!
 //! Commits run on separate threads, so that many peers on one thread can wait for the disk concurrently and a slow disk
 //! blocks no peer. However, two thread switches take about as long as a sync on a fast disk. A thread that serves few
-//! peers therefore commits inline while commits are [fast](Pace).
+//! peers therefore commits inline while commits are [fast](CommitLatency).
 
 mod compaction;
 mod held;
@@ -86,7 +86,6 @@ impl DiskError {
     }
 }
 
-/// A peer's disk.
 #[derive(Debug)]
 pub(crate) struct Disk {
     storage: StorageEngine,
@@ -118,7 +117,7 @@ impl Disk {
         StorageEngine::open(folder, cache_bytes).map(Self::of)
     }
 
-    /// Like [`Disk::open`], for data that must last: see [`recovery`].
+    /// Like [`Disk::open`], but checks for lost commits: see [`recovery`].
     pub fn open_checked(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Result<Self, DiskError> {
         recovery::open(folder, cache_bytes, accepts_loss).map(Self::of)
     }

@@ -132,9 +132,9 @@ fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     remove(saved)
 }
 
-/// Finds the file whose removal lets the database open, and leaves its longest prefix with which it still does. The
-/// storage engine has no option to stop at a bad checksum, and this needs no knowledge of its format. Returns whether
-/// there is such a file.
+/// Finds the file that prevents the database from opening, and truncates it to the longest prefix that opens, by binary
+/// search. The storage engine cannot stop at a bad checksum, and this method needs no knowledge of its format. Returns
+/// whether such a file was found.
 fn salvage(saved: &Path, database: &Path, opens: impl Fn() -> bool) -> io::Result<bool> {
     for file in files(saved)? {
         let whole = fs::read(&file)?;

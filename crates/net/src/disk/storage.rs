@@ -29,8 +29,8 @@ const JOURNAL_BYTES: u64 = 64 << 20;
 /// Maximum number of table files that the database keeps open.
 const OPEN_FILES: usize = 48;
 
-/// The prefix of the commit counter. Each commit replaces the key of the one before, so a gap in the journal leaves
-/// two.
+/// The key prefix of the commit counter. Each commit replaces the previous commit's counter key, so a gap in the
+/// journal leaves two such keys.
 const COUNTER: &[u8] = b"c";
 
 /// A peer's database, which is created at the first write.

@@ -101,7 +101,6 @@ fn limits() -> TransportConfig {
 /// A weak reference to an endpoint's socket, which is closed when its last strong reference is dropped.
 pub(crate) type Socket = Weak<dyn AsyncUdpSocket>;
 
-/// Opens an endpoint on `socket`.
 pub(crate) fn open(socket: UdpSocket, identity: &Identity, transport: &Transport) -> io::Result<(Endpoint, Socket)> {
     let mut config = EndpointConfig::new(Arc::new(ResetKey::of(identity)));
     config.cid_generator(|| Box::new(ConnectionIds));

@@ -93,7 +93,6 @@ impl CloseCode {
     }
 }
 
-/// An outgoing message.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     pub to: PeerId,
@@ -158,7 +157,6 @@ struct Inner {
     calls: RefCell<Option<mpsc::Sender<Call>>>,
 }
 
-/// The state of one link.
 struct Entry {
     queue: Queue<Outgoing>,
     slot: Rc<Slot>,
@@ -259,7 +257,7 @@ impl Links {
         self.0.calls.replace(Some(calls));
     }
 
-    /// Passes a call to the application, or drops it if that has no room.
+    /// Passes a call to the application, or drops it if the call queue is full.
     pub fn deliver_call(&self, call: Call) {
         if let Some(calls) = &*self.0.calls.borrow() {
             _ = calls.try_send(call);
@@ -288,7 +286,7 @@ impl Links {
         self.0.refused.counts()
     }
 
-    /// Encodes the frame of a message to `to`, with those records of the mentioned peers that `to` may lack.
+    /// Encodes a message's frame, piggybacking any records of mentioned peers that `to` may lack.
     pub fn frame(&self, to: PeerId, cause: Option<EventId>, mentions: &[PeerId], body: &[u8]) -> Bytes {
         let mut links = self.0.links.borrow_mut();
         let mut entry = links.get_mut(&to);
@@ -355,7 +353,6 @@ impl Links {
         self.0.endpoint.close((CloseCode::Leaving as u32).into(), b"leaving");
     }
 
-    /// Whether [`Links::close`] has been called.
     pub fn are_closed(&self) -> bool {
         self.0.closed.get()
     }

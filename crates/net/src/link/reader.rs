@@ -21,7 +21,7 @@ use crate::{Call, PeerKey};
 /// How long a replaced connection stays open for data in flight.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// A connection whose capability chain lasts longer than this is closed after this time, so that it is checked again.
+/// Maximum lifetime of a connection in a closed network. Reconnecting checks the capability chain again.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// Minimum interval between two warnings about peers of other versions.
@@ -118,7 +118,7 @@ pub(super) async fn establish(
     let remote = key.id();
     debug_assert!(dialled.is_none_or(|wanted| wanted == remote), "the handshake accepted the wrong key");
     let exchanged = timeout(HANDSHAKE, exchange(inner, &connection, key)).await.map_err(|_| EstablishError::Silent);
-    // A peer without a capability chain finds that out from this side's, and closes the connection with that reason.
+    // A peer that has no capability chain closes the connection with `NotInvited` when it receives this side's chain.
     let is_not_invited = connection.close_reason().and_then(|it| Refusal::of(&it)) == Some(Refusal::NotInvited);
     let exchanged = if is_not_invited && inner.trust.admission_policy().is_some() {
         Err(EstablishError::NoPass)
@@ -142,7 +142,7 @@ pub(super) async fn establish(
                 inner.warned_at.set(Some(tokio::time::Instant::now()));
                 tracing::warn!("refused the peer at {}: {error}", connection.remote_address());
             }
-            // The other side finds the mismatch itself, once it has this side's hello.
+            // Give the other side time to read this side's hello, so that it detects the mismatch too.
             if matches!(error, EstablishError::Version(_)) {
                 let _ = timeout(GRACE, connection.closed()).await;
             }
@@ -307,7 +307,7 @@ async fn read_stream(inner: &Inner, remote: PeerId, slot: &Slot, link: &Establis
     }
 }
 
-/// Whether a frame is a capability chain, although this side is in no closed network.
+/// Whether a frame is a capability chain although this node is not in a closed network.
 fn is_unexpected_chain(inner: &Inner, bytes: &[u8]) -> bool {
     inner.trust.admission_policy().is_none() && matches!(Frame::decode(bytes, 0), Ok(Frame::Pass(_)))
 }

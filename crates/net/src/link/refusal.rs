@@ -1,4 +1,4 @@
-//! Refused connections: the reasons, how the other side learns them, and the log and the counts.
+//! Refused connections: the reasons, their QUIC error codes, and their logging and counting.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ pub enum Refusal {
     /// A key in the peer's capability chain was revoked.
     #[error("revoked: the key or its invitation was revoked, and joining needs a new invitation and a new key")]
     Revoked = 18,
-    /// The peer's capability chain is of another network, or forged.
+    /// The peer's capability chain is forged or belongs to another network.
     #[error("invalid invitation: it is for another network, or is not correctly signed")]
     Invalid = 19,
     /// The peer's capability chain does not allow running a node.
@@ -36,7 +36,7 @@ pub enum Refusal {
     /// The peer's key is not on the allow list or among the members.
     #[error("not allowed: the key is not on the allow list")]
     NotListed = 21,
-    /// The peer that was dialled has another key than the dialler expected.
+    /// The dialled peer's key differs from the expected one.
     #[error("wrong key: the node at that address has another key than the one that was given")]
     WrongKey = 22,
 }

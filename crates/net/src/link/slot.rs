@@ -21,7 +21,6 @@ pub(super) struct Established {
 }
 
 impl Established {
-    /// Marks the connection as used now.
     pub fn touch(&self) {
         self.used.set(tokio::time::Instant::now());
     }

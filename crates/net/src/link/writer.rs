@@ -23,7 +23,7 @@ use crate::tls::server_name;
 const BACK_OFF_MIN: Duration = Duration::from_millis(50);
 const BACK_OFF_MAX: Duration = Duration::from_secs(1);
 
-/// The size of one write, which its last frame may exceed.
+/// The target size of one write. The last frame of a batch may exceed it.
 const BATCH_BYTES: usize = 64 << 10;
 
 /// Shorter frames are copied into one buffer before they are written.
@@ -185,7 +185,6 @@ impl Writer {
         let _ = timeout(pause, self.slot.changed.notified()).await;
     }
 
-    /// Closes the connection if it is idle.
     fn close_if_idle(&mut self) {
         let is_idle = |link: &Established| self.inner.is_idle(link);
         if self.using.as_ref().is_some_and(|(link, _)| is_idle(link))

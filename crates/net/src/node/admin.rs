@@ -29,12 +29,12 @@ impl Call {
     pub const MAX_REQUEST_BYTES: usize = 64 << 10;
 }
 
-/// Reads what a node has made durable. The reads block, and the node's folder stays in use until this is dropped.
+/// A reader of a node's durable data. Reads block, and the node's folder stays in use until the reader is dropped.
 #[derive(Debug)]
 pub struct DiskReader(pub(super) StorageEngine);
 
 impl DiskReader {
-    /// Calls `visit` with every key that starts with `prefix` and its value, in byte order, as they were at one moment.
+    /// Calls `visit` with each key that starts with `prefix` and its value, in byte order, from a consistent snapshot.
     ///
     /// # Errors
     /// When the disk cannot be read.
@@ -74,7 +74,7 @@ impl<P: Protocol + 'static> NodeHandle<P> {
         self.with(|node| DiskReader(node.storage.clone())).await
     }
 
-    /// Returns the calls that other nodes make from now on.
+    /// Returns a receiver of subsequent calls from other nodes.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -83,7 +83,7 @@ impl<P: Protocol + 'static> NodeHandle<P> {
         self.with(|node| node.links.accept_calls(sender)).await.map(|()| calls)
     }
 
-    /// Calls a node, which may be this one, and returns its response. That is empty if the node takes no calls.
+    /// Calls a node, possibly this one, and returns its response, which is empty if the node does not accept calls.
     ///
     /// # Errors
     /// When there is no connection to that node.

@@ -49,9 +49,9 @@ pub trait Codec<P: Protocol>: Send + 'static {
     /// Returns the message in a datagram, or `None` to drop it.
     fn decode(&mut self, state: &mut P, from: SocketAddrV4, datagram: &[u8]) -> Option<P::Message>;
 
-    /// Returns the key, the signed bytes and the signature in a datagram, if they may be verified in a batch ahead of
-    /// [`Context::verify_key`]. A key's owner can craft signatures that pass only in some batches, so return none on
-    /// whose validity all peers must agree.
+    /// Returns the key, the signed bytes and the signature in a datagram, if they may be batch-verified ahead of
+    /// [`Context::verify_key`]. A key's owner can craft signatures that pass only in some batches, so return `None` if
+    /// all peers must agree on the signature's validity.
     fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
         let _ = datagram;
         None
@@ -98,7 +98,7 @@ impl<P: Protocol> Clone for DatagramNode<P> {
 }
 
 impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<P> {
-    /// Starts a node on its own thread. While [`MAX_INDICATIONS`] are unread it takes no input, so read or drop them.
+    /// Starts a node on its own thread. It stalls at [`MAX_INDICATIONS`] unread indications, so read or drop them.
     ///
     /// # Errors
     /// When the folder cannot be used or is in use, or the socket cannot be opened.
@@ -269,7 +269,7 @@ impl<P: Protocol, C: Codec<P>> Driver<P, C> {
                     self.activate(|state, cx| state.on_message(cx, peer_id(from), message))?;
                 }
             }
-            // Lets the runtime fire timers, although the socket may always be readable.
+            // Yield so that timers fire even if the socket is always readable.
             tokio::task::yield_now().await;
         }
     }

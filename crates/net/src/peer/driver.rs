@@ -32,7 +32,6 @@ use crate::node::{LinkStatus, NodeStatus};
 use crate::queue::{Queue, yield_to_tasks};
 use crate::timer::{PreciseTimer, ReusableSleep};
 
-/// The components of a driver.
 pub(super) struct Parts<P: Hosted> {
     pub state: P,
     pub me: PeerId,
@@ -56,7 +55,6 @@ pub(super) struct Parts<P: Hosted> {
 /// messages in one write each. It is far below the capacity of a link's queue.
 pub(super) const AT_ONCE: usize = 256;
 
-/// The event loop's state.
 pub(super) struct Driver<P: Hosted> {
     pub(super) parts: Parts<P>,
     pub(super) clock: RunClock,

@@ -32,7 +32,6 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Applies the effects of one activation.
     pub(super) fn apply_effects(
         &mut self,
         now: Instant,

@@ -36,7 +36,7 @@ impl NodeHost {
         Self { identity, members, book, storage, failure: RefCell::default(), verified: Vec::new(), is_server }
     }
 
-    /// Verifies signatures together, which takes less than half of the time, and remembers them until the next batch.
+    /// Batch-verifies signatures, over twice as fast as one by one, and caches them until the next batch.
     pub fn verify_batch(&mut self, batch: &[(PeerKey, &[u8], Signature)]) {
         self.verified.clear();
         if batch.len() < 4 {

@@ -43,7 +43,7 @@ pub(crate) struct World<P: Hosted> {
     pub seed: u64,
     pub config: P::Config,
     pub members: Arc<Members>,
-    /// If `None`, the network is used as it is.
+    /// The fault injector, or `None` if no network conditions are emulated.
     pub injector: Option<Rc<RefCell<FaultInjector>>>,
     pub outbox: Rc<RefCell<Outbox>>,
     /// Limits the number of concurrent dials.
@@ -60,7 +60,6 @@ pub(crate) struct Shared<P: Hosted> {
     pub registrations: Semaphore,
 }
 
-/// A command to one peer.
 #[derive(Debug)]
 pub(crate) enum Command {
     /// The run has started, so the peer boots.
@@ -166,7 +165,7 @@ pub(crate) struct PeerSetup<P: Hosted> {
     pub world: Rc<World<P>>,
     pub identity: Identity,
     pub seat: Seat,
-    /// The number of earlier boots. For a node it only increases with each boot.
+    /// The number of earlier boots. For a standalone node, an arbitrary number that increases with each boot.
     pub incarnation: u64,
     pub disk: Disk,
     pub hello: Hello,

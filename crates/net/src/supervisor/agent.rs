@@ -28,12 +28,12 @@ use crate::{PeerKey, PeerRecord};
 /// Maximum number of reports queued for the channel. At the limit, processes buffer events and finally drop them.
 const MAX_WAITING: usize = 32;
 
-/// From the coordinator to an agent.
+/// A message from the coordinator to an agent.
 #[derive(Serialize, Deserialize)]
 pub(super) enum ToAgent {
-    /// First: create the keys of these peers, which listen on this address.
+    /// The first message: create the keys of these peers, which listen on this address.
     Provision(Vec<u32>, IpAddr),
-    /// Second: the run.
+    /// The second message: the run's configuration.
     Run(Box<RunSpec>),
     /// Start a process with these peers and incarnations.
     Spawn(ProcessIncarnation, Vec<(u32, u32)>),
@@ -43,11 +43,11 @@ pub(super) enum ToAgent {
     Wipe(u32),
     /// The record of a peer on another host.
     Record(Vec<u8>),
-    /// The coordinator's clock.
+    /// A clock offset probe with the coordinator's current time.
     Ping(u64),
 }
 
-/// From an agent to the coordinator.
+/// A message from an agent to the coordinator.
 #[derive(Serialize, Deserialize)]
 pub(super) enum FromAgent {
     Keys(Vec<PeerKey>),
@@ -58,7 +58,7 @@ pub(super) enum FromAgent {
     Measured(Vec<Sample>),
     /// The record of one of its peers.
     Record(Vec<u8>),
-    /// The time of a ping, and the agent's clock.
+    /// The reply to a ping: the ping's timestamp and the agent's current time.
     Pong(u64, u64),
     /// The agent cannot continue, for this reason.
     Failed(String),
@@ -73,8 +73,8 @@ struct Process {
 
 type Processes = Mutex<BTreeMap<ProcessIncarnation, Process>>;
 
-/// Runs processes of `binary` for the coordinator at the other end of `channel` until that closes it or falls silent.
-/// No process is left then. `localize` adapts the run's parameters to this host.
+/// Runs processes of `binary` for the coordinator until `channel` closes or times out, and then terminates them all.
+/// `localize` adapts the run's parameters to this host.
 pub async fn serve_peers(channel: Channel, binary: PathBuf, localize: impl Fn(&mut Parameters)) {
     let Channel { sender, mut receiver } = channel;
     let Err(error) = serve(&sender, &mut receiver, binary, localize).await;
@@ -107,7 +107,7 @@ async fn serve(
     let mut machine = Machine::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
     let (processes, records) = (Processes::default(), machine.tracker.subscribe());
     let (pong, pongs) = mpsc::channel(1);
-    // Orders are read even while reports cannot be sent, so that a silent coordinator is noticed.
+    // Commands are read even while sending reports blocks, so that an unresponsive coordinator is detected.
     let error = tokio::select! {
         Err(error) = handle_commands(receiver, &mut machine, &processes, pong) => error,
         never = report(sender, &processes, notifications, records, pongs) => never,

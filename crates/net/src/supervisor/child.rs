@@ -35,7 +35,6 @@ pub(super) struct Exit {
     pub stderr: String,
 }
 
-/// A running child.
 #[derive(Debug)]
 pub(super) struct Running {
     pub pid: u32,

@@ -8,7 +8,7 @@ use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
 use crate::control::{Down, TimedFault};
 
-/// Maximum number of faults that are replayed to later processes. A heal removes the link faults from them.
+/// Maximum number of faults in the history that is replayed to new processes. A heal removes its link faults.
 const MAX_PAST: usize = 4_096;
 
 impl Coordinator {
@@ -115,7 +115,6 @@ impl Coordinator {
         }
     }
 
-    /// Pauses or resumes a peer.
     fn pause(&mut self, peerid: u32, paused: bool) {
         let index = self.peer(peerid).unit;
         if self.peer(peerid).condition != Condition::Up || self.peer(peerid).paused == paused {

@@ -1,4 +1,4 @@
-//! The coordinator's side of a cluster run: the agents, and what happens when one is lost.
+//! The coordinator's side of a cluster run: connections to the agents, and the handling of lost hosts.
 
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -21,7 +21,7 @@ use crate::clock::monotonic_ns;
 use crate::cluster::{Agent, Receiver, Sender};
 use crate::control::{Down, Up};
 
-/// The round trips for the first estimate of a host's clock, and the time between later ones.
+/// The number of round trips for the initial estimate of a host's clock offset.
 const FIRST_PINGS: usize = 8;
 const PING_EVERY: Duration = Duration::from_millis(500);
 
@@ -109,7 +109,8 @@ impl Hosts {
     }
 }
 
-/// A peer has one socket, so it reaches only addresses of its own family, and none on another host's loopback.
+/// Warns if some hosts cannot reach each other. A peer has one socket, so it reaches only its own address family, and
+/// never another host's loopback address.
 fn warn_of_partition(agents: &[Agent]) {
     let Some(first) = agents.first() else { return };
     let network = |agent: &Agent| (agent.address.is_ipv4(), agent.address.is_loopback());

@@ -42,7 +42,7 @@ impl RunSpec {
     }
 }
 
-/// Dropping it kills every process.
+/// The peer processes of this machine. Dropping it kills them all.
 pub(super) struct Machine {
     /// The tasks that wait for the children, and the control server.
     tasks: JoinSet<()>,

@@ -14,7 +14,7 @@ use crate::usage::{Usage, usage};
 /// The sampling interval.
 pub(super) const EVERY: Duration = Duration::from_secs(1);
 
-/// The previous sample.
+/// Samples resource usage, keeping the previous readings to compute rates.
 #[derive(Debug, Default)]
 pub(super) struct Meter {
     last: Option<Instant>,

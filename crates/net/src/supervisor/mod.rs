@@ -195,7 +195,7 @@ pub enum StartError {
     /// A host's agent has failed or was lost.
     #[error("host {host} failed during startup: {why}")]
     Host {
-        /// Its name.
+        /// The host's name.
         host: String,
         /// The cause.
         why: String,
@@ -260,7 +260,7 @@ pub struct NetReport {
     pub pids: Vec<u32>,
     /// The number of restarts of externally killed processes.
     pub restarts: u32,
-    /// A sentence for each host that was lost.
+    /// A description of each host failure.
     pub lost_hosts: Vec<String>,
 }
 

@@ -3,7 +3,7 @@
 /// The assumed limit of the drift between two clocks, in parts per million.
 const DRIFT_PPM: u64 = 100;
 
-/// Times are nanoseconds on monotonic clocks.
+/// The estimated offset of a remote clock. All times are nanoseconds on monotonic clocks.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ClockOffset {
     /// The best sample: the other clock minus this one, its error bound, and when it was taken.
@@ -13,7 +13,7 @@ pub(super) struct ClockOffset {
 }
 
 impl ClockOffset {
-    /// Takes a round trip from `sent` to `received`, during which the other clock showed `remote`.
+    /// Records a round trip from `sent` to `received`, during which the remote clock read `remote`.
     pub fn sample(&mut self, sent: u64, remote: u64, received: u64) {
         let error = received.saturating_sub(sent) / 2;
         let aged = |(_, error, at): (i64, u64, u64)| error + received.saturating_sub(at) / (1_000_000 / DRIFT_PPM);
@@ -26,7 +26,7 @@ impl ClockOffset {
         self.best.map_or(0, |(offset, ..)| offset)
     }
 
-    /// The start of the run on the other clock. It is the same for all processes of the host.
+    /// Converts the run's start time to the remote clock. All processes of the host get the same result.
     pub fn start(&mut self, start: u64) -> u64 {
         let current = self.current();
         start.saturating_add_signed(*self.base.get_or_insert(current))

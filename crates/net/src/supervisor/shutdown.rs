@@ -14,8 +14,7 @@ use crate::process::EXIT_TIMEOUT;
 /// How long a killed process may take to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is
-/// lost.
+/// The kill timeout on a cluster, where trace events may still be queued. It exceeds the hosts' heartbeat timeout.
 const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
 
 impl Coordinator {

@@ -93,7 +93,7 @@ impl Coordinator {
             };
             match heard {
                 Ok(Some((incarnation, notifications))) => {
-                    // A busy machine is slow, but has not failed while processes still become ready.
+                    // Extend the deadline on any progress, so that a busy machine does not time out.
                     if matches!(notifications, Notification::Connected(_) | Notification::Report(Up::Ready)) {
                         deadline = tokio::time::Instant::now() + time_limit;
                     }

@@ -29,7 +29,6 @@ pub(crate) enum ConnectionFailure {
     Record(#[from] RecordError),
 }
 
-/// Writes one batch.
 pub(crate) async fn write_records(to: &mut SendStream, records: &[PeerRecord]) -> Result<(), quinn::WriteError> {
     debug_assert!(records.len() <= MAX_BATCH);
     let mut bytes = (records.len() as u16).to_be_bytes().to_vec();

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 /// How often a peer pings each neighbor.
 pub const EVERY: Duration = Duration::from_millis(20);
 
-/// The number of pings to each neighbor that carry ballast. An endless stream of them would saturate a busy machine,
-/// and the pongs would be dropped from full link queues.
+/// The number of padded pings to each neighbor. Padding all pings would saturate a busy machine, and the pongs would be
+/// dropped from full link queues.
 const BALLAST_PINGS: u64 = 10;
 
 /// The key under which a peer counts its boots.

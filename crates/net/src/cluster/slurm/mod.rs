@@ -1,4 +1,4 @@
-//! Slurm's commands: the size of the cluster, and job arrays.
+//! Wrappers of Slurm commands that query the cluster's capacity and manage job arrays.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -52,7 +52,7 @@ fn option(cluster: &Cluster, long: &str, letter: char) -> Option<String> {
     })
 }
 
-/// The clusters that jobs are submitted to, if it is not the local one.
+/// Returns the clusters that jobs are submitted to, or `None` for the local cluster.
 pub(super) fn clusters(cluster: &Cluster) -> Option<String> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
     option(cluster, "clusters", 'M').or_else(|| variable("SLURM_CLUSTERS")).or_else(|| variable("SBATCH_CLUSTERS"))
@@ -65,12 +65,12 @@ pub(super) fn beyond_limits(reason: &str) -> ClusterError {
     ))
 }
 
-/// The CPUs of each node of a partition that can run jobs.
+/// The CPU count of each usable node in a partition.
 #[derive(Clone, Debug)]
 pub struct Capacity(Vec<u32>);
 
 impl Capacity {
-    /// Asks for the cluster's partition, or the default one.
+    /// Queries the capacity of the configured partition, or of the default partition.
     ///
     /// # Errors
     /// When Slurm is missing or does not answer, or there is no such partition.
@@ -112,13 +112,13 @@ impl Capacity {
         self.0.len() as u32
     }
 
-    /// The CPUs of the smallest node.
+    /// The CPU count of the smallest node.
     #[must_use]
     pub fn least_cpus(&self) -> u32 {
         self.0.iter().copied().min().unwrap_or(1)
     }
 
-    /// How many tasks with this many CPUs can run at once.
+    /// Returns the number of tasks with `cpus` CPUs each that can run concurrently.
     #[must_use]
     pub fn tasks(&self, cpus: u32) -> u32 {
         self.0.iter().map(|has| has / cpus.max(1)).sum()
@@ -199,7 +199,7 @@ pub struct ArrayState {
     pub pending: Option<String>,
 }
 
-/// Asks for the state of a job array.
+/// Queries the state of a job array.
 ///
 /// # Errors
 /// When Slurm does not answer.
@@ -246,7 +246,7 @@ fn parse_state(tasks: &str) -> ArrayState {
     array
 }
 
-/// Slurm 22.05 prints the status of `wait`, and later versions `CODE:SIGNAL`.
+/// Parses an exit code. Slurm 22.05 prints the raw `wait` status, and later versions print `CODE:SIGNAL`.
 fn exit_code(text: &str) -> Option<u32> {
     match text.split_once(':') {
         Some((code, _)) => code.parse().ok(),
