@@ -1,4 +1,4 @@
-//! Other programs as peers.
+//! Runs external programs as peers.
 //!
 //! - [`lock_step`] makes a child process a deterministic protocol, which every runtime can drive. [`python`] starts one
 //!   for a class of the Python SDK.

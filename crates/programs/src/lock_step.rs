@@ -33,9 +33,9 @@ pub struct Host {
     warnings: Vec<String>,
     reports_evidence: bool,
     workload: Option<Checker>,
-    /// In milliseconds.
+    /// The handler timeout in milliseconds.
     timeout: Arc<AtomicU64>,
-    /// A child is idle while only this list refers to it.
+    /// The child processes. A child is idle if this list holds the only reference to it.
     pool: Mutex<Vec<Shared>>,
 }
 
@@ -66,7 +66,7 @@ impl Host {
         self.hello.test.replace("{file}", &file.replace('\\', "\\\\").replace('"', "\\\""))
     }
 
-    /// Returns a new handle in an idle child, which is started if there is none.
+    /// Allocates a handle in an idle child, starting a new child if none is idle.
     fn lease(&self) -> Result<Object, String> {
         let mut pool = lock(&self.pool);
         pool.retain(|child| Arc::strong_count(child) > 1 || !lock(child).is_broken());
@@ -89,7 +89,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Owns a handle in a child. Cloning and dropping it do the same there.
+/// An owned handle to an object in a child. Cloning copies the remote object, and dropping releases it.
 struct Object {
     child: Shared,
     handle: Handle,
@@ -100,7 +100,7 @@ impl Object {
         Self { child: Arc::clone(child), handle: lock(child).new_handle() }
     }
 
-    /// Sends a command that has no reply.
+    /// Queues a command that has no reply.
     fn push(&self, command: &Command<'_>) {
         lock(&self.child).push(command);
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, poll};
 
-/// How much of a program's output an error shows.
+/// Limits on the program output that is quoted in an error.
 pub(crate) const TAIL_BYTES: usize = 8 << 10;
 const TAIL_LINES: usize = 32;
 
@@ -25,7 +25,7 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// If the folder has an executable of this name, it runs instead of `cargo run`. That spares a cluster's hosts the build.
+    /// The name of an executable in the folder that replaces `cargo run`, so that cluster hosts need not build it.
     pub const PREBUILT: &str = ".rumormill-prebuilt";
 
     /// Whether the command is `cargo run`.
@@ -85,7 +85,7 @@ pub(crate) fn log_file(path: &Path) -> Result<File, String> {
     file.map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-/// Like [`tail`], of a file.
+/// Like [`tail`], but reads the output from a file.
 pub(crate) fn tail_of(path: &Path) -> String {
     let mut bytes = Vec::new();
     if let Ok(mut file) = File::open(path) {
@@ -104,7 +104,7 @@ pub(crate) fn tail(output: &[u8]) -> String {
     if shown.is_empty() { String::new() } else { format!("; its last lines:{shown}") }
 }
 
-/// The start of a text, for a trace or an error.
+/// Truncates a text for a trace or an error message.
 pub(crate) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(rumormill_sim::limits::TRACE_TEXT) {
         Some((end, _)) => format!("{}…", &text[..end]),
@@ -112,10 +112,10 @@ pub(crate) fn excerpt(text: &str) -> String {
     }
 }
 
-/// Waits until a file is ready, at most this long. Returns which ones are.
+/// Polls the descriptors for up to `timeout`, and returns whether each is ready.
 pub(crate) fn ready<'a>(files: impl Iterator<Item = (BorrowedFd<'a>, PollFlags)>, timeout: Duration) -> Vec<bool> {
     let mut files: Vec<PollFd<'_>> = files.map(|(file, flags)| PollFd::from_borrowed_fd(file, flags)).collect();
-    // After an interruption none is ready.
+    // If a signal interrupts the poll, no descriptor is reported as ready.
     _ = poll(&mut files, timeout.try_into().ok().as_ref());
     files.iter().map(|file| !file.revents().is_empty()).collect()
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
-/// The SDK's modules. A child uses this copy, so it needs no installed package and cannot have another version.
+/// The SDK's embedded modules. A child uses this copy, so it needs no installed package and versions always match.
 const MODULES: [(&str, &str); 4] = [
     ("rumormill", include_str!("../python/__init__.py")),
     ("rumormill._lint", include_str!("../python/_lint.py")),
@@ -77,7 +77,7 @@ pub struct Interpreter {
 }
 
 impl Interpreter {
-    /// The interpreter that this process uses, if it runs.
+    /// Returns the interpreter that this process uses, or `None` if it cannot be run.
     #[must_use]
     pub fn current() -> Option<Self> {
         Self::probe(&interpreter())

@@ -1,4 +1,4 @@
-//! One lock-step child: its process, its socket, and what happens when it hangs or dies.
+//! The connection to one lock-step child, including the handling of hangs and crashes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
@@ -17,7 +17,7 @@ use super::lock;
 use crate::Invocation;
 use crate::process::{TAIL_BYTES, excerpt, ready, tail};
 
-/// The time for the first line. Cargo may have to compile the program first.
+/// Timeouts for the child's greeting. The longer one allows for Cargo to compile the program first.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 const BUILD_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
@@ -30,20 +30,20 @@ const BATCH_BYTES_MAX: usize = 64 << 10;
 pub(super) struct Connection {
     socket: BufReader<UnixStream>,
     process: Option<Process>,
-    /// The end of the child's standard output and error, and a channel that closes with them.
+    /// The tail of the child's standard output and error, and a channel that closes when they do.
     output: (Arc<Mutex<Vec<u8>>>, mpsc::Receiver<()>),
     timeout: Arc<AtomicU64>,
-    /// The value of `timeout` that the socket has.
+    /// The value of `timeout` that was last applied to the socket.
     timeout_set: u64,
     unsent: Vec<u8>,
     line: Vec<u8>,
     last_handle: Handle,
-    /// The peers whose announced activations have no reply yet, and the bytes announced since there were none.
+    /// The peers whose batched activations await a reply, in order.
     batch: VecDeque<Handle>,
     batch_bytes: usize,
-    /// The replies that were read before their turn.
+    /// Replies that have been read but not yet collected.
     early: BTreeMap<Handle, Result<Reply, String>>,
-    /// Why the child is gone.
+    /// The error that ended the child, if any.
     failure: Option<String>,
 }
 
@@ -183,7 +183,7 @@ impl Connection {
         }
     }
 
-    /// Sends what is queued, and reads one line.
+    /// Flushes the queued commands and reads one line.
     fn read<T: DeserializeOwned>(&mut self) -> Result<T, String> {
         if let Some(failure) = &self.failure {
             return Err(failure.clone());
@@ -212,8 +212,8 @@ impl Connection {
         Err(self.fail(why))
     }
 
-    /// Writes what is queued, until the socket's buffer is full and there is a reply to read. The child may be blocked
-    /// in writing replies, so a blocking write could deadlock.
+    /// Writes queued commands, but stops early if the socket's buffer is full and a reply is readable. The child may be
+    /// blocked writing replies, so a blocking write could deadlock.
     fn send(&mut self, timeout: Duration) -> std::io::Result<()> {
         if self.unsent.is_empty() {
             return Ok(());
@@ -251,7 +251,7 @@ impl Connection {
 
     /// Interrupts a hung child, so that it reports where it is stuck.
     fn interrupt(&mut self) -> String {
-        // Shrinking repeats a hang many times, so later ones get less time.
+        // Shrinking reproduces a hang many times, so shorten the timeout after the first one.
         self.timeout.fetch_min(500, Ordering::Relaxed);
         self.process.iter_mut().for_each(|process| process.signal(Signal::INT));
         self.set_timeout(GRACE);
@@ -283,7 +283,7 @@ mod tests {
         let command = ["sh", "-c", &script].map(String::from).into();
         let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
         let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
-        // Linux doubles this, to the 8 KiB of macOS.
+        // Linux doubles this value, which gives the 8 KiB buffer of macOS.
         socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
         let peers = 1..=3_000;
         assert!(peers.clone().all(|peer| connection.announce(peer, &Command::Drop(peer))));

@@ -12,7 +12,7 @@ use super::values::intern;
 use super::{Config, Host, Object, Remote};
 
 impl Host {
-    /// Returns the program's properties, and that of its workload.
+    /// Returns the program's own properties and its workload's property.
     #[must_use]
     pub fn properties(self: &Arc<Self>) -> Vec<Property<Remote>> {
         let own = self.hello.properties.iter().enumerate().map(|(property, info)| {
@@ -81,7 +81,7 @@ impl Invariant<Remote> for RemoteInvariant {
     }
 }
 
-/// A trace property. It needs no states, so it takes a child of its own.
+/// The monitor of a trace property. It needs no peer states, so it runs in a separate child.
 struct RemoteMonitor {
     host: Arc<Host>,
     property: usize,

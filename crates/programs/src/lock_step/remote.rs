@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::values::{Message, Text, Timer, intern};
 use super::{Host, Object, lock};
 
-/// The configuration of a run, in the child that the run has taken.
+/// A run's configuration, stored in the child that the run has leased.
 pub struct Config {
     host: Arc<Host>,
     pub(super) object: Object,
@@ -25,8 +25,8 @@ pub struct Config {
 }
 
 impl Host {
-    /// Takes a child for one run. With `may_batch`, a state can be one activation ahead of the simulation, so nothing may
-    /// look at other peers' states while it advances.
+    /// Leases a child for one run. With `may_batch`, a peer's state can be one activation ahead of the simulation, so
+    /// other peers' states must not be inspected while the simulation advances.
     ///
     /// # Errors
     /// When the child cannot start, or rejects the parameters.
@@ -53,7 +53,7 @@ pub struct Remote {
     pub(super) object: Object,
     /// The configuration and the hash of the neighbors that the child has for this peer.
     environment: (Handle, u64),
-    /// The time and the first random number of an activation that the child has been sent ahead.
+    /// The time and the first random number of an activation that was sent to the child in advance.
     announced: Option<(u64, u64)>,
 }
 
@@ -236,7 +236,7 @@ impl Launch for Remote {
     }
 
     fn request_with(config: &Config, text: &str) -> Option<Text> {
-        // A child that has failed accepts everything, so that the activation reports why.
+        // If the child has failed, accept the request, so that its activation reports the failure.
         let is_refused = matches!(config.object.call(&Command::Accepts(text.into())), Ok(Reply::Ok(false)));
         (!is_refused).then(|| Text(text.into()))
     }

@@ -94,7 +94,7 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
     Ok(Report { results, nemesis: steps, warnings, idle })
 }
 
-/// Every request must be echoed, unless the nemesis killed or paused its node.
+/// Checks that every request was echoed, unless the nemesis killed or paused its node.
 fn echoes(evidence: &Evidence<'_>) -> Analysis {
     let (mut analysis, mut unanswered) = (Analysis::default(), Vec::new());
     for (index, echo) in evidence.operations.iter().enumerate().filter(|(_, echo)| echo.completed.is_some()) {
@@ -152,7 +152,7 @@ fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis
 }
 
-/// Each final read must be the sum of the acknowledged additions and of some with an unknown outcome.
+/// Checks that each final read is the sum of all acknowledged additions and a subset of the indeterminate ones.
 fn counter(evidence: &Evidence<'_>) -> Analysis {
     let (mut certain, mut possible) = (0, BTreeSet::from([0]));
     for operation in evidence.operations {

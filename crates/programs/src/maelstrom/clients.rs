@@ -1,4 +1,4 @@
-//! The clients of a test. Each worker has one request in flight, to a node of its own.
+//! The clients of a test. Each worker is bound to one node and has at most one request in flight.
 
 use rumormill_check::jepsen::{Datum, History, Outcome};
 use rumormill_core::{Duration, Instant, Rng};
@@ -10,10 +10,10 @@ use super::{Options, Workload};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The errors after which an operation has certainly not taken effect.
+/// The codes of definite errors, which guarantee that the operation had no effect.
 const DEFINITE: [i64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
-/// The error that answers a read of a key without a value.
+/// The error code for a read of a missing key.
 const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// The mean lifetime of a `kafka` client.
@@ -24,7 +24,7 @@ struct Worker {
     address: usize,
     last_id: i64,
     pending: Option<Pending>,
-    /// When its client is replaced by one without offsets.
+    /// The time at which the worker's `kafka` client crashes and loses its offsets.
     crashes_at: Instant,
     /// Whether it has begun its final operations.
     is_final: bool,
@@ -77,7 +77,7 @@ impl<'a> Clients<'a> {
         self.workers.iter().all(|worker| worker.pending.is_none())
     }
 
-    /// Returns when [`Clients::generate`] has something to do.
+    /// Returns the time at which [`Clients::generate`] should next be called.
     pub(super) fn due(&self) -> Option<Instant> {
         self.next.filter(|_| !self.idle.is_empty())
     }

@@ -78,7 +78,7 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Operations can succeed and still give the checker nothing to compare.
+    /// Describes what is missing if the successful operations give the checker nothing to compare.
     fn missing_effect(&self) -> Option<&'static str> {
         let mut all = self.succeeded(0).map(|(_, operation)| operation);
         let (is_shown, lack) = match self.options.workload {

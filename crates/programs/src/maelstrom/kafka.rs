@@ -103,7 +103,7 @@ pub(super) fn check(history: &History) -> Analysis {
         }
     }
     for (index, (key, batch)) in polls() {
-        // A client that has not polled the key asks for offset 0, and may be started at the committed offset.
+        // A client's first poll of a key requests offset 0, and the server may start at the committed offset.
         let asked = key.text().and_then(|key| operations[index].argument.get(key)?.int());
         let mut last = asked.filter(|&asked| asked > 0).map(|asked| asked - 1);
         for (position, (offset, _)) in batch.into_iter().enumerate() {

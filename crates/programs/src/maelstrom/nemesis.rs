@@ -1,4 +1,4 @@
-//! Maelstrom's nemesis: for each kind of fault, it starts one and ends it in turn, at random times.
+//! Maelstrom's nemesis, which alternately starts and stops each kind of fault at random times.
 
 use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rumormill_core::{Duration, Instant, Rng};
@@ -10,7 +10,7 @@ use super::{FaultKind, Options};
 pub(super) struct Action {
     pub(super) kind: FaultKind,
     pub(super) is_start: bool,
-    /// The indexes of the nodes that are killed or paused, or of one side of a partition. For a ring, all in its order.
+    /// The indexes of the killed or paused nodes, of one side of a partition, or of all nodes in ring order.
     pub(super) targets: Vec<usize>,
     pub(super) faults: Vec<Fault>,
 }
@@ -19,7 +19,7 @@ pub(super) struct Action {
 struct Schedule {
     kind: FaultKind,
     next: Instant,
-    /// What ends the fault, while it is active.
+    /// The action that ends the active fault, if any.
     recovery: Option<Action>,
     /// One generator per kind, so that a seed gives the same faults regardless of the order in which kinds become due.
     rng: Rng,
@@ -37,7 +37,7 @@ impl Nemesis {
         let (interval, nodes) = (options.nemesis_interval, options.nodes.len());
         let schedule = |&kind: &FaultKind| {
             let mut rng = Rng::new(!options.seed ^ ((kind as u64) << 32));
-            // The first fault of each kind comes within the test, however short that is.
+            // Schedule the first fault of each kind early enough to occur even in a short test.
             let next = now + rng.between(Duration::ZERO, interval.min(options.time_limit / 2));
             Schedule { kind, next, recovery: None, rng }
         };
@@ -45,7 +45,7 @@ impl Nemesis {
         Self { schedules: possible.map(schedule).collect(), interval, nodes }
     }
 
-    /// Returns when [`Nemesis::poll`] has something to do.
+    /// Returns the time of the next action.
     pub(super) fn due(&self) -> Option<Instant> {
         self.schedules.iter().map(|schedule| schedule.next).min()
     }

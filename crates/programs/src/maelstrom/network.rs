@@ -15,7 +15,6 @@ use crate::process::excerpt;
 /// The maximum total size of messages in flight. Further messages are dropped, and the test fails.
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
 
-/// The owner of an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
     Node(usize),
@@ -43,7 +42,7 @@ pub(super) enum Admission {
     Drop,
 }
 
-/// A message in flight, between indexes of addresses.
+/// A message in flight. `from` and `to` are indexes into the address table.
 pub(super) struct Packet {
     id: u64,
     pub(super) from: usize,
@@ -75,7 +74,7 @@ pub(super) struct Network<'a> {
     pub(super) cut: BTreeSet<(usize, usize)>,
     /// The number of peers in the trace: the nodes, then services and clients in the order of their first use.
     pub(super) peers: u32,
-    /// The nodes come first.
+    /// The address table, starting with the nodes.
     addresses: Vec<Address>,
     indexes: BTreeMap<String, usize>,
     clients: usize,
@@ -149,7 +148,7 @@ impl<'a> Network<'a> {
         self.addresses[address].quoted.trim_matches('"')
     }
 
-    /// Returns an address's number in the trace. The clients of a worker share one, and so do all that initialize nodes.
+    /// Returns an address's peer number in the trace. A worker's clients share one number, as do all setup clients.
     pub(super) fn peer(&mut self, address: usize) -> u32 {
         let Address { owner, peer, .. } = self.addresses[address];
         let is_alike = |other: &&Address| {
@@ -211,7 +210,7 @@ impl<'a> Network<'a> {
         self.in_flight.first_key_value().map(|((arrival, _), _)| *arrival)
     }
 
-    /// Lets the held messages arrive again, in their order.
+    /// Requeues the held messages for delivery, in their original order.
     pub(super) fn release(&mut self) {
         self.in_flight.append(&mut self.held);
     }

@@ -20,7 +20,7 @@ pub(super) struct Node {
     pub(super) process: Process,
     stdin: ChildStdin,
     stdout: Option<ChildStdout>,
-    /// Input that the pipe has not taken yet, from the offset on.
+    /// Buffered input, and the offset of the first byte not yet written to the pipe.
     input: (Vec<u8>, usize),
     /// The start of an incomplete line.
     partial: Vec<u8>,

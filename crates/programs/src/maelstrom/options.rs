@@ -55,7 +55,7 @@ named! {
 }
 
 impl Workload {
-    /// The functions of its operations.
+    /// Returns the workload's operation names (`:f` in Jepsen).
     pub(super) const fn functions(self) -> &'static [&'static str] {
         match self {
             Self::Echo => &["echo"],
@@ -68,7 +68,7 @@ impl Workload {
         }
     }
 
-    /// The function with which every node is read after the recovery, if the workload has one.
+    /// Returns the name of the final read operation that runs on every node after recovery, if there is one.
     pub(super) const fn final_function(self) -> Option<&'static str> {
         match self {
             Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter => Some("read"),

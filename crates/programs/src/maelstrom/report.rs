@@ -13,11 +13,11 @@ use super::{FaultKind, Traffic};
 /// The numbers of operations with each outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Counts {
-    /// Succeeded.
+    /// Operations that succeeded.
     pub ok: u64,
-    /// Failed.
+    /// Operations that definitely failed.
     pub fail: u64,
-    /// Unknown.
+    /// Operations with an unknown outcome.
     pub info: u64,
 }
 
@@ -29,15 +29,15 @@ pub struct Results {
     /// The anomalies in the history, and node failures.
     #[serde(flatten)]
     pub analysis: Analysis,
-    /// By function.
+    /// Outcome counts by operation name.
     pub operations: BTreeMap<String, Counts>,
     /// The fraction of operations that succeeded.
     pub availability: f64,
     /// The numbers of messages.
     pub messages: Traffic,
-    /// All messages divided by all operations.
+    /// The mean number of messages per operation.
     pub msgs_per_op: f64,
-    /// The same for the messages among nodes and services.
+    /// The mean number of messages among nodes and services per operation.
     pub server_msgs_per_op: f64,
     /// For a set: quantiles of the time until an element was in all later reads, in milliseconds.
     pub stable_latencies: BTreeMap<String, u64>,
@@ -54,7 +54,7 @@ pub struct Results {
     pub history: History,
 }
 
-/// Everything that a test reports.
+/// The full report of a test.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Report {
@@ -76,7 +76,7 @@ pub struct Step {
     pub f: &'static str,
     /// The affected nodes. For a partition, a map from each node to those that it cannot reach.
     pub value: Datum,
-    /// The same as human-readable text.
+    /// A human-readable form of `value`.
     pub text: String,
     /// Nanoseconds since the test began.
     pub time: u64,
@@ -87,7 +87,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Describes an action after which the pairs in `cut` are separated, and reserves its events in the history.
+    /// Creates the step for an action and reserves its history events. `cut` holds the pairs partitioned afterwards.
     pub(super) fn record(
         action: Action,
         now: Instant,

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 pub(super) const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
-/// The number of states of `seq-kv` on which a read may run.
+/// The number of recent `seq-kv` states that a stale read may observe.
 const STATES: u64 = 32;
 
 #[derive(Default)]

@@ -38,7 +38,7 @@ const TICK: Duration = Duration::from_millis(20);
 
 /// Why a test ends early.
 enum Abort {
-    /// A node has failed, which is among the anomalies.
+    /// A node failed, and the failure was recorded as an anomaly.
     NodeFailed,
     Interrupted,
     Error(String),
@@ -58,7 +58,7 @@ struct Test<'a> {
     clients: Clients<'a>,
     nemesis: Nemesis,
     steps: Vec<Step>,
-    /// What the nodes did wrong apart from the history.
+    /// Node failures that are not visible in the history.
     found: Analysis,
     warnings: BTreeSet<String>,
     /// The number of operations before the final ones, once those have begun.
@@ -160,7 +160,7 @@ impl Test<'_> {
         self.supervise()
     }
 
-    /// Makes the final reads. Those that fail are repeated, for as long as the recovery took.
+    /// Performs the final reads, retrying failed ones for up to the recovery time.
     fn read_all_nodes(&mut self) -> Result<(), Abort> {
         self.finals = Some(self.clients.history.operations.len());
         let (began, all) = (self.now(), (0..self.nodes.len()).collect::<Vec<_>>());
@@ -225,7 +225,7 @@ impl Test<'_> {
         }
     }
 
-    /// Runs the event loop for this long, or until a condition holds.
+    /// Runs the event loop for `duration`, or until `is_over` holds.
     fn run(&mut self, duration: Duration, is_over: impl Fn(&Self) -> bool) -> Result<(), Abort> {
         let (end, mut tick) = (self.now() + duration, self.now() + TICK);
         while !is_over(self) && self.now() < end {
@@ -244,7 +244,7 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Waits for output, at most until this time, and sends the messages in it.
+    /// Waits for node output up to the deadline `until`, and routes the messages in it.
     fn read(&mut self, until: Instant) -> Result<(), Abort> {
         let timeout = until.since(self.network.emitter.tick());
         let pipes = self
@@ -279,7 +279,7 @@ impl Test<'_> {
     fn deliver_arrived(&mut self) -> Result<(), Abort> {
         while let Some(packet) = self.network.deliver(|from, to| match (from, to) {
             (_, Owner::Node(to)) if self.nodes[to].is_none() => Admission::Drop,
-            // Many nodes fail on a message from a peer that overtakes their handler of `init`.
+            // Many node implementations fail if a peer's message arrives before they have handled `init`.
             (Owner::Node(from), Owner::Node(to))
                 if from != to && (!self.is_initialized || self.setups[to] == Some("init")) =>
             {
@@ -380,7 +380,7 @@ impl Test<'_> {
     }
 
     fn act(&mut self, action: Action) -> Result<(), Abort> {
-        // A node that restarts must read `init` first, so what has arrived by now is lost, even if it was held.
+        // A restarted node must read `init` first, so drop the messages that have arrived, even held ones.
         self.network.release();
         self.deliver_arrived()?;
         let now = self.now();

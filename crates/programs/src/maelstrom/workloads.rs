@@ -54,7 +54,7 @@ impl<'a> Generator<'a> {
         self.next - 1
     }
 
-    /// Returns a key's slot. Each is twice as likely as the next.
+    /// Draws an index into `keys`. Each index is twice as likely as the next.
     fn slot(&mut self) -> usize {
         self.rng.next_u64().trailing_zeros() as usize % self.keys.len()
     }
@@ -104,7 +104,7 @@ impl<'a> Generator<'a> {
         }
     }
 
-    /// Groups of twice as many workers as nodes share a key, and half of a whole group only reads.
+    /// Generates a `lin-kv` operation. Each group of `2 * nodes` workers shares a key; half of a full group only reads.
     fn access(&mut self, worker: usize) -> Call {
         let size = 2 * self.options.nodes.len();
         let (group, rank) = (worker / size, worker % size);

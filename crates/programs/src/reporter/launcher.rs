@@ -30,7 +30,7 @@ const UNRESOLVED_MAX: usize = 100_000;
 /// The time that programs get to exit after their release, or after a shutdown fault.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Dispersy's abstract base class, which peers report although it is no community.
+/// The name of Dispersy's abstract base class, which peers report although it is not a community.
 const NO_COMMUNITY: &str = "ABCMeta";
 
 struct Peer {
@@ -76,7 +76,7 @@ pub struct Launcher<'a> {
 }
 
 impl<'a> Launcher<'a> {
-    /// Prepares a peer for each count of `messages`. Their output goes to `logs/peer-N.log`.
+    /// Prepares one peer for each entry of `messages`, its message count. Output goes to `logs/peer-N.log`.
     ///
     /// # Errors
     /// When no port can be opened.
@@ -113,7 +113,7 @@ impl<'a> Launcher<'a> {
         self.emitter.tick()
     }
 
-    /// Returns whether it can apply a fault.
+    /// Whether the launcher can apply this fault.
     #[must_use]
     pub fn supports(fault: &Fault) -> bool {
         use Fault::{Crash, Join, Pause, Restart, Resume, Shutdown, Wait};
@@ -175,7 +175,7 @@ impl<'a> Launcher<'a> {
         }
     }
 
-    /// Waits for reports, at most this long, and handles them.
+    /// Waits up to `timeout` for reports, and handles them.
     ///
     /// # Errors
     /// When a program has exited before its `END`, or with a failure.

@@ -151,7 +151,7 @@ fn fields(text: &str) -> Result<Record, BadRecordKind> {
     }
 }
 
-/// A trace stores progress as a signed 64-bit integer.
+/// Parses a progress count. It must fit the signed 64-bit integer in which a trace stores it.
 fn count(field: &str) -> Result<u64, BadRecordKind> {
     number::<i64>(field)?.try_into().map_err(|_| BadRecordKind::Number)
 }
