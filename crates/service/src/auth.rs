@@ -19,7 +19,7 @@ use crate::problem::Problem;
 pub struct AccessToken(blake3::Hash);
 
 impl AccessToken {
-    /// Creates the requirement for this token.
+    /// Creates an access token from its plain text.
     #[must_use]
     pub fn new(token: &str) -> Self {
         Self(blake3::hash(token.as_bytes()))
@@ -71,7 +71,7 @@ pub fn unauthorized(headers: &HeaderMap, needs: &str) -> Response {
 #[derive(Clone)]
 pub(crate) struct Authenticated;
 
-/// Lets a request whose token was verified use any host name.
+/// Marks a request as authenticated, which exempts it from the host name check.
 #[must_use]
 pub fn authenticated(mut request: Request) -> Request {
     request.extensions_mut().insert(Authenticated);

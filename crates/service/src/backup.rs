@@ -8,10 +8,9 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek as _, Write};
 use std::path::Path;
 
-/// The version of the format.
 const VERSION: u32 = 1;
 
-/// The length that ends the records.
+/// The sentinel length that marks the end of the records.
 const END: u32 = u32::MAX;
 
 /// Maximum size of a key or a value.
@@ -24,7 +23,7 @@ pub struct Writer<W> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Begins a backup of this kind of system.
+    /// Writes the header of a backup. `kind` names the system, such as `store`.
     ///
     /// # Errors
     /// When the output fails.
@@ -146,7 +145,7 @@ pub fn save_with(kind: &str, path: &Path, write: impl FnOnce(&mut File) -> io::R
     })
 }
 
-/// Lets `fill` fill a temporary folder, which then becomes `folder`. A failed restore leaves nothing behind.
+/// Calls `fill` to populate a temporary folder, then renames it to `folder`. A failed restore leaves nothing behind.
 ///
 /// # Errors
 /// When `folder` exists and is not empty, cannot be created, or `fill` fails.

@@ -5,10 +5,10 @@ use std::sync::LazyLock;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::Semaphore;
 
-/// Descriptors that clients never get: for databases, sockets and the runtime.
+/// The number of descriptors reserved for databases, sockets and the runtime.
 const RESERVED: u64 = 128;
 
-/// The descriptors for all clients. Reading this raises the soft limit to the hard one, where that is allowed.
+/// The number of descriptors available to clients. First use raises the soft limit to the hard limit, if allowed.
 static FOR_CLIENTS: LazyLock<usize> = LazyLock::new(|| {
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
@@ -19,5 +19,5 @@ static FOR_CLIENTS: LazyLock<usize> = LazyLock::new(|| {
 /// One permit for each HTTP connection of the process: a quarter of the budget.
 pub static HTTP: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(FOR_CLIENTS.div_ceil(4)));
 
-/// One permit for each client connection of another protocol.
+/// One permit for each non-HTTP client connection.
 pub static OTHER: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*FOR_CLIENTS * 3 / 4));

@@ -6,7 +6,7 @@ use std::path::Path;
 use rumormill_core::ParameterError;
 use rumormill_net::{Contact, Member, NodeSettings, book};
 
-/// Returns the settings of such a node. It is member 1; its contacts, one for each key, are members 2 and up.
+/// Returns an open node's settings. It is member 1, and its contacts, deduplicated by key, are members 2 and up.
 #[must_use]
 pub fn settings(
     protocol: &str,
