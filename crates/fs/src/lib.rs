@@ -1,4 +1,4 @@
-//! What must hold when this process crashes: files are replaced atomically, and [child processes](process) end with it.
+//! Crash safety: atomic file replacement, and [child processes](process) that exit with their parent.
 //!
 //! Replacing writes a hidden temporary file, fsyncs it, renames it, and fsyncs its directory. A reader, and a crash at
 //! any moment, sees the old content or the new. A failed write leaves no temporary file.
@@ -54,7 +54,7 @@ pub fn create_directories(path: &Path) -> io::Result<()> {
     missing.into_iter().try_for_each(|created| sync_directory(parent(created)))
 }
 
-/// Makes the names in a directory durable.
+/// Fsyncs a directory, which makes its entries durable.
 ///
 /// # Errors
 /// When it cannot be opened or synced.

@@ -20,7 +20,7 @@ pub const GRACE_PERIOD: Duration = Duration::from_secs(3);
 pub struct Watchdog(Child);
 
 impl Watchdog {
-    /// Arms it with a program and its arguments.
+    /// Starts a watchdog for `command`: a program and its arguments.
     ///
     /// # Errors
     /// When the shell cannot be started.
@@ -31,7 +31,7 @@ impl Watchdog {
         shell.map(Self).map_err(|error| io::Error::new(error.kind(), format!("cannot start /bin/sh: {error}")))
     }
 
-    /// Ends it without running the command.
+    /// Stops the watchdog without running its command.
     pub fn disarm(mut self) {
         _ = self.0.stdin.take().map(|mut stdin| stdin.write_all(b"\n"));
     }
@@ -39,7 +39,7 @@ impl Watchdog {
 
 impl Drop for Watchdog {
     fn drop(&mut self) {
-        // Waiting closes its standard input.
+        // `wait` closes the shell's standard input, which triggers the command unless it was disarmed.
         _ = self.0.wait();
     }
 }
@@ -51,7 +51,7 @@ pub struct Process {
     pub child: Child,
     /// The watchdog that kills the child's group. It leads the group, whose id is thus reserved until it is reaped.
     leader: Option<Watchdog>,
-    /// The watchdog of a graceful child. It is disarmed when the child is reaped, whose id may then be reused.
+    /// The watchdog that sends SIGTERM. It is disarmed when the child is reaped, because the pid may then be reused.
     terminator: Option<Watchdog>,
 }
 
@@ -105,7 +105,7 @@ impl Process {
         if self.is_running() { None } else { self.child.try_wait().ok().flatten() }
     }
 
-    /// Waits for the program's exit, at most this long.
+    /// Waits up to `timeout` for the program to exit.
     pub fn wait(&mut self, timeout: Duration) -> Option<ExitStatus> {
         let start = Instant::now();
         while self.is_running() && start.elapsed() < timeout {
@@ -114,7 +114,7 @@ impl Process {
         self.exit_status()
     }
 
-    /// Signals the program alone, unless it has exited.
+    /// Signals the program, but not its process group. Does nothing if it has exited.
     pub fn signal(&mut self, signal: Signal) {
         if self.is_running() {
             send_signal(self.child.id(), signal);

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::Access;
 
-/// The name of the file.
+/// The name of the token file.
 pub const FILE: &str = "token";
 
 /// The environment variable with the token that commands send, and that new services require.
