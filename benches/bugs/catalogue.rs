@@ -103,17 +103,17 @@ pub fn systems() -> Vec<System> {
         system::<Store<KeyValue>>(
             "store",
             store::InjectedBug::ALL.map(|(_, name)| name),
-            experiment::<Store<KeyValue>>(include_str!("../../systems/store/service/experiments/store-faults.star")),
+            experiment::<Store<KeyValue>>(include_str!("../../systems/store/experiments/store-faults.star")),
         ),
         system::<Dht>(
             "dht",
             ["answers-alone", "forgets-tombstones"],
-            experiment::<Dht>(include_str!("../../systems/dht/service/experiments/dht.star")),
+            experiment::<Dht>(include_str!("../../systems/dht/experiments/dht.star")),
         ),
         system::<Communities>(
             "community",
             community::InjectedBug::ALL.map(|(_, name)| name),
-            experiment::<Communities>(include_str!("../../systems/community/service/experiments/community.star")),
+            experiment::<Communities>(include_str!("../../systems/community/experiments/community.star")),
         ),
     ]
 }

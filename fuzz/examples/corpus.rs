@@ -187,9 +187,12 @@ fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut files = Vec::new();
     for system in fs::read_dir(root.join("systems"))? {
-        for entry in fs::read_dir(system?.path().join("service/experiments")).into_iter().flatten() {
+        let system = system?.path();
+        for entry in
+            ["experiments", "service/experiments"].iter().flat_map(|it| fs::read_dir(system.join(it))).flatten()
+        {
             let path = entry?.path();
-            if path.is_file() {
+            if path.extension().is_some_and(|extension| extension == "star") {
                 files.push(fs::read(path)?);
             }
         }

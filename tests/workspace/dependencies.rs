@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::code::root;
+use crate::code::{files, root};
 
 /// The workbench's crates, and which of the others each may depend on.
 const WORKBENCH: [(&str, &[&str]); 13] = [
@@ -125,4 +125,16 @@ fn the_lab_feature_links_no_system() {
     let links = |package: &Value| lab.iter().any(|name| name.split(' ').next() == package["name"].as_str());
     let linked: Vec<String> = packages().into_iter().filter(|(_, it)| links(it)).map(|(folder, _)| folder).collect();
     assert!(linked.contains(&"crates/lab".into()) && linked.iter().all(|it| it.starts_with("crates/")), "{linked:?}");
+}
+
+#[test]
+fn the_workbench_feature_links_every_experiment_and_no_server() {
+    let workbench = compiled("rumormill", &["--no-default-features", "--features=workbench"]);
+    let links = |name: &str| workbench.iter().any(|linked| linked.split(' ').next() == Some(name));
+    for (folder, package) in packages() {
+        if folder.starts_with("systems/") && !folder.ends_with("/protocol") {
+            assert_eq!(links(package["name"].as_str().unwrap()), !files(&folder, &[".star"]).is_empty(), "{folder}");
+        }
+    }
+    assert!(links("rumormill-store-experiments") && !links("rumormill-service"));
 }

@@ -9,7 +9,8 @@
 //! | `lab` | `lab()`, the command line and the lab without any built-in system; `experiment`, `run`, `trace` |
 //! | `systems` | all of the above, and the built-in systems: `protocols` and `community`, their experiments and commands |
 //! | `jobs` | `systems`, and `ring map` with its WebAssembly interpreter |
-//! | `binary` (default) | `jobs`, and the `rumormill` program |
+//! | `workbench` | `lab`, every built-in experiment and the `rumormill` program, without the systems' servers |
+//! | `binary` (default) | `jobs` and `workbench`: the whole `rumormill` program |
 #![doc = ""]
 #![doc = include_str!("../docs/first-protocol.md")]
 
@@ -43,6 +44,12 @@ pub use {
 use {
     rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,
     rumormill_membership_service as _, rumormill_overlay_service as _, rumormill_raft_service as _,
+};
+#[cfg(feature = "workbench")]
+use {
+    rumormill_community_experiments as _, rumormill_dht_experiments as _, rumormill_flood_service as _,
+    rumormill_membership_service as _, rumormill_overlay_experiments as _, rumormill_raft_service as _,
+    rumormill_store_experiments as _,
 };
 
 /// The other pages of the manual that have Rust code, so that it is compiled and run as doctests.

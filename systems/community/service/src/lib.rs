@@ -7,14 +7,11 @@ mod board;
 mod commands;
 pub mod ipv8;
 mod node;
-mod reproduce;
 
 pub use node::Node;
 pub use rumormill_community_protocol::*;
 
-use rumormill_cli::{Command, Experiments, Protocols, register};
+use rumormill_cli::{Command, register};
+use rumormill_community_experiments as _;
 
-register!(Protocols(|registry| registry.protocol::<workload::Communities>("community")));
-register!(Experiments(&[("community", include_str!("../experiments/community.star"))]));
 register!(Command::new::<commands::CommunityCommand>());
-register!(reproduce::REPRODUCTION);

@@ -4,21 +4,6 @@
 
 mod commands;
 pub mod drizzle;
-mod reproduce;
 pub mod ring;
 
-use rumormill_cli::{Experiments, Protocols, register};
-use rumormill_dht_protocol::Dht;
-use rumormill_dht_protocol::content::Swarm;
-use rumormill_dht_protocol::ring::Ring;
-use rumormill_dht_protocol::sync::simulation::FolderSync;
-
-register!(Protocols(|registry| registry.protocol::<Ring>("ring").protocol::<Dht>("dht").protocol::<Swarm>("swarm")));
-register!(Protocols(|registry| registry.protocol::<FolderSync>("folder-sync")));
-register!(Experiments(&[
-    ("dht", include_str!("../experiments/dht.star")),
-    ("folder-sync", include_str!("../experiments/folder-sync.star")),
-    ("ring", include_str!("../experiments/ring.star")),
-    ("ring-partition", include_str!("../experiments/ring-partition.star")),
-    ("swarm", include_str!("../experiments/swarm.star")),
-]));
+use rumormill_dht_experiments as _;

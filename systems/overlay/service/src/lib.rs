@@ -4,14 +4,10 @@
 
 mod commands;
 pub mod overlay;
-mod reproduce;
 mod status_view;
 pub mod tracker;
 
-use rumormill_cli::{Experiments, Protocols, StatusView, register};
-use rumormill_overlay_protocol::Overlay;
+use rumormill_cli::{StatusView, register};
+use rumormill_overlay_experiments as _;
 
-register!(Protocols(|registry| registry.protocol::<Overlay>("overlay")));
-register!(Experiments(&[("overlay", include_str!("../experiments/overlay.star")),]));
-register!(reproduce::REPRODUCTION);
 register!(StatusView(status_view::routes));

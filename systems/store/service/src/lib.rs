@@ -15,14 +15,12 @@ mod pending;
 mod process;
 mod random;
 mod replica;
-mod reproduce;
 mod resp;
 mod status_view;
 mod supervisor;
 
-use rumormill_cli::{Experiments, Protocols, StatusView, register};
-use rumormill_store_protocol::Store;
-use rumormill_store_protocol::apps::Bundle;
+use rumormill_cli::{StatusView, register};
+use rumormill_store_experiments as _;
 
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;
@@ -37,14 +35,6 @@ pub use replica::{Neighbors, Replica, ServeError};
 pub use resp::fuzz as fuzz_resp;
 pub use supervisor::{LaunchSpec, LogCallback, Ready, Supervisor, SupervisorError};
 
-register!(Protocols(|registry| registry.protocol::<Store<Bundle>>("store")));
-register!(Experiments(&[
-    ("store", include_str!("../experiments/store.star")),
-    ("store-faults", include_str!("../experiments/store-faults.star")),
-    ("store-members", include_str!("../experiments/store-members.star")),
-    ("store-ratings", include_str!("../experiments/store-ratings.star")),
-]));
-register!(reproduce::REPRODUCTION);
 register!(StatusView(status_view::routes));
 
 /// For fuzzing: parses bytes as a front end's response to `movies` and `store`.

@@ -23,7 +23,7 @@ use tally::{Lookup, Tally};
 pub(super) use chord::REPRODUCTION as CHORD;
 pub(super) use kademlia::REPRODUCTION as KADEMLIA;
 
-const EXPERIMENT: &str = include_str!("../../../experiments/reproduce/ring.star");
+const EXPERIMENT: &str = include_str!("../../../reproduce/ring.star");
 
 /// A run's parameters and measurements.
 type Run = (Setting, Tally);

@@ -13,7 +13,7 @@ use rumormill_run::Order;
 use super::policies::{BASELINES, PolicyKind, settled};
 use super::{Halt, Session, Table, compared, mean, networks, row};
 
-const EXPERIMENT: &str = include_str!("../../experiments/overlay.star");
+const EXPERIMENT: &str = include_str!("../../overlay.star");
 
 /// The length of a run in seconds. Messages count from `BEGIN` on, when the wiring has converged.
 const SECONDS: u64 = 1_800;

@@ -24,7 +24,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-const EXPERIMENT: &str = include_str!("../../../experiments/swarm.star");
+const EXPERIMENT: &str = include_str!("../../../swarm.star");
 
 /// The tolerated ratio of the distribution time to its lower bound.
 const TOLERANCE: f64 = 1.3;

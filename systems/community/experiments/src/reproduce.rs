@@ -6,8 +6,8 @@ use rumormill_cli::reproduce::{Cell, Findings, Halt, Reproduction, Session, Tabl
 use rumormill_core::plan::{Fault, NatKind, Peers, Plan};
 use rumormill_sim::{Settings, Simulation, StopRule};
 
-use crate::walker::Reachability;
-use crate::{Application, CommunityPeer, Config, Master, MessageType};
+use rumormill_community_protocol::walker::Reachability;
+use rumormill_community_protocol::{Application, CommunityPeer, Config, Master, MessageType};
 
 pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "nat",

@@ -24,7 +24,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
     run,
 };
 
-const EXPERIMENT: &str = include_str!("../../../experiments/reproduce/attacks.star");
+const EXPERIMENT: &str = include_str!("../../../reproduce/attacks.star");
 
 /// The fractions of nodes that attack.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];

@@ -27,7 +27,7 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
 };
 
 /// The experiment that every run uses, with different parameters.
-const EXPERIMENT: &str = include_str!("../../experiments/reproduce/lazy-replication.star");
+const EXPERIMENT: &str = include_str!("../../reproduce/lazy-replication.star");
 
 const NOTES: [&str; 7] = [
     "Our numbers come from simulated runs of the store's protocol, without message loss. The paper measured an Argus \
