@@ -21,7 +21,7 @@ pub(crate) const MAX_WAITING_EVENTS: usize = 65_536;
 const MAX_TEXT_BYTES: usize = 8 << 10;
 
 /// The size at which a batch of events is closed. It is well below the size limit of a control message.
-const PART_BYTES: usize = 2 << 20;
+const BATCH_BYTES: usize = 2 << 20;
 
 /// The bits of an event's sequence number that count within an incarnation. The other ten hold the incarnation.
 const INCARNATION_BITS: u32 = 30;
@@ -53,15 +53,15 @@ impl Outbox {
         Self { recording, community: Box::leak(protocol.into()), ..Self::default() }
     }
 
-    /// Takes up to `most` events, limited to what fits in a control message. Also returns the number of events dropped
-    /// since the last call.
-    pub fn take_events(&mut self, most: usize) -> Option<(Vec<Event>, u64)> {
+    /// Takes up to `max_events` events, limited to what fits in a control message. Also returns the number of events
+    /// dropped since the last call.
+    pub fn take_events(&mut self, max_events: usize) -> Option<(Vec<Event>, u64)> {
         if self.events.is_empty() && self.dropped == 0 {
             return None;
         }
         let mut bytes = 0;
-        let fits = self.events.iter().take(most).take_while(|event| {
-            let is_room = bytes < PART_BYTES;
+        let fits = self.events.iter().take(max_events).take_while(|event| {
+            let is_room = bytes < BATCH_BYTES;
             bytes += encoded_size(event);
             is_room
         });
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn each_batch_of_events_fits_in_a_document() {
+    fn each_event_batch_fits_in_a_control_message() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
         let emitter = emitter(&outbox, 3, 0);
         for _ in 0..1_000 {

@@ -227,7 +227,7 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N], FrameError> {
 /// When that check fails.
 pub fn fuzz_frame(bytes: &[u8]) {
     crate::link::fuzz_stream(bytes);
-    let again = match Frame::decode(bytes, 64 * 1024) {
+    let reencoded = match Frame::decode(bytes, 64 * 1024) {
         Err(_) => return,
         Ok(Frame::Hello(hello)) => hello.encode(),
         Ok(Frame::Pass(chain)) => {
@@ -238,7 +238,7 @@ pub fn fuzz_frame(bytes: &[u8]) {
     };
     // A record may have a non-canonical encoding (padded varints), so only frames without records are compared.
     if bytes.get(3) == Some(&0) || bytes.get(1) == Some(&HELLO) {
-        assert_eq!(&again[4..], bytes, "a decoded frame must round-trip");
+        assert_eq!(&reencoded[4..], bytes, "a decoded frame must round-trip");
     }
 }
 

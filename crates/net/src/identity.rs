@@ -184,7 +184,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     #[test]
-    fn the_id_of_a_key_is_pinned() {
+    fn peer_id_derivation_is_stable() {
         let identity = Identity::from_seed(&[7; 32]);
         let hash = blake3::hash(&identity.key().0);
         assert_eq!(identity.id().to_bytes(), hash.as_bytes()[..8]);

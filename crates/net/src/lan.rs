@@ -21,10 +21,10 @@ const CONTACT: &str = "contact";
 const FOUND_MAX: usize = 16;
 
 /// The browse timeout. Responders answer within a second, and this leaves time for one more query.
-const LISTEN_FOR: Duration = Duration::from_millis(2_500);
+const BROWSE_TIMEOUT: Duration = Duration::from_millis(2_500);
 
 /// How long to keep listening after the first response.
-const LISTEN_ON: Duration = Duration::from_millis(300);
+const LINGER: Duration = Duration::from_millis(300);
 
 /// The error for a network that does not support multicast.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -88,25 +88,25 @@ async fn listen<T: PartialEq + Send + 'static>(
     at: IpAddr,
     read: impl Fn(&ResolvedService) -> Vec<T> + Send + 'static,
 ) -> Result<Vec<T>, NoMulticast> {
-    let heard = spawn_blocking(move || {
+    let responses = spawn_blocking(move || {
         let daemon = on_network_of(at)?;
-        let heard = daemon.browse(service).map_err(failed(at))?;
-        let (mut found, mut until) = (Vec::new(), Instant::now() + LISTEN_FOR);
+        let responses = daemon.browse(service).map_err(failed(at))?;
+        let (mut found, mut until) = (Vec::new(), Instant::now() + BROWSE_TIMEOUT);
         while found.len() < FOUND_MAX
-            && let Ok(event) = heard.recv_deadline(until)
+            && let Ok(event) = responses.recv_deadline(until)
         {
             let ServiceEvent::ServiceResolved(service) = event else { continue };
             let new: Vec<T> = read(&service).into_iter().filter(|one| !found.contains(one)).collect();
             if !new.is_empty() {
                 found.extend(new);
-                until = until.min(Instant::now() + LISTEN_ON);
+                until = until.min(Instant::now() + LINGER);
             }
         }
         found.truncate(FOUND_MAX);
         let _ = daemon.shutdown();
         Ok(found)
     });
-    heard.await.unwrap_or_else(|error| Err(failed(at)(error)))
+    responses.await.unwrap_or_else(|error| Err(failed(at)(error)))
 }
 
 fn on_network_of(at: IpAddr) -> Result<ServiceDaemon, NoMulticast> {

@@ -114,7 +114,7 @@ impl Trust {
     /// Returns the admission policy, if the network is closed.
     #[must_use]
     pub const fn admission_policy(&self) -> Option<&AdmissionPolicy> {
-        if let Self::Invited(gate) = self { Some(gate) } else { None }
+        if let Self::Invited(policy) = self { Some(policy) } else { None }
     }
 
     /// The former name of [`Trust::admission_policy`].

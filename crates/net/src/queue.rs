@@ -18,7 +18,7 @@ struct Inner<T> {
     /// The consumer's waker.
     consumer: RefCell<Option<Waker>>,
     /// Notified when there is room again.
-    room: Notify,
+    not_full: Notify,
     full: Cell<bool>,
     closed: Cell<bool>,
 }
@@ -41,7 +41,7 @@ impl<T> Queue<T> {
             items: RefCell::default(),
             limit,
             consumer: RefCell::default(),
-            room: Notify::new(),
+            not_full: Notify::new(),
             full: Cell::new(false),
             closed: Cell::new(false),
         }))
@@ -75,14 +75,14 @@ impl<T> Queue<T> {
             item = back;
             // No wake-up can be lost between the check and the wait, because all tasks run on one thread.
             self.0.full.set(true);
-            self.0.room.notified().await;
+            self.0.not_full.notified().await;
         }
     }
 
     /// Marks the consumer as gone, and wakes the producers that wait for room.
     pub fn close(&self) {
         self.0.closed.set(true);
-        self.0.room.notify_waiters();
+        self.0.not_full.notify_waiters();
     }
 
     /// Returns items that were taken to the front of the queue, even if that exceeds the limit.
@@ -98,7 +98,7 @@ impl<T> Queue<T> {
         // Producers are woken only at half capacity, so that they refill in batches.
         if self.0.full.get() && items.len() <= self.0.limit / 2 {
             self.0.full.set(false);
-            self.0.room.notify_waiters();
+            self.0.not_full.notify_waiters();
         }
         item
     }
@@ -138,9 +138,9 @@ impl<T> Queue<T> {
 
 /// Yields to the other runnable tasks on this thread. Unlike tokio's `yield_now`, it does not poll the I/O driver.
 pub(crate) async fn yield_to_tasks() {
-    let mut given = false;
+    let mut has_yielded = false;
     poll_fn(|cx| {
-        if std::mem::replace(&mut given, true) {
+        if std::mem::replace(&mut has_yielded, true) {
             return Poll::Ready(());
         }
         cx.waker().wake_by_ref();

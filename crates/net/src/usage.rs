@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn this_process_has_memory_and_increasing_cpu_time() {
+    fn usage_reports_memory_and_increasing_cpu_time() {
         let before = usage(std::process::id()).unwrap();
         assert!(before.memory_bytes > 100_000);
         while usage(std::process::id()).unwrap().cpu == before.cpu {

@@ -12,7 +12,7 @@ use crate::Identity;
 /// The environment variable that overrides the address at which other hosts reach this one.
 const ADDRESS: &str = "RUMORMILL_HOST_ADDRESS";
 
-/// Connects this process, which [`Cluster::connect`](super::Cluster::connect) has started, to its coordinator. From then
+/// Connects this process, which [`Cluster::connect`](super::Cluster::connect) started, to its coordinator. From then
 /// on, its standard output goes to its standard error.
 ///
 /// # Errors

@@ -22,7 +22,7 @@ const QUEUED: usize = 8;
 const HEARTBEAT: Duration = Duration::from_secs(1);
 
 /// The other end is considered dead if nothing arrives for this long.
-const SILENCE: Duration = Duration::from_secs(12);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// One end of a connection.
 #[derive(Debug)]
@@ -119,12 +119,12 @@ async fn read(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
             message.resize(start + length, 0);
             from.read_exact(&mut message[start..]).await.map(|_| header & LAST != 0)
         };
-        match timeout(SILENCE, chunk).await {
+        match timeout(HEARTBEAT_TIMEOUT, chunk).await {
             Ok(Ok(true)) => return Ok(message),
             Ok(Ok(false)) => {}
             Ok(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => return Err(closed()),
             Ok(Err(error)) => return Err(error),
-            Err(_) => return Err(io::Error::other(format!("no response for {} s", SILENCE.as_secs()))),
+            Err(_) => return Err(io::Error::other(format!("no response for {} s", HEARTBEAT_TIMEOUT.as_secs()))),
         }
     }
 }

@@ -26,7 +26,7 @@ use crate::tls::{Handshakes, server_name};
 const BEYOND_LIMITS: &str = "Requested partition configuration not available";
 
 /// The initial and maximum interval for polling a queued job. The interval doubles after each poll.
-const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 
 /// The approximate delay before the user is told that a job step inside an allocation has not started.
 const STEP_NOTICE: Duration = Duration::from_secs(8);
@@ -55,7 +55,7 @@ impl Notice {
 
 /// Reports why srun waits. It returns only if srun would wait for ever.
 async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: Option<String>) -> ClusterError {
-    let (mut job, mut delay, mut reported) = (None::<String>, ASK_EVERY.0, BTreeSet::new());
+    let (mut job, mut delay, mut reported) = (None::<String>, POLL_INTERVAL.0, BTreeSet::new());
     loop {
         let text = tokio::select! {
             Some(notice) = notices.recv() => match notice {
@@ -67,7 +67,7 @@ async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: O
                 Notice::StepDelayed(line) => line,
             },
             () = tokio::time::sleep(delay) => {
-                delay = ASK_EVERY.1.min(delay * 2);
+                delay = POLL_INTERVAL.1.min(delay * 2);
                 match (job.clone(), std::env::var("SLURM_JOB_ID")) {
                     (Some(id), _) => match tokio::task::spawn_blocking(move || slurm::state(&id)).await {
                         Ok(Ok(ArrayState { stuck: Some(why), .. })) => return ClusterError::Refused(why),

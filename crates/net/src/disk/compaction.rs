@@ -14,12 +14,12 @@ use super::{DiskError, StorageEngine};
 /// Less garbage than this is not worth a compaction.
 const MIN_BYTES: u64 = 4 << 20;
 
-/// A database or a value file is compacted when the fraction of garbage reaches `1 / PARTS`.
-const PARTS: u8 = 5;
+/// A database or a value file is compacted when the fraction of garbage reaches `1 / GARBAGE_DIVISOR`.
+const GARBAGE_DIVISOR: u8 = 5;
 
 /// The options of a new database with large values.
 pub(super) fn separation() -> KvSeparationOptions {
-    KvSeparationOptions::default().staleness_threshold(1.0 / f32::from(PARTS)).age_cutoff(1.0)
+    KvSeparationOptions::default().staleness_threshold(1.0 / f32::from(GARBAGE_DIVISOR)).age_cutoff(1.0)
 }
 
 /// The bytes that were overwritten or removed since the last compaction began.
@@ -33,7 +33,7 @@ impl Garbage {
     /// Counts more garbage, and starts a compaction on its own thread when there is enough.
     pub fn add(self: &Arc<Self>, bytes: u64, storage: &StorageEngine, keys: &Keyspace) {
         let bytes = self.bytes.fetch_add(bytes, SeqCst) + bytes;
-        let is_due = bytes >= MIN_BYTES && bytes >= keys.disk_space() / u64::from(PARTS);
+        let is_due = bytes >= MIN_BYTES && bytes >= keys.disk_space() / u64::from(GARBAGE_DIVISOR);
         if !is_due || self.is_compacting.swap(true, SeqCst) {
             return;
         }

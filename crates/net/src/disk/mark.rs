@@ -33,8 +33,8 @@ impl Mark {
         };
         Ok(match bytes.as_chunks::<8>().0 {
             // The count is stored twice, so that a corrupt mark is not mistaken for a corrupt database.
-            [count, again, stamp @ ..] if count == again => {
-                let is_copy = !origin(folder).is_ok_and(|origin| origin == stamp);
+            [count, duplicate, recorded_origin @ ..] if count == duplicate => {
+                let is_copy = !origin(folder).is_ok_and(|origin| origin == recorded_origin);
                 Evidence { commits: u64::from_be_bytes(*count), is_copy }
             }
             _ => Evidence { commits: 0, is_copy: true },

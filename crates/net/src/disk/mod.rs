@@ -261,13 +261,13 @@ mod tests {
     async fn the_last_write_to_a_key_wins() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
-        let gone = |key: &[u8]| (key.to_vec(), None);
+        let removal = |key: &[u8]| (key.to_vec(), None);
         disk.write([
             write(b"b", b"1"),
             write(b"a", b"1"),
-            gone(b"b"),
+            removal(b"b"),
             write(b"c", b"1"),
-            gone(b"c"),
+            removal(b"c"),
             write(b"a", b"2"),
         ]);
         let last = disk.write([write(b"c", b"2")]);

@@ -79,7 +79,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
         );
     }
     remove(&saved).map_err(failed)?;
-    storage.count_in(Mark::create(folder, commits).map_err(failed)?);
+    storage.attach_mark(Mark::create(folder, commits).map_err(failed)?);
     Ok(storage)
 }
 
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn no_flipped_bit_loses_a_commit_silently_or_destroys_the_journal() {
+    fn bit_flips_never_cause_silent_data_loss_or_destroy_the_journal() {
         let length = written().2.len();
         let mut rolled_back = 0;
         for place in (0..length).step_by(if std::env::var_os("RUMORMILL_FULL").is_some() { 1 } else { 41 }) {

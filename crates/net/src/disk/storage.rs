@@ -77,7 +77,7 @@ impl StorageEngine {
     }
 
     /// From now on, records the number of commits in `mark`.
-    pub(super) fn count_in(&self, mark: Mark) {
+    pub(super) fn attach_mark(&self, mark: Mark) {
         self.commits.lock().unwrap_or_else(PoisonError::into_inner).1 = Some(mark);
     }
 
@@ -195,11 +195,11 @@ fn last_of_each(mut writes: Vec<Write>) -> impl Iterator<Item = Write> {
 
 /// Removes the database in `folder`, if there is one. It must not be open.
 pub(crate) fn wipe(folder: &Path) -> io::Result<()> {
-    let scrap = folder.join(REMOVING);
-    remove(&scrap)?;
+    let removing = folder.join(REMOVING);
+    remove(&removing)?;
     // The rename is atomic, so a crash cannot leave a partly removed database.
-    ignore_not_found(std::fs::rename(folder.join(FOLDER), &scrap))?;
-    remove(&scrap)?;
+    ignore_not_found(std::fs::rename(folder.join(FOLDER), &removing))?;
+    remove(&removing)?;
     ignore_not_found(std::fs::remove_file(folder.join(CREATING)))
 }
 

@@ -364,7 +364,7 @@ impl Links {
 
     /// Closes the links and waits until the socket's port is free again. The wait is bounded, because connections to
     /// unresponsive peers linger.
-    pub async fn gone(self) {
+    pub async fn shut_down(self) {
         self.close();
         self.closed().await;
         let socket = self.0.socket.clone();

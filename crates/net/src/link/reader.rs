@@ -22,7 +22,7 @@ use crate::{Call, PeerKey};
 const GRACE: Duration = Duration::from_millis(500);
 
 /// Maximum lifetime of a connection in a closed network. Reconnecting checks the capability chain again.
-const LONGEST_SLEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+const MAX_LIFETIME: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// Minimum interval between two warnings about peers of other versions.
 const WARN_EVERY: Duration = Duration::from_secs(60);
@@ -216,10 +216,10 @@ async fn exchange(
 /// Closes a connection when the other side's capability chain expires.
 async fn expire(link: &Established, valid_for: Option<Duration>) -> End {
     match valid_for {
-        Some(valid_for) => sleep(valid_for.min(LONGEST_SLEEP)).await,
+        Some(valid_for) => sleep(valid_for.min(MAX_LIFETIME)).await,
         None => std::future::pending().await,
     }
-    if valid_for.is_some_and(|valid_for| valid_for <= LONGEST_SLEEP) {
+    if valid_for.is_some_and(|valid_for| valid_for <= MAX_LIFETIME) {
         Refusal::Expired.close(&link.connection);
     } else {
         CloseCode::Expelled.close(&link.connection, "the capability chain must be shown again");
@@ -236,7 +236,7 @@ async fn read(
     valid_for: Option<Duration>,
 ) {
     let Some(slot) = inner.slot(remote) else { return };
-    if slot.uses(&link) && slot.hint(Link::Up) {
+    if slot.uses(&link) && slot.update_reported(Link::Up) {
         inner.inbox.put(Input::Link { peer: remote, link: Link::Up }).await;
     }
     let end = tokio::select! {
@@ -269,7 +269,7 @@ async fn read(
             if closed.error_code == (CloseCode::Idle as u32).into()
     );
     let was_idle = closed_as_idle || matches!(link.connection.close_reason(), Some(ConnectionError::LocallyClosed));
-    if slot.lose(&link) && !was_idle && slot.hint(Link::Down) {
+    if slot.lose(&link) && !was_idle && slot.update_reported(Link::Down) {
         inner.inbox.put(Input::Link { peer: remote, link: Link::Down }).await;
     }
 }

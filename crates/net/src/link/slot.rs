@@ -36,7 +36,7 @@ pub(super) struct Slot {
     pub kept: Cell<bool>,
     /// Why the last connection was refused, if no message has come since.
     pub refusal: Cell<Option<super::Refusal>>,
-    hinted: Cell<Option<Link>>,
+    reported: Cell<Option<Link>>,
 }
 
 impl Slot {
@@ -74,8 +74,8 @@ impl Slot {
     }
 
     /// Records the link's state and returns whether it differs from the one last reported to the protocol.
-    pub fn hint(&self, link: Link) -> bool {
-        self.hinted.replace(Some(link)) != Some(link)
+    pub fn update_reported(&self, link: Link) -> bool {
+        self.reported.replace(Some(link)) != Some(link)
     }
 }
 
@@ -97,7 +97,7 @@ mod tests {
     const LARGE: PeerId = PeerId(2);
 
     #[test]
-    fn both_sides_keep_the_same_of_two_simultaneous_connections() {
+    fn both_sides_keep_the_same_connection_after_simultaneous_dials() {
         // In either order of arrival, the connection dialled by the smaller id wins.
         assert!(replaces((5, 5), (LARGE, SMALL), SMALL));
         assert!(!replaces((5, 5), (SMALL, LARGE), SMALL));

@@ -109,18 +109,18 @@ impl UdpPoller for WritePoller {
             self.awaited = None;
             return Poll::Ready(Ok(()));
         }
-        let again = match self.awaited.take() {
-            Some(again) => again,
+        let duplicate = match self.awaited.take() {
+            Some(duplicate) => duplicate,
             None => watched(self.socket.io.get_ref().try_clone()?, Interest::WRITABLE)?,
         };
-        match again.poll_write_ready(cx) {
+        match duplicate.poll_write_ready(cx) {
             Poll::Ready(room) => {
                 drop(room?);
                 self.socket.is_full.store(false, Ordering::Relaxed);
                 Poll::Ready(Ok(()))
             }
             Poll::Pending => {
-                self.awaited = Some(again);
+                self.awaited = Some(duplicate);
                 Poll::Pending
             }
         }

@@ -208,8 +208,8 @@ fn a_dialled_peer_with_the_wrong_key_is_refused() {
         // Dials 3's address expecting 2's key: first directly, then through a record of 2 with that address.
         let error = one.dial(&server_name(&two.identity.key()), &three).await.unwrap_err();
         assert!(matches!(error, quinn::ConnectionError::TransportError(_)), "{error}");
-        let misled = PeerRecord::new(&two.identity, 1, &[three.links.address().unwrap()]);
-        one.book.learn(misled, Origin::Peer);
+        let wrong_address = PeerRecord::new(&two.identity, 1, &[three.links.address().unwrap()]);
+        one.book.learn(wrong_address, Origin::Peer);
         one.send(&two, b"for two only");
         sleep(Duration::from_millis(500)).await;
         assert!(three.inputs.take().is_none(), "3 received a message for 2");
@@ -286,10 +286,10 @@ fn a_peer_that_reboots_is_found_at_its_new_address() {
         one.knows(&two);
         one.send(&two, b"first");
         assert!(two.message().await.is_some());
-        let mut again = side_with(2, 2, trust().0);
-        assert!(one.book.learn(again.record(2), Origin::Tracker));
-        one.send(&again, b"second");
-        assert_eq!(again.message().await, Some((one.id(), b"second".to_vec())));
+        let mut rebooted = side_with(2, 2, trust().0);
+        assert!(one.book.learn(rebooted.record(2), Origin::Tracker));
+        one.send(&rebooted, b"second");
+        assert_eq!(rebooted.message().await, Some((one.id(), b"second".to_vec())));
         while let Some(input) = two.inputs.take() {
             assert!(matches!(input, Input::Link { .. }), "the previous incarnation received {input:?}");
         }
@@ -327,19 +327,19 @@ fn links_report_when_they_go_up_and_down() {
         let (one, two) = (side(1), side(2));
         one.knows(&two);
         one.send(&two, b"hello");
-        let mut hints = Vec::new();
+        let mut link_events = Vec::new();
         for _ in 0..2 {
             if let Input::Link { peer, link } = two.inputs.next().await {
-                hints.push((peer, link));
+                link_events.push((peer, link));
             }
         }
         one.links.close();
         while let Ok(input) = timeout(Duration::from_secs(1), two.inputs.next()).await {
             if let Input::Link { peer, link } = input {
-                hints.push((peer, link));
+                link_events.push((peer, link));
             }
         }
-        assert_eq!(hints, [(one.id(), Link::Up), (one.id(), Link::Down)]);
+        assert_eq!(link_events, [(one.id(), Link::Up), (one.id(), Link::Down)]);
     });
 }
 

@@ -37,9 +37,9 @@ pub(super) async fn run(inner: Rc<Inner>, remote: PeerId, queue: Queue<Outgoing>
         let (connected, kept) = (writer.using.is_some(), slot.kept.get());
         tokio::select! {
             () = queue.filled() => writer.deliver().await,
-            () = slot.changed.notified() => writer.follow(),
+            () = slot.changed.notified() => writer.switch_connection(),
             () = sleep(IDLE_AFTER / 4), if connected && !kept => writer.close_if_idle(),
-            () = writer.reach(), if kept && !connected => {}
+            () = writer.connect_or_back_off(), if kept && !connected => {}
         }
     }
 }
@@ -119,7 +119,7 @@ impl Writer {
     /// Switches to the link's current connection and returns whether there is one. Closes it if a newer record shows
     /// that the other peer has rebooted since.
     fn connected(&mut self) -> bool {
-        self.follow();
+        self.switch_connection();
         let newest = self.inner.book.record(self.remote).map_or(0, |record| record.sequence());
         if let Some((link, _)) = self.using.take_if(|(link, _)| link.boot < newest) {
             CloseCode::Replaced.close(&link.connection, "rebooted");
@@ -128,7 +128,7 @@ impl Writer {
     }
 
     /// Switches to the link's current connection.
-    fn follow(&mut self) {
+    fn switch_connection(&mut self) {
         let current = self.slot.current();
         let same = match (&self.using, &current) {
             (Some((using, _)), Some(current)) => Rc::ptr_eq(using, current),
@@ -170,7 +170,7 @@ impl Writer {
     }
 
     /// Connects, or backs off if that fails.
-    async fn reach(&mut self) {
+    async fn connect_or_back_off(&mut self) {
         if !self.connected() && !self.connect().await {
             self.back_off().await;
         }

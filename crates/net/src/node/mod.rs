@@ -116,7 +116,7 @@ impl<P: Launch + 'static> Node<P> {
         };
         let trust = match (&settings.gate, &settings.allow) {
             _ if !settings.open => Trust::Members { members: Arc::clone(&members), tracker: None },
-            (Some(gate), _) => Trust::Invited(gate.clone()),
+            (Some(policy), _) => Trust::Invited(policy.clone()),
             (None, Some(keys)) => Trust::Listed(Arc::new(keys.clone())),
             (None, None) => Trust::Anyone,
         };
@@ -199,7 +199,7 @@ async fn run_to_end<P: Launch + 'static>(
         // The protocol's state may be inconsistent, but it is never used again.
         Err(panic) => Err(NodeError::Panicked(panic_message(&*panic).to_string())),
     };
-    links.gone().await;
+    links.shut_down().await;
     drop(folder);
     let _ = end.send(Some(result.map_err(Arc::new)));
 }

@@ -209,7 +209,7 @@ impl<P: Hosted + 'static> Driver<P> {
                 return Ok(Wake::Inbox);
             }
         }
-        let (awake, heard) = (!self.paused, self.undelivered.is_empty());
+        let (awake, all_delivered) = (!self.paused, self.undelivered.is_empty());
         let now = self.clock.now();
         let (clock, mut slow) = (self.clock, ReusableSleep::default());
         let worked = sleep(clock, now, self.working.as_ref().map(|(until, _)| *until), &mut slow);
@@ -240,7 +240,7 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(tokio::select! {
             command = command_queue.recv() => Wake::Command(command),
             ticket = disk.committed() => Wake::Durable(ticket?),
-            () = room, if !heard => Wake::Room,
+            () = room, if !all_delivered => Wake::Room,
             () = departure, if awake => Wake::Departure,
             () = worked, if awake => Wake::Worked,
             () = timer, if idle => match self.timers.due(self.clock.now()) {

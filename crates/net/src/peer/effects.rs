@@ -184,8 +184,8 @@ impl<P: Hosted + 'static> Driver<P> {
         let Some(receiver) = parts.world.members.number(to) else {
             return drop_for("unknown receiver; outside the simulator, ids are not peer numbers, so use cx.peer_id");
         };
-        let fate = injector.borrow_mut().decide(parts.peerid, receiver, body.len(), now);
-        let delivery = match fate {
+        let decision = injector.borrow_mut().decide(parts.peerid, receiver, body.len(), now);
+        let delivery = match decision {
             Decision::Delivered(delivery) => delivery,
             Decision::Lost(why) => return drop_for(why),
         };

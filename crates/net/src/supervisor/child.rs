@@ -87,23 +87,23 @@ impl Spawner {
         let pid = child.id().ok_or_else(|| io::Error::other("the process exited immediately"))?;
         let (signals, wanted) = mpsc::channel(MAX_SIGNALS);
         let stdin = child.stdin.take();
-        let guard = async move {
+        let monitor = async move {
             let feed = async {
                 if let Some(mut stdin) = stdin {
                     // A child that exits before it has read everything reports why on standard error.
                     let _ = stdin.write_all(&input).await;
                 }
             };
-            let (exit, ()) = tokio::join!(guard(child, wanted), feed);
+            let (exit, ()) = tokio::join!(monitor(child, wanted), feed);
             exit
         };
-        Ok((Running { pid, signals }, guard))
+        Ok((Running { pid, signals }, monitor))
     }
 }
 
 /// Forwards signals to a child until it exits. The child is reaped only here, so a signal cannot hit another process
 /// that has reused its id.
-async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
+async fn monitor(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
     let stderr = child.stderr.take();
     let (last_lines, lines) = oneshot::channel();
     if let Some(stderr) = stderr {
@@ -184,8 +184,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_tail_of_a_childs_output_is_kept() {
-        let said: String = (0..100).map(|line| format!("line {line}\n")).collect();
-        let kept = tail_with(said.as_bytes(), |_| {}).await;
+        let output: String = (0..100).map(|line| format!("line {line}\n")).collect();
+        let kept = tail_with(output.as_bytes(), |_| {}).await;
         assert!(kept.starts_with("line 80\n") && kept.ends_with("line 99"), "{kept}");
         let long = tail_with(vec![b'x'; 1 << 20].as_slice(), |_| {}).await;
         assert_eq!(long.len(), MAX_LINE_BYTES);

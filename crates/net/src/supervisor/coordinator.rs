@@ -94,7 +94,7 @@ pub(super) struct PeerState {
     pub condition: Condition,
     pub paused: bool,
     /// A restart that waits for the peer's process to exit.
-    pub again: Option<DiskFate>,
+    pub pending_restart: Option<DiskFate>,
     /// Whether its process was killed externally and is due to be restarted.
     pub killed: bool,
 }
@@ -123,7 +123,7 @@ impl Coordinator {
                 break verdict;
             }
             let next = self.timeline.next().map_or(limit, |next| next.min(limit));
-            let alarm = sleep_until(self.clock.deadline(next));
+            let timer = sleep_until(self.clock.deadline(next));
             tokio::select! {
                 Some((incarnation, notifications)) = self.notifications.recv() => self.handle_notification(incarnation, notifications).await,
                 control_request = self.control_requests.recv() => match control_request {
@@ -136,7 +136,7 @@ impl Coordinator {
                     Some(ControlRequest::Request { peerid, text }) => self.request(peerid, text),
                     Some(ControlRequest::Stop) | None => break (Outcome::Stopped, None),
                 },
-                () = alarm => {
+                () = timer => {
                     while let Some(action) = self.timeline.due(self.clock.now()) {
                         self.act(action).await;
                     }
@@ -222,7 +222,7 @@ impl Coordinator {
             _ if !present => {}
             Notification::Report(Up::Ready) => {
                 unit.ready = true;
-                self.go(index);
+                self.send_start(index);
             }
             Notification::Report(Up::Failed { peerid, error }) => {
                 self.failure = Some(format!("peer {peerid}: {error}"))
@@ -235,7 +235,7 @@ impl Coordinator {
     }
 
     /// Tells a ready process that the run has begun, and sends it the faults and commands that it missed.
-    pub(super) fn go(&mut self, index: usize) {
+    pub(super) fn send_start(&mut self, index: usize) {
         let (start_ns, past) = (self.start_ns, self.past.clone());
         let unit = &mut self.units[index];
         let missed = std::mem::take(&mut unit.backlog);

@@ -9,7 +9,7 @@ use super::timeline::Action;
 use crate::control::{Down, TimedFault};
 
 /// Maximum number of faults in the history that is replayed to new processes. A heal removes its link faults.
-const MAX_PAST: usize = 4_096;
+const MAX_FAULT_HISTORY: usize = 4_096;
 
 impl Coordinator {
     /// Executes an action of the timeline.
@@ -30,7 +30,7 @@ impl Coordinator {
     pub(super) fn apply_initial_faults(&mut self) {
         for action in std::iter::from_fn(|| self.timeline.due(Instant::ZERO)).collect::<Vec<_>>() {
             match action {
-                Action::Fault(fault) if is_of_links(&fault) || fault == Fault::Heal => {
+                Action::Fault(fault) if is_link_fault(&fault) || fault == Fault::Heal => {
                     self.fault(Instant::ZERO, fault.name(), fault.to_string());
                     self.remember(TimedFault { at: Instant::ZERO, fault });
                 }
@@ -82,8 +82,8 @@ impl Coordinator {
 
     fn remember(&mut self, timed: TimedFault) {
         if timed.fault == Fault::Heal {
-            self.past.retain(|timed| !is_of_links(&timed.fault));
-        } else if self.past.len() < MAX_PAST {
+            self.past.retain(|timed| !is_link_fault(&timed.fault));
+        } else if self.past.len() < MAX_FAULT_HISTORY {
             self.past.push(timed);
         }
     }
@@ -109,7 +109,7 @@ impl Coordinator {
     /// Restarts a crashed peer, as soon as its process has exited.
     async fn restart(&mut self, peerid: u32, disk: DiskFate) {
         match self.peer(peerid).condition {
-            Condition::Dying => self.peer_mut(peerid).again = Some(disk),
+            Condition::Dying => self.peer_mut(peerid).pending_restart = Some(disk),
             Condition::Down => self.boot(&[peerid], disk).await,
             Condition::Up | Condition::NotStarted => {}
         }
@@ -130,7 +130,7 @@ impl Coordinator {
 }
 
 /// Whether a fault affects links, so that a heal undoes it.
-fn is_of_links(fault: &Fault) -> bool {
+fn is_link_fault(fault: &Fault) -> bool {
     matches!(fault, Fault::Partition { .. } | Fault::Cut { .. } | Fault::Link { .. })
 }
 

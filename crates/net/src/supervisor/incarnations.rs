@@ -25,19 +25,19 @@ impl Coordinator {
         self.forget_process(index);
         let peers = self.units[index].peers.clone();
         let mut unplanned = Vec::new();
-        let mut again = Vec::new();
+        let mut pending_restart = Vec::new();
         for &peerid in &peers {
             let peer = self.peer_mut(peerid);
             peer.paused = false;
             match peer.condition {
                 Condition::Up => unplanned.push(peerid),
-                Condition::Dying => again.extend(peer.again.take().map(|fate| (peerid, fate))),
+                Condition::Dying => pending_restart.extend(peer.pending_restart.take().map(|fate| (peerid, fate))),
                 Condition::NotStarted | Condition::Down => continue,
             }
             peer.condition = Condition::Down;
             self.crashed(peerid, &exit.how);
         }
-        for (peerid, fate) in again {
+        for (peerid, fate) in pending_restart {
             self.boot(&[peerid], fate).await;
         }
         if !unplanned.is_empty() {

@@ -100,11 +100,11 @@ impl Machine {
             recording,
             parent: std::process::id(),
         };
-        let (running, guard) = self.spawner.start(&self.binary, &args, assignment.to_bytes()).await?;
+        let (running, monitor) = self.spawner.start(&self.binary, &args, assignment.to_bytes()).await?;
         while self.tasks.try_join_next().is_some() {}
         let notifications = self.router.notifications.clone();
         self.tasks.spawn(async move {
-            let exit = guard.await;
+            let exit = monitor.await;
             let _ = notifications.send((incarnation, Notification::Exited(exit))).await;
         });
         Ok(running)

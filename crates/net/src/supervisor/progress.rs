@@ -17,7 +17,7 @@ struct Reported {
     /// The status of the current or last incarnation.
     status: PeerStatus,
     /// The summed counters of all earlier incarnations.
-    past: Counts,
+    earlier_counts: Counts,
 }
 
 impl Tally {
@@ -32,7 +32,7 @@ impl Tally {
     /// Begins a new incarnation, which is not done and has no targets yet.
     pub fn begin(&mut self, peerid: u32, incarnation: u32) {
         if let Some(reported) = self.of(peerid) {
-            add(&mut reported.past, &reported.status.counts);
+            add(&mut reported.earlier_counts, &reported.status.counts);
             reported.status = PeerStatus { peerid, incarnation, ..PeerStatus::default() };
         }
     }
@@ -64,8 +64,8 @@ impl Tally {
         let mut counts = Counts::default();
         let mut targets: BTreeMap<String, TargetReport> = BTreeMap::new();
         report.done = 0;
-        for Reported { status, past } in &self.peers {
-            add(&mut counts, past);
+        for Reported { status, earlier_counts } in &self.peers {
+            add(&mut counts, earlier_counts);
             add(&mut counts, &status.counts);
             report.done += u32::from(status.done);
             for target in &status.targets {

@@ -84,14 +84,14 @@ impl Coordinator {
             }
         }
         while let Some(waiting) = self.units.iter().position(|unit| unit.running.is_some() && !unit.ready) {
-            let heard = tokio::select! {
-                heard = timeout_at(deadline, self.notifications.recv()) => heard,
+            let received = tokio::select! {
+                received = timeout_at(deadline, self.notifications.recv()) => received,
                 control_request = self.control_requests.recv() => match control_request {
                     Some(ControlRequest::Stop) | None => return Err(StartError::Stopped),
                     Some(_) => continue,
                 },
             };
-            match heard {
+            match received {
                 Ok(Some((incarnation, notifications))) => {
                     // Extend the deadline on any progress, so that a busy machine does not time out.
                     if matches!(notifications, Notification::Connected(_) | Notification::Report(Up::Ready)) {
@@ -112,7 +112,7 @@ impl Coordinator {
         self.note_placement();
         self.apply_initial_faults();
         for unit in 0..self.units.len() {
-            self.go(unit);
+            self.send_start(unit);
         }
         Ok(())
     }
@@ -152,7 +152,7 @@ fn states(seats: &[Unit], joiners: &[u32], peers: u32) -> Vec<PeerState> {
     let state = |(unit, peerid): (usize, u32)| {
         let is_late_joiner = joiners.binary_search(&peerid).is_ok();
         let condition = if is_late_joiner { Condition::NotStarted } else { Condition::Up };
-        PeerState { unit, incarnation: 0, condition, paused: false, again: None, killed: false }
+        PeerState { unit, incarnation: 0, condition, paused: false, pending_restart: None, killed: false }
     };
     units.into_iter().zip(1..).map(state).collect()
 }

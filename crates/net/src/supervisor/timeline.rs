@@ -99,7 +99,7 @@ mod tests {
     use rumormill_core::plan::Peers;
 
     #[test]
-    fn a_churning_peer_leaves_and_returns_in_turn_until_the_end() {
+    fn churn_alternates_between_leaving_and_rejoining() {
         let second = Duration::from_secs(1);
         let churn = Churn::Exponential {
             mean_up: second,

@@ -68,8 +68,8 @@ impl Tracker {
         let bind = |source| TrackerError::Bind { listen, source };
         let socket = std::net::UdpSocket::bind((listen, 0)).map_err(bind)?;
         let (endpoint, _) = crate::link::open_endpoint(socket, identity, &transport).map_err(bind)?;
-        let (grew, began) = (watch::Sender::new(0), tokio::time::Instant::now());
-        let shared = Arc::new(Shared { registry: Mutex::default(), grew, began, subscriber: OnceLock::new() });
+        let (registrations, began) = (watch::Sender::new(0), tokio::time::Instant::now());
+        let shared = Arc::new(Shared { registry: Mutex::default(), registrations, began, subscriber: OnceLock::new() });
         let task = tokio::spawn(serve(endpoint.clone(), Arc::clone(&shared)));
         Ok(Self { endpoint, task, shared })
     }
@@ -85,7 +85,7 @@ impl Tracker {
     pub(crate) fn insert(&self, record: PeerRecord) {
         // No connection has this id, so the peer never counts as gone.
         self.shared.registry().register(record, 0, self.shared.now());
-        self.shared.grew.send_modify(|count| *count += 1);
+        self.shared.registrations.send_modify(|count| *count += 1);
     }
 
     /// Returns the tracker's address.
@@ -109,7 +109,7 @@ impl Drop for Tracker {
 struct Shared {
     registry: Mutex<Registry>,
     /// The number of registrations. Each change wakes the tasks that send records to peers.
-    grew: watch::Sender<u64>,
+    registrations: watch::Sender<u64>,
     began: tokio::time::Instant,
     subscriber: OnceLock<mpsc::UnboundedSender<PeerRecord>>,
 }
@@ -170,7 +170,7 @@ async fn serve_peer(incoming: quinn::Incoming, shared: &Shared) -> Result<(), Co
     if !shared.registry().register(record, connection_id, shared.now()) {
         return Err(ConnectionFailure::TooMany);
     }
-    shared.grew.send_modify(|count| *count += 1);
+    shared.registrations.send_modify(|count| *count += 1);
     let left = stream_records(&connection, sender, shared).await;
     shared.registry().lost(id, connection_id, shared.now());
     left
@@ -182,15 +182,15 @@ async fn stream_records(
     mut sender: SendStream,
     shared: &Shared,
 ) -> Result<(), ConnectionFailure> {
-    let mut growth = shared.grew.subscribe();
+    let mut changes = shared.registrations.subscribe();
     let mut sent = None;
     loop {
-        growth.mark_unchanged();
+        changes.mark_unchanged();
         let (batch, last) = shared.registry().after(sent.unwrap_or(0));
         if batch.is_empty() && sent.is_some() {
             tokio::select! {
                 // This cannot fail, because the sender lives as long as the tracker.
-                _ = growth.changed() => {}
+                _ = changes.changed() => {}
                 error = connection.closed() => return Err(error.into()),
             }
             continue;

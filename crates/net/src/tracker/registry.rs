@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_gets_the_latest_record_of_each_peer() {
+    fn a_subscriber_gets_the_latest_record_of_each_peer() {
         let mut registry = Registry::default();
         assert!(registry.register(record(1, 1), 1, at(0)) && registry.register(record(2, 1), 2, at(0)));
         let (first, position) = registry.after(0);

@@ -71,7 +71,7 @@ async fn nothing_crosses_a_partition_until_it_heals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn crashed_peers_restart_with_a_kept_or_an_empty_disk() {
+async fn crashed_peers_restart_with_their_disk_intact_or_wiped() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     // The boot note is emitted only once the boot's write is durable.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
@@ -97,7 +97,7 @@ async fn crashed_peers_restart_with_a_kept_or_an_empty_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_survives_the_kill_of_a_peer_and_completes() {
+async fn a_run_completes_after_a_peer_is_killed() {
     let mut supervisor = Supervisor::start(flood(5, 100, |_| {})).await.unwrap();
     let processes = supervisor.remote().processes();
     let (victim, peers) = processes[2].clone();
@@ -174,7 +174,7 @@ async fn datagrams_and_long_messages_arrive() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn numbers_map_to_ids_and_a_send_to_an_unknown_id_says_why_it_is_dropped() {
+async fn sends_to_unknown_peer_ids_are_dropped_with_a_reason() {
     let request = at(0.1, Fault::Request { peers: one(1), text: "numbers".into() });
     let (_, trace) = run(probes(30, |launch| launch.plan.faults.push(request))).await;
     assert!(by(&trace, 1).any(|event| (event.value, event.text.as_str()) == (7, "[Some(2), None]")));
@@ -291,7 +291,7 @@ async fn a_protocol_panic_fails_the_run_with_its_message() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn at_shutdown_a_slow_peer_keeps_its_trace_and_a_killed_one_counts_as_crashed() {
+async fn shutdown_flushes_slow_peers_and_traces_killed_peers_as_crashed() {
     let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
     let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
     let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;

@@ -208,7 +208,7 @@ fn an_open_node_accepts_any_peer() {
 }
 
 #[test]
-fn a_burst_of_requests_and_answers_overflows_no_link() {
+fn request_bursts_do_not_overflow_link_queues() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -263,7 +263,7 @@ fn a_folder_in_use_is_refused_with_its_owners_process_id() {
 }
 
 #[test]
-fn members_that_contradict_each_other_or_the_node_are_refused() {
+fn inconsistent_member_lists_are_rejected() {
     local(async {
         let system = System::new(3);
         let start = |change: fn(&mut NodeSettings)| {

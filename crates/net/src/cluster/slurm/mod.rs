@@ -90,9 +90,10 @@ impl Capacity {
             let name = partition.trim_end_matches('*');
             partitions.extend(Some(name).filter(|name| !partitions.contains(name)));
             let is_wanted = wanted.map_or(name != partition, |wanted| wanted.split(',').any(|one| one == name));
-            let is_out = ["down", "drain", "fail", "inval", "future"].iter().any(|word| state.starts_with(word));
+            let is_unavailable =
+                ["down", "drain", "fail", "inval", "future"].iter().any(|word| state.starts_with(word));
             is_known |= is_wanted;
-            if is_wanted && !is_out {
+            if is_wanted && !is_unavailable {
                 cpus.insert(node, count.trim_end_matches('+').parse().unwrap_or(1));
             }
         }

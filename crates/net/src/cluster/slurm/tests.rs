@@ -32,7 +32,7 @@ fn the_output_of_both_slurm_versions_parses_identically() {
 }
 
 #[test]
-fn a_job_keeps_its_cluster() {
+fn job_ids_and_options_identify_the_target_cluster() {
     let id = parse_id("a site's banner\n42;east\n").unwrap();
     assert_eq!((number(id), cancel_arguments(id)), ("42", vec!["--clusters=east".into(), "42".into()]));
     assert!(!parse_state("CLUSTER: east\nFAILED     NonZeroExitCode\n").is_active);
@@ -44,7 +44,7 @@ fn a_job_keeps_its_cluster() {
 }
 
 #[test]
-fn only_the_usable_nodes_of_the_partition_count() {
+fn capacity_counts_only_usable_nodes_in_the_partition() {
     let nodes = "all* a 4 idle\nall* b 8 mixed\nall* c 64 drained*\nbig b 8 mixed\nbig d 16 idle~\n";
     let of = |wanted| Capacity::parse(nodes, wanted).map(|capacity| capacity.0).map_err(|error| error.to_string());
     assert_eq!((of(None), of(Some("big,all"))), (Ok(vec![4, 8]), Ok(vec![4, 8, 16])));
