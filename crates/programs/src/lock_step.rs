@@ -1,6 +1,6 @@
 //! The host's side of the lock-step protocol (`docs/lock-step.md`).
 //!
-//! A [`Host`] keeps a pool of child processes. Each run takes one, which holds the states of all its peers. [`Remote`] is
+//! A [`Host`] keeps a pool of child processes. Each run takes one, which holds all its peer states. [`Remote`] is
 //! the [`Protocol`](rumormill_core::Protocol) whose handlers ask that child. A failure of the child unwinds from the
 //! handler like a panic, with its description as the payload.
 

@@ -116,7 +116,7 @@ impl Connection {
     }
 
     pub(super) fn release(&mut self, handle: Handle) {
-        self.settle();
+        self.drain_batch();
         self.early.remove(&handle);
         self.push(&Command::Drop(handle));
     }
@@ -150,13 +150,13 @@ impl Connection {
             return self.reply(&|_| Vec::new());
         }
         if !self.early.contains_key(&peer) {
-            self.settle();
+            self.drain_batch();
         }
         self.early.remove(&peer).unwrap_or_else(|| Err("an announced activation has no reply".into()))
     }
 
     /// Reads the replies to all announced activations.
-    fn settle(&mut self) {
+    fn drain_batch(&mut self) {
         while let Some(peer) = self.batch.pop_front() {
             let reply = self.reply(&|_| Vec::new());
             self.early.insert(peer, reply);
@@ -168,7 +168,7 @@ impl Connection {
         command: &Command<'_>,
         answer: &dyn Fn(Query) -> Vec<Octets>,
     ) -> Result<Reply, String> {
-        self.settle();
+        self.drain_batch();
         self.push(command);
         self.reply(answer)
     }

@@ -14,7 +14,7 @@ const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 pub(super) struct Observed {
     pub(super) history: History,
     /// The number of operations before the final ones, if the test got that far.
-    pub(super) finals: Option<usize>,
+    pub(super) final_start: Option<usize>,
     pub(super) steps: Vec<Step>,
     /// Node failures that are not visible in the history.
     pub(super) found: Analysis,
@@ -23,8 +23,8 @@ pub(super) struct Observed {
 }
 
 pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, String> {
-    let Observed { history, finals, steps, found, mut warnings, messages } = observed;
-    let evidence = Evidence { options, operations: &history.operations, finals, steps: &steps };
+    let Observed { history, final_start, steps, found, mut warnings, messages } = observed;
+    let evidence = Evidence { options, operations: &history.operations, final_start, steps: &steps };
     let check = |model| {
         let mut checker = Checker::new(model);
         checker.consistency.clone_from(&options.consistency);
@@ -41,7 +41,7 @@ pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, S
         Workload::RwRegister => check(Model::RwRegister)?,
     };
     // Without the final polls, a message that is only late would count as lost.
-    if finals.is_none() {
+    if final_start.is_none() {
         analysis.anomalies.retain(|anomaly| anomaly.name != "unseen");
     }
     let has_ended = found.is_valid() == Some(true);
@@ -134,7 +134,7 @@ fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
 fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
     analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
     let mut known = BTreeMap::<&Datum, usize>::new();
-    for (index, operation) in evidence.succeeded(0).take_while(|(index, _)| Some(*index) < evidence.finals) {
+    for (index, operation) in evidence.succeeded(0).take_while(|(index, _)| Some(*index) < evidence.final_start) {
         let added = std::slice::from_ref(&operation.argument);
         for element in if operation.f == "read" { operation.result.items().unwrap_or_default() } else { added } {
             known.entry(element).or_insert(index);

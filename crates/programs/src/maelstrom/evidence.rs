@@ -11,7 +11,7 @@ pub(super) struct Evidence<'a> {
     pub(super) options: &'a Options,
     pub(super) operations: &'a [Operation],
     /// The number of operations before the final ones, if the test got that far.
-    pub(super) finals: Option<usize>,
+    pub(super) final_start: Option<usize>,
     pub(super) steps: &'a [Step],
 }
 
@@ -23,7 +23,7 @@ impl<'a> Evidence<'a> {
 
     /// The final reads or polls that succeeded, with their indexes.
     pub(super) fn final_reads(&self) -> impl Iterator<Item = (usize, &'a Operation)> + use<'a> {
-        self.succeeded(self.finals.unwrap_or(usize::MAX))
+        self.succeeded(self.final_start.unwrap_or(usize::MAX))
     }
 
     /// Returns the name of the node that received an operation.
@@ -103,8 +103,9 @@ impl<'a> Evidence<'a> {
         if let Some(nodes) = self.names(&self.unread()) {
             return Some(format!("no final {f} succeeded on {nodes}; see node-logs, or raise --recovery-time"));
         }
-        let fruitful = self.succeeded(0).filter(|(_, poll)| kafka::has_messages(poll));
-        let empty = self.names(&self.nodes_without(fruitful)).filter(|_| self.options.workload == Workload::Kafka)?;
+        let nonempty_polls = self.succeeded(0).filter(|(_, poll)| kafka::has_messages(poll));
+        let empty =
+            self.names(&self.nodes_without(nonempty_polls)).filter(|_| self.options.workload == Workload::Kafka)?;
         Some(format!("no poll on {empty} returned a message; see node-logs, or raise --recovery-time"))
     }
 
@@ -116,7 +117,7 @@ impl<'a> Evidence<'a> {
         Some(format!("the nemesis never started a {}; {remedy}", kind.name()))
     }
 
-    /// Names the nodes on which nothing succeeded. A correct system can have some, such as followers that refuse clients.
+    /// Names the nodes on which no operation succeeded. This can be correct, as when followers refuse clients.
     pub(super) fn untested_nodes(&self) -> Option<String> {
         let nodes = self.nodes_without(self.succeeded(0));
         let has_no_client = nodes.iter().any(|&node| node >= self.options.concurrency);

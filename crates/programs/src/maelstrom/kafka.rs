@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_anomaly_is_named() {
+    fn each_kind_of_anomaly_is_detected() {
         let send = |message, end: &str| format!("0 :invoke :send [:k {message}]\n0 :{}\n", end.replace(' ', " :send "));
         let poll = |from, messages| format!("1 :invoke :poll {{:k {from}}}\n1 :ok :poll {{:k [{messages}]}}\n");
         let sent = send(7, "ok 0") + &send(8, "ok 2") + &send(9, "ok 3");

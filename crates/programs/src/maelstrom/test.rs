@@ -62,7 +62,7 @@ struct Test<'a> {
     found: Analysis,
     warnings: BTreeSet<String>,
     /// The number of operations before the final ones, once those have begun.
-    finals: Option<usize>,
+    final_start: Option<usize>,
     rng: Rng,
     chunk: Vec<u8>,
     is_interrupted: &'a dyn Fn() -> bool,
@@ -114,7 +114,7 @@ pub fn run_with_report(
         steps: Vec::new(),
         found: Analysis::default(),
         warnings: BTreeSet::new(),
-        finals: None,
+        final_start: None,
         rng: Rng::new(options.seed ^ 2),
         chunk: vec![0; 1 << 16],
         is_interrupted,
@@ -124,10 +124,10 @@ pub fn run_with_report(
         Err(Abort::Interrupted) => test.found.undecided = Some("the test was interrupted".into()),
         Err(Abort::NodeFailed) | Ok(()) => {}
     }
-    let Test { nodes, network, clients, steps, found, warnings, finals, .. } = test;
+    let Test { nodes, network, clients, steps, found, warnings, final_start, .. } = test;
     drop(nodes);
     let (history, warnings, messages) = (clients.history, warnings.into_iter().collect(), network.traffic);
-    let mut report = analyze(options, Observed { history, finals, steps, found, warnings, messages })?;
+    let mut report = analyze(options, Observed { history, final_start, steps, found, warnings, messages })?;
     let Report { results, nemesis, .. } = &mut report;
     (results.peers, results.seconds) = (network.peers, network.emitter.now.as_secs_f64());
     for Step { time, action, .. } in nemesis.iter() {
@@ -162,15 +162,15 @@ impl Test<'_> {
 
     /// Performs the final reads, retrying failed ones for up to the recovery time.
     fn read_all_nodes(&mut self) -> Result<(), Abort> {
-        self.finals = Some(self.clients.history.operations.len());
+        self.final_start = Some(self.clients.history.operations.len());
         let (began, all) = (self.now(), (0..self.nodes.len()).collect::<Vec<_>>());
         let mut unread = all.clone();
         loop {
             self.clients.finalize(&unread, &mut self.network);
             self.run(Duration::MAX, |test| test.clients.is_idle())?;
             let (history, elapsed) = (&self.clients.history, self.now().since(began));
-            let Self { options, finals, .. } = *self;
-            unread = Evidence { options, operations: &history.operations, finals, steps: &self.steps }.unread();
+            let Self { options, final_start, .. } = *self;
+            unread = Evidence { options, operations: &history.operations, final_start, steps: &self.steps }.unread();
             if options.workload == Workload::Kafka && elapsed < FINAL_POLLS && kafka::has_unseen(history) {
                 unread.clone_from(&all);
                 self.run(TICK, |_| false)?;

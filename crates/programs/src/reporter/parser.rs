@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn progress_that_a_trace_cannot_hold_is_refused() {
+    fn out_of_range_progress_is_rejected() {
         let is_read = |value: u64| {
             Parser::default().push(format!("CTM1,a,{value},1;").as_bytes()).into_iter().all(|it| it.is_ok())
         };
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_never_ends_holds_bounded_memory() {
+    fn an_unterminated_record_uses_bounded_memory() {
         let mut parser = Parser::default();
         for _ in 0..1000 {
             assert!(parser.push(&[b'x'; 1000]).is_empty());
