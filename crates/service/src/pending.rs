@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_response_reaches_its_request_and_no_entry_is_left() {
+    async fn responses_are_matched_to_requests_without_leaking_entries() {
         let table = PendingRequests::new(7);
         let (unanswered, answered, cancelled) = (table.begin(), table.begin(), table.begin());
         table.complete(8, "eight");
