@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_private_file_with_the_longest_name_replaces_a_public_one() {
+    fn replace_sets_private_permissions_and_supports_long_names() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("n".repeat(255));
         replace(&path, "old").unwrap();
