@@ -17,10 +17,10 @@ fn a_chart_is_exported_in_every_format() {
         ("json", "\"initial\": \"follower\""),
     ];
     for (format, words) in formats {
-        let said = run(folder.path(), ["chart", "election", "--format", format]).expect(0);
-        assert!(said.out.contains(words), "{format}: {said:#?}");
+        let output = run(folder.path(), ["chart", "election", "--format", format]).expect(0);
+        assert!(output.out.contains(words), "{format}: {output:#?}");
         run(folder.path(), ["chart", "election", "--format", format, "--output", "chart"]).expect(0);
-        assert_eq!(fs::read_to_string(folder.path().join("chart")).unwrap(), said.out);
+        assert_eq!(fs::read_to_string(folder.path().join("chart")).unwrap(), output.out);
     }
 }
 
@@ -28,15 +28,15 @@ fn a_chart_is_exported_in_every_format() {
 fn the_chart_of_a_recorded_run_shows_the_observed_transitions() {
     let folder = folder();
     run(folder.path(), ["run", "election", "--peers", "3", "--record", "runs"]).expect(0);
-    let said = run(folder.path(), ["chart", "latest"]).expect(0);
-    assert!(said.out.contains("candidate --> leader"), "{said:#?}");
+    let output = run(folder.path(), ["chart", "latest"]).expect(0);
+    assert!(output.out.contains("candidate --> leader"), "{output:#?}");
 }
 
 #[test]
 fn a_missing_chart_is_reported_with_alternatives() {
     let folder = folder();
-    run(folder.path(), ["chart", "flood"]).expect(2).complains(&["flood publishes no chart", "election"]);
-    run(folder.path(), ["chart", "nothing"]).expect(2).complains(&["nothing", "rumormill chart", "rumormill show"]);
+    run(folder.path(), ["chart", "flood"]).expect(2).expect_stderr(&["flood publishes no chart", "election"]);
+    run(folder.path(), ["chart", "nothing"]).expect(2).expect_stderr(&["nothing", "rumormill chart", "rumormill show"]);
     run(folder.path(), ["run", "flood", "--peers", "3", "--messages", "1", "--record", "runs"]).expect(0);
-    run(folder.path(), ["chart", "latest"]).expect(2).complains(&["no states"]);
+    run(folder.path(), ["chart", "latest"]).expect(2).expect_stderr(&["no states"]);
 }

@@ -8,8 +8,8 @@ use crate::support::{folder, run};
 fn a_violation_is_reported_with_its_property_and_time() {
     let folder = folder();
     let arguments = ["run", "flood-faults", "--anti-entropy", "no", "--seed", "3"];
-    let said = run(folder.path(), arguments).expect(1);
-    assert!(said.out.contains("eventual_delivery at 60.0 s: peer "), "{}", said.out);
+    let output = run(folder.path(), arguments).expect(1);
+    assert!(output.out.contains("eventual_delivery at 60.0 s: peer "), "{}", output.out);
     let report = run(folder.path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(report["outcome"], "violated");
     let checks = report["checks"].as_array().unwrap();
@@ -45,17 +45,17 @@ fn a_recorded_run_is_checked_against_trace_properties() {
     let folder = folder();
     let report = run(folder.path(), ["run", "flood", "--json"]).expect(0).json();
     let name = report["run"].as_str().unwrap();
-    let said = run(folder.path(), ["check", name]).expect(0);
+    let output = run(folder.path(), ["check", name]).expect(0);
     for word in ["delivered_was_sent", "inactive_while_down", "done_means_targets_met", "holds", "events read"] {
-        assert!(said.out.contains(word), "no {word:?} in {}", said.out);
+        assert!(output.out.contains(word), "no {word:?} in {}", output.out);
     }
     let one = run(folder.path(), ["check", name, "--property", "down_is_silent", "--json"]).expect(0).json();
     assert_eq!(one["checked"].as_array().unwrap().len(), 1, "{one:#}");
     let of_state = ["check", name, "--property", "everyone_has_all"];
-    run(folder.path(), of_state).expect(2).complains(&["no trace property among eventual_delivery"]);
+    run(folder.path(), of_state).expect(2).expect_stderr(&["no trace property among eventual_delivery"]);
     let slip = ["check", name, "--property", "down_is_slient"];
-    run(folder.path(), slip).expect(2).complains(&["down_is_slient", "did you mean inactive_while_down?"]);
-    run(folder.path(), ["check", "nothing"]).expect(2).complains(&["nothing"]);
+    run(folder.path(), slip).expect(2).expect_stderr(&["down_is_slient", "did you mean inactive_while_down?"]);
+    run(folder.path(), ["check", "nothing"]).expect(2).expect_stderr(&["nothing"]);
 }
 
 #[test]
@@ -76,11 +76,11 @@ fn a_property_is_selected_by_name_or_label_and_json_has_its_name() {
 #[test]
 fn a_property_that_does_not_exist_is_refused() {
     let arguments = ["run", "flood", "--check", "evryone_has_all", "--no-record"];
-    run(folder().path(), arguments).expect(2).complains(&["evryone_has_all", "did you mean eventual_delivery?"]);
+    run(folder().path(), arguments).expect(2).expect_stderr(&["evryone_has_all", "did you mean eventual_delivery?"]);
     let file = folder();
     let text = rumormill_test_kit::FLOOD_EXPERIMENTS[0].1.replace("check = []", "check = [\"unity\"]");
     std::fs::write(file.path().join("mine.star"), text).unwrap();
-    run(file.path(), ["run", "mine.star"]).expect(2).complains(&["mine.star", "unknown property \"unity\""]);
+    run(file.path(), ["run", "mine.star"]).expect(2).expect_stderr(&["mine.star", "unknown property \"unity\""]);
 }
 
 #[test]

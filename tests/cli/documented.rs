@@ -75,9 +75,9 @@ fn runs_and_searches_succeed_unless_they_inject_a_bug() {
     assert!(commands.len() > 20, "{commands:?}");
     let mut wrong = Vec::new();
     for words in commands {
-        let said = run(folder().path(), shortened(&words));
-        if said.code != Some(has_bug(&words).into()) {
-            wrong.push(format!("{}\n{said:#?}", shortened(&words).join(" ")));
+        let output = run(folder().path(), shortened(&words));
+        if output.code != Some(has_bug(&words).into()) {
+            wrong.push(format!("{}\n{output:#?}", shortened(&words).join(" ")));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
@@ -95,10 +95,10 @@ mod bug_searches {
         assert!(!searches.is_empty());
         for words in searches {
             let folder = folder();
-            let said = run(folder.path(), words.iter().map(|word| resolved(word)));
+            let output = run(folder.path(), words.iter().map(|word| resolved(word)));
             let is_saved = fs::read_dir(folder.path().join("failures")).is_ok_and(|files| files.count() > 0);
-            let is_found = said.code == Some(1) && said.out.contains("violated") && is_saved;
-            assert!(is_found, "{}\n{said:#?}", words.join(" "));
+            let is_found = output.code == Some(1) && output.out.contains("violated") && is_saved;
+            assert!(is_found, "{}\n{output:#?}", words.join(" "));
         }
     }
 

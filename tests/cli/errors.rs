@@ -5,54 +5,54 @@ use std::fs;
 use std::net::TcpListener;
 
 use crate::support::disk::SmallDisk;
-use crate::support::{Said, folder, run};
+use crate::support::{CommandOutput, folder, run};
 
 /// Runs `flood` with these arguments, and asserts that it writes no file.
 #[track_caller]
-fn flood(arguments: &[&str]) -> Said {
+fn flood(arguments: &[&str]) -> CommandOutput {
     let folder = folder();
-    let said = run(folder.path(), [&["run", "flood"], arguments].concat());
+    let output = run(folder.path(), [&["run", "flood"], arguments].concat());
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0, "something was written by {arguments:?}");
-    said
+    output
 }
 
 #[test]
 fn usage_errors_exit_with_code_2() {
     for arguments in [&["run"][..], &["fly"], &["run", "flood", "--seed", "x"], &["run", "flood", "--as", "magic"]] {
-        let said = run(folder().path(), arguments).expect(2);
-        assert_eq!(said.out, "", "{said:#?}");
-        assert!(!said.err.is_empty(), "{arguments:?}");
+        let output = run(folder().path(), arguments).expect(2);
+        assert_eq!(output.out, "", "{output:#?}");
+        assert!(!output.err.is_empty(), "{arguments:?}");
     }
 }
 
 #[test]
 fn an_unknown_experiment_gets_a_suggestion() {
-    run(folder().path(), ["run", "flod"]).expect(2).complains(&["flod", "flood", "list"]);
-    run(folder().path(), ["run", "nowhere/mine.star"]).expect(2).complains(&["nowhere/mine.star"]);
+    run(folder().path(), ["run", "flod"]).expect(2).expect_stderr(&["flod", "flood", "list"]);
+    run(folder().path(), ["run", "nowhere/mine.star"]).expect(2).expect_stderr(&["nowhere/mine.star"]);
 }
 
 #[test]
 fn an_unknown_parameter_is_named() {
-    flood(&["--set", "mesages=1"]).expect(2).complains(&["mesages", "messages"]);
-    flood(&["--set", "peers"]).expect(2).complains(&["peers"]);
+    flood(&["--set", "mesages=1"]).expect(2).expect_stderr(&["mesages", "messages"]);
+    flood(&["--set", "peers"]).expect(2).expect_stderr(&["peers"]);
 }
 
 #[test]
 fn too_few_and_too_many_peers_are_refused_with_the_limit() {
-    flood(&["--peers", "0"]).expect(2).complains(&["peers", "1"]);
-    flood(&["--peers", "1000000000"]).expect(2).complains(&["peers", "1000000000"]);
-    flood(&["--peers", "100000", "--as", "processes"]).expect(2).complains(&["peers"]);
+    flood(&["--peers", "0"]).expect(2).expect_stderr(&["peers", "1"]);
+    flood(&["--peers", "1000000000"]).expect(2).expect_stderr(&["peers", "1000000000"]);
+    flood(&["--peers", "100000", "--as", "processes"]).expect(2).expect_stderr(&["peers"]);
     flood(&["--peers", "-3"]).expect(2);
-    flood(&["--peers", "ten"]).expect(2).complains(&["ten"]);
+    flood(&["--peers", "ten"]).expect(2).expect_stderr(&["ten"]);
 }
 
 #[test]
 fn an_invalid_expression_is_reported_with_its_position() {
-    flood(&["--messages", "100 if peerid =="]).expect(2).complains(&["messages", "line 1", "column"]);
-    flood(&["--messages", "100 if peer == 1 else 0"]).expect(2).complains(&["messages", "peer", "column"]);
-    flood(&["--messages", ""]).expect(2).complains(&["messages"]);
-    flood(&["--messages", "0 - peerid"]).expect(2).complains(&["messages", "-1"]);
-    flood(&["--messages", "1 // (peerid - 3)"]).expect(2).complains(&["messages"]);
+    flood(&["--messages", "100 if peerid =="]).expect(2).expect_stderr(&["messages", "line 1", "column"]);
+    flood(&["--messages", "100 if peer == 1 else 0"]).expect(2).expect_stderr(&["messages", "peer", "column"]);
+    flood(&["--messages", ""]).expect(2).expect_stderr(&["messages"]);
+    flood(&["--messages", "0 - peerid"]).expect(2).expect_stderr(&["messages", "-1"]);
+    flood(&["--messages", "1 // (peerid - 3)"]).expect(2).expect_stderr(&["messages"]);
 }
 
 #[test]
@@ -60,10 +60,10 @@ fn an_expression_cannot_exhaust_resources_or_open_files() {
     for expression in
         ["10 ** 10 ** 9", "\"a\" * 10 ** 12", "[0] * 10 ** 12", "(lambda f: f(f))(lambda f: f(f))", "open(\"x\")"]
     {
-        flood(&["--messages", expression]).expect(2).complains(&["messages"]);
+        flood(&["--messages", expression]).expect(2).expect_stderr(&["messages"]);
     }
     let deep = format!("{}1{}", "(".repeat(5_000), ")".repeat(5_000));
-    flood(&["--messages", &deep]).expect(2).complains(&["messages"]);
+    flood(&["--messages", &deep]).expect(2).expect_stderr(&["messages"]);
 }
 
 #[test]
@@ -86,10 +86,10 @@ fn an_invalid_experiment_file_is_reported_with_its_location() {
         ("load(\"other.star\", \"x\")", &["broken.star"]),
     ] {
         fs::write(&broken, text).unwrap();
-        run(folder.path(), ["run", broken.to_str().unwrap()]).expect(2).complains(words);
+        run(folder.path(), ["run", broken.to_str().unwrap()]).expect(2).expect_stderr(words);
     }
     fs::write(&broken, [0xff, 0xfe, 0x00]).unwrap();
-    run(folder.path(), ["run", broken.to_str().unwrap()]).expect(2).complains(&["broken.star"]);
+    run(folder.path(), ["run", broken.to_str().unwrap()]).expect(2).expect_stderr(&["broken.star"]);
 }
 
 #[test]
@@ -97,9 +97,9 @@ fn a_broken_experiment_is_listed_not_hidden() {
     let folder = folder();
     fs::create_dir(folder.path().join("experiments")).unwrap();
     fs::write(folder.path().join("experiments/broken.star"), "experiment(").unwrap();
-    let said = run(folder.path(), ["list"]);
-    let all = format!("{}{}", said.out, said.err);
-    assert!(all.contains("broken") && all.contains("flood"), "{said:#?}");
+    let output = run(folder.path(), ["list"]);
+    let all = format!("{}{}", output.out, output.err);
+    assert!(all.contains("broken") && all.contains("flood"), "{output:#?}");
 }
 
 /// A file in place of the folder makes the write fail even for root.
@@ -107,9 +107,9 @@ fn a_broken_experiment_is_listed_not_hidden() {
 fn a_folder_that_cannot_be_written_is_named_before_anything_runs() {
     let folder = folder();
     fs::write(folder.path().join("file"), "").unwrap();
-    let said = run(folder.path(), ["run", "flood", "--record", "file/runs"]);
-    assert!(matches!(said.code, Some(1 | 2)), "{said:#?}");
-    said.complains(&["file/runs"]);
+    let output = run(folder.path(), ["run", "flood", "--record", "file/runs"]);
+    assert!(matches!(output.code, Some(1 | 2)), "{output:#?}");
+    output.expect_stderr(&["file/runs"]);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "something was half-written");
 }
 
@@ -118,21 +118,23 @@ fn a_port_in_use_is_reported_with_a_remedy() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let port = taken.local_addr().unwrap().port().to_string();
-    run(folder().path(), ["lab", "--no-open", "--listen", &address]).expect(2).complains(&[&port, "--listen"]);
+    run(folder().path(), ["lab", "--no-open", "--listen", &address]).expect(2).expect_stderr(&[&port, "--listen"]);
 }
 
 #[test]
 fn the_lab_refuses_non_loopback_addresses() {
-    run(folder().path(), ["lab", "--no-open", "--listen", "0.0.0.0:0"]).expect(2).complains(&["0.0.0.0", "127.0.0.1"]);
+    run(folder().path(), ["lab", "--no-open", "--listen", "0.0.0.0:0"])
+        .expect(2)
+        .expect_stderr(&["0.0.0.0", "127.0.0.1"]);
 }
 
 #[test]
 fn a_missing_run_is_named_in_the_error() {
     for command in ["show", "replay"] {
-        run(folder().path(), [command, "nothing"]).expect(2).complains(&["nothing"]);
+        run(folder().path(), [command, "nothing"]).expect(2).expect_stderr(&["nothing"]);
     }
-    run(folder().path(), ["export", "nothing", "--format", "csv"]).expect(2).complains(&["nothing"]);
-    run(folder().path(), ["new", "2bad"]).expect(2).complains(&["2bad"]);
+    run(folder().path(), ["export", "nothing", "--format", "csv"]).expect(2).expect_stderr(&["nothing"]);
+    run(folder().path(), ["new", "2bad"]).expect(2).expect_stderr(&["2bad"]);
 }
 
 #[test]
@@ -141,8 +143,8 @@ fn a_full_disk_ends_the_recording_with_an_error() {
     let Some(disk) = SmallDisk::mount(folder.path(), "1m") else { return };
     fs::write(disk.0.join("ballast"), vec![7; 960_000]).unwrap();
     let arguments = ["run", "flood", "--peers", "60", "--messages", "5", "--record", "runs", "--json"];
-    let said = run(disk.0, arguments).expect(1);
-    said.complains(&["space"]);
+    let output = run(disk.0, arguments).expect(1);
+    output.expect_stderr(&["space"]);
     for file in crate::record::segments(disk.0) {
         assert!(!file.file_name().unwrap().to_string_lossy().contains("tmp"), "half-written: {}", file.display());
     }

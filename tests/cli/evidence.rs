@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::python::write;
 use crate::support::lab::Lab;
-use crate::support::{Said, folder, run};
+use crate::support::{CommandOutput, folder, run};
 
 const CLIENTS: &str = "faults = [at('0s', clients(2, '1s'))]";
 
@@ -19,7 +19,7 @@ def on_request(self, cx, call):
 const TIMER: &str = "def on_start(self, cx): cx.set_timer(0.01)\ndef on_timer(self, cx, timer): cx.done()\n";
 
 /// Explores a single-peer Python protocol with the class body `body`. `more` holds extra experiment arguments.
-fn explore(body: &str, more: &str, options: &[&str]) -> Said {
+fn explore(body: &str, more: &str, options: &[&str]) -> CommandOutput {
     let folder = folder();
     write(folder.path(), body, more);
     run(folder.path(), [&["explore", "e", "--seeds", "1..3", "--peers", "1"], options].concat())
@@ -39,7 +39,7 @@ fn a_passing_search_reports_operations_time_handlers_and_faults() {
     assert_eq!(found["checked"], json!(["linearizable"]));
     assert_eq!(summary["vacuous"], json!(["delivered_was_sent", "down_is_silent", "done_means_targets_met"]));
     let lines = ["checked: linearizable\nnot checked", "time: 4.5 s", "3 on_start", "operations: read ", ": 3 heal"];
-    explore(&body, faults, &[]).expect(0).prints(&lines);
+    explore(&body, faults, &[]).expect(0).expect_stdout(&lines);
 }
 
 #[test]
@@ -66,23 +66,26 @@ fn a_search_that_exercised_nothing_is_inconclusive_unless_that_is_allowed() {
         (TIMER.into(), "faults = []", "no-evidence", "anything to check"),
     ];
     for (body, more, gap, cause) in cases {
-        let said = explore(&body, more, &["--json"]).expect(3).complains(&[cause, &format!("allow = [\"{gap}\"]")]);
-        assert_eq!(said.json()["inconclusive"]["gap"], gap, "{body}");
+        let output =
+            explore(&body, more, &["--json"]).expect(3).expect_stderr(&[cause, &format!("allow = [\"{gap}\"]")]);
+        assert_eq!(output.json()["inconclusive"]["gap"], gap, "{body}");
         explore(&body, &format!("{more}, allow = ['{gap}']"), &[]).expect(0);
     }
     explore(TIMER, "allow = ['idle']", &[]).expect(3);
-    explore(TIMER, "allow = ['idel']", &[]).expect(2).complains(&["no gap \"idel\"", "no-clients, no-success, idle"]);
+    explore(TIMER, "allow = ['idel']", &[])
+        .expect(2)
+        .expect_stderr(&["no gap \"idel\"", "no-clients, no-success, idle"]);
 }
 
 #[test]
-fn shards_and_the_lab_are_inconclusive_too() {
+fn sharded_and_lab_searches_report_inconclusive_results() {
     let folder = folder();
     write(folder.path(), &format!("{REGISTER}def on_request(self, cx, call): pass"), CLIENTS);
     for shard in ["1/2", "2/2"] {
         run(folder.path(), ["explore", "e", "--seeds", "1..4", "--shard", shard]).expect(0);
     }
     let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard"]).expect(3);
-    merged.prints(&["12 on_start", "inconclusive: no operation completed"]);
+    merged.expect_stdout(&["12 on_start", "inconclusive: no operation completed"]);
     let lab = Lab::start(folder.path(), &[]);
     let job = lab.post("/api/explore", &json!({"experiment": "e", "seeds": [1, 2]})).json()["job"].take();
     let path = format!("/api/explore/{}", job.to_string().trim_matches('"'));
@@ -111,15 +114,16 @@ fn code_that_would_never_run_is_refused() {
         (check("def holds(self): return self.on_timer"), "holds returned a method, which is always true"),
     ];
     for (body, cause) in cases {
-        explore(&body, "", &[]).expect(2).complains(&[cause]);
+        explore(&body, "", &[]).expect(2).expect_stderr(&[cause]);
     }
 }
 
 #[test]
 fn a_misspelled_handler_is_named() {
-    let said = explore(&format!("{REGISTER}def on_call(self, cx, call): pass"), CLIENTS, &[]).expect(2);
-    let said = said.complains(&["p.py:7: on_call is not a handler", "did you mean on_request?", "on_request(self, cx"]);
-    assert!(!said.err.contains("Launch") && said.err.matches("on_call").count() == 1, "{said:#?}");
+    let output = explore(&format!("{REGISTER}def on_call(self, cx, call): pass"), CLIENTS, &[]).expect(2);
+    let output =
+        output.expect_stderr(&["p.py:7: on_call is not a handler", "did you mean on_request?", "on_request(self, cx"]);
+    assert!(!output.err.contains("Launch") && output.err.matches("on_call").count() == 1, "{output:#?}");
     let warnings = |member: &str| explore(&format!("{TIMER}{member}"), "", &["--check", "none"]).expect(0).err;
     for (member, meant) in [
         ("def on_mesage(self, cx, sender, message): pass", "on_message"),
@@ -130,8 +134,8 @@ fn a_misspelled_handler_is_named() {
         assert!(warnings(member).contains(&format!("did you mean {meant}?")), "{member}");
     }
     for call in ["self.on_vote(*args)", "getattr(self, 'on_' + 'vote')"] {
-        let said = warnings(&format!("def on_vote(self, cx, peer, _): pass\ndef on_link(self, *args): {call}"));
-        assert!(!said.contains("did you mean"), "{said}");
+        let output = warnings(&format!("def on_vote(self, cx, peer, _): pass\ndef on_link(self, *args): {call}"));
+        assert!(!output.contains("did you mean"), "{output}");
     }
 }
 
@@ -140,11 +144,11 @@ fn a_time_limit_names_the_peers_that_did_not_call_done() {
     let folder = folder();
     let stop = "stop = targets_met(within = '1s')";
     write(folder.path(), "pass", stop);
-    run(folder.path(), ["explore", "e"]).expect(1).prints(&["time-limit", "no peer called done", "time_limit("]);
+    run(folder.path(), ["explore", "e"]).expect(1).expect_stdout(&["time-limit", "no peer called done", "time_limit("]);
     write(folder.path(), "def on_start(self, cx):\n    if cx.me != 2: cx.done()", stop);
-    run(folder.path(), ["run", "e"]).expect(1).complains(&["peer 2 did not call done"]);
+    run(folder.path(), ["run", "e"]).expect(1).expect_stderr(&["peer 2 did not call done"]);
     // A real peer may not have started before the time limit, so the message may name other peers.
-    run(folder.path(), ["run", "e", "--as", "processes"]).expect(1).complains(&["Call cx.done()"]);
+    run(folder.path(), ["run", "e", "--as", "processes"]).expect(1).expect_stderr(&["Call cx.done()"]);
     write(folder.path(), "def on_start(self, cx): cx.progress('work', 0, 1)", stop);
     assert!(run(folder.path(), ["run", "e", "--json"]).expect(1).json()["error"].is_null(), "the target is the cause");
 }

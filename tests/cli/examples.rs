@@ -8,15 +8,15 @@ use crate::support::{folder, run};
 /// Checks that a search passes. Its seeds alternate among the experiment's variants.
 fn holds(name: &str, seeds: u32) {
     let seeds = format!("1..{}", if is_full() { 100 * seeds } else { seeds });
-    let said = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);
-    assert!(said.out.contains("checked: ") && !said.out.contains("never reached"), "{}", said.out);
+    let output = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);
+    assert!(output.out.contains("checked: ") && !output.out.contains("never reached"), "{}", output.out);
 }
 
 /// Checks that a search finds the injected bug as a violation of `property`.
 fn finds(name: &str, bug: &str, property: &str) {
     let bug = format!("bug={bug}");
-    let said = run(folder().path(), ["explore", name, "--seeds", "1..500", "--set", &bug]).expect(1);
-    assert!(said.out.contains(&format!("{property} at ")), "{}", said.out);
+    let output = run(folder().path(), ["explore", name, "--seeds", "1..500", "--set", &bug]).expect(1);
+    assert!(output.out.contains(&format!("{property} at ")), "{}", output.out);
 }
 
 macro_rules! examples {
@@ -25,13 +25,13 @@ macro_rules! examples {
             use super::*;
 
             #[test]
-            fn holds_and_its_bug_is_found() {
+            fn passes_unless_its_bug_is_injected() {
                 holds($name, $seeds);
                 finds($name, $bug, $property);
             }
 
             #[test]
-            fn runs_in_both_modes() {
+            fn runs_in_simulation_and_as_processes() {
                 run(folder().path(), ["run", $name, "--no-record"]).expect(0);
                 let options = if is_full() { "" } else { $options };
                 let arguments = ["run", $name, "--as=processes"].into_iter().chain(options.split_whitespace());
@@ -74,8 +74,8 @@ fn folder_sync_survives_housekeeping_unless_a_bug_is_injected() {
         ("none", "overwrites-devices", "devices_are_listed"),
     ] {
         let arguments = ["explore", "folder-sync", "--seeds=1..500", "--nemesis=0s", "--event", event, "--bug", bug];
-        let said = run(folder().path(), arguments).expect(1);
-        assert!(said.out.contains(&format!("{property} at ")), "{event}, {bug}: {}", said.out);
+        let output = run(folder().path(), arguments).expect(1);
+        assert!(output.out.contains(&format!("{property} at ")), "{event}, {bug}: {}", output.out);
     }
 }
 

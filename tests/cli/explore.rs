@@ -7,8 +7,8 @@ use crate::support::{folder, run};
 #[test]
 fn a_passing_search_saves_no_files() {
     let folder = folder();
-    let said = run(folder.path(), ["explore", "flood-faults", "--seeds", "1..20", "--json"]).expect(0).json();
-    assert!(said.to_string().contains("20"), "{said:#}");
+    let output = run(folder.path(), ["explore", "flood-faults", "--seeds", "1..20", "--json"]).expect(0).json();
+    assert!(output.to_string().contains("20"), "{output:#}");
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0, "nothing to keep");
 }
 
@@ -24,17 +24,17 @@ fn the_summary_says_what_was_checked() {
 #[test]
 fn a_single_seed_that_looks_like_a_count_gets_a_note() {
     let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
-    let said = explore("100").complains(&["runs only seed 100", "--seeds 1..100"]);
-    assert!(said.out.starts_with("1 seed completed"), "{said:#?}");
+    let output = explore("100").expect_stderr(&["runs only seed 100", "--seeds 1..100"]);
+    assert!(output.out.starts_with("1 seed completed"), "{output:#?}");
     assert_eq!(explore("100..100").err, "");
     let sweep = run(folder().path(), ["run", "flood", "--sweep", "peers=2,3", "--seeds", "5"]);
-    sweep.expect(0).complains(&["--seeds 1..5"]);
+    sweep.expect(0).expect_stderr(&["--seeds 1..5"]);
 }
 
 #[test]
 fn a_search_in_which_no_run_ended_is_inconclusive() {
-    let said = run(folder().path(), ["explore", "flood", "--time-budget", "1ns"]).expect(3);
-    assert!(said.out.contains("inconclusive: nothing was checked"), "{said:#?}");
+    let output = run(folder().path(), ["explore", "flood", "--time-budget", "1ns"]).expect(3);
+    assert!(output.out.contains("inconclusive: nothing was checked"), "{output:#?}");
 }
 
 #[test]
@@ -50,12 +50,12 @@ fn latest_selects_the_last_of_runs_started_in_the_same_second() {
 fn an_injected_bug_is_found_shrunk_and_replayed() {
     let folder = folder();
     let arguments = ["explore", "flood-faults", "--seeds", "1..20", "--set", "anti_entropy=false"];
-    let said = run(folder.path(), arguments).expect(1);
-    let json = said.out.split('"').rfind(|word| word.ends_with(".json")).unwrap_or_else(|| panic!("{}", said.out));
+    let output = run(folder.path(), arguments).expect(1);
+    let json = output.out.split('"').rfind(|word| word.ends_with(".json")).unwrap_or_else(|| panic!("{}", output.out));
     let replayed = rumormill::sim::testing::replay::<rumormill::protocols::Flood>(folder.path().join(json));
     assert!(replayed.unwrap_err().to_string().contains("was violated"));
     // The output contains a command that reproduces the failure.
-    let all = format!("{}\n{}", said.out, said.err);
+    let all = format!("{}\n{}", output.out, output.err);
     let command = all.lines().find(|line| line.contains("rumormill run")).unwrap_or_else(|| panic!("{all}"));
     let words: Vec<&str> = command.split_whitespace().skip_while(|word| !word.ends_with("rumormill")).skip(1).collect();
     assert!(words.iter().any(|word| word.contains(".star")) && !words.contains(&"--seed"), "{command}");
@@ -66,7 +66,7 @@ fn an_injected_bug_is_found_shrunk_and_replayed() {
 #[test]
 fn invalid_seed_ranges_are_rejected() {
     for seeds in ["", "a..b", "5..1", "1..99999999999999999999"] {
-        let said = run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(2);
-        assert!(said.err.contains("seeds"), "{said:#?}");
+        let output = run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(2);
+        assert!(output.err.contains("seeds"), "{output:#?}");
     }
 }

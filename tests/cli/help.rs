@@ -14,30 +14,30 @@ fn every_help_text_has_an_example_and_matches_its_snapshot() {
     let folder = folder();
     for command in COMMANDS.split(',').chain([""]) {
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).filter(|word| !word.is_empty()).collect();
-        let said = run(folder.path(), arguments).expect(0);
-        assert_eq!(said.err, "", "help belongs on standard output");
-        assert!(said.out.contains("rumormill"), "no example in {command:?}:\n{}", said.out);
+        let output = run(folder.path(), arguments).expect(0);
+        assert_eq!(output.err, "", "help belongs on standard output");
+        assert!(output.out.contains("rumormill"), "no example in {command:?}:\n{}", output.out);
         let name = if command.is_empty() { "rumormill".into() } else { command.replace(' ', "-") };
-        insta::assert_snapshot!(name, said.out);
+        insta::assert_snapshot!(name, output.out);
     }
 }
 
 #[test]
 fn internal_commands_are_hidden() {
-    let said = run(folder().path(), ["--help"]).expect(0);
-    assert!(!said.out.contains("peer  "), "{}", said.out);
+    let output = run(folder().path(), ["--help"]).expect(0);
+    assert!(!output.out.contains("peer  "), "{}", output.out);
 }
 
 #[test]
 fn the_version_is_printed() {
-    let said = run(folder().path(), ["--version"]).expect(0);
-    assert!(said.out.starts_with(concat!("rumormill ", env!("CARGO_PKG_VERSION"))), "{}", said.out);
+    let output = run(folder().path(), ["--version"]).expect(0);
+    assert!(output.out.starts_with(concat!("rumormill ", env!("CARGO_PKG_VERSION"))), "{}", output.out);
 }
 
 #[test]
 fn completions_are_written_for_each_shell() {
     for shell in ["bash", "zsh", "fish"] {
-        let said = run(folder().path(), ["completions", shell]).expect(0);
-        assert!(said.out.contains("explore"), "{shell}: {}", said.out);
+        let output = run(folder().path(), ["completions", shell]).expect(0);
+        assert!(output.out.contains("explore"), "{shell}: {}", output.out);
     }
 }

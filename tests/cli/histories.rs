@@ -15,9 +15,9 @@ fn check_verdicts(histories: &Path) -> usize {
         let valid = if file == "elle-cli/elle-rw-register.edn" { "false" } else { valid };
         let path = histories.join(file);
         let arguments = ["check", "--json", path.to_str().unwrap(), "--model"].into_iter().chain(model.split(' '));
-        let said = run(folder.path(), arguments).expect((valid == "false").into()).json();
-        assert_eq!(said["valid"].to_string(), valid, "{row}");
-        let witness = said["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
+        let output = run(folder.path(), arguments).expect((valid == "false").into()).json();
+        assert_eq!(output["valid"].to_string(), valid, "{row}");
+        let witness = output["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
         // The mutex history's witness is long: blocked acquisitions carry a surplus from its start to its end.
         assert!(valid == "true" || model == "mutex" || (1..=12).contains(&witness), "{row}: {witness} operations");
     }
@@ -46,20 +46,24 @@ fn each_verdict_has_its_exit_code() {
         run(folder.path(), ["check", "--model", model, "h.log"])
     };
     let write = "0 :invoke :write \"<b>\"\n0 :ok :write \"<b>\"\n";
-    let said = check("cas-register", &format!("starting\n:nemesis :info :stop nil\n{write}")).expect(0);
+    let output = check("cas-register", &format!("starting\n:nemesis :info :stop nil\n{write}")).expect(0);
     let events = "events: 3 read, 2 used, 1 ignored (nemesis); 1 line without an event skipped\n";
-    assert!(said.out.starts_with(events) && said.out.ends_with("\nvalid: 1 operation\n"), "{said:#?}");
+    assert!(output.out.starts_with(events) && output.out.ends_with("\nvalid: 1 operation\n"), "{output:#?}");
     let renamed = r#"{"process":0,"type":"invoke","f":"write","val":1}"#;
-    check("cas-register", renamed).expect(2).complains(&["no event has the field `value`", "`val`"]);
-    let said = check("cas-register", &format!("{write}1 :invoke :read nil\n1 :ok :read nil\n")).expect(1);
-    assert!(said.out.contains("op 2 (line 3, process 1): ok read nil"), "{said:#?}");
+    check("cas-register", renamed).expect(2).expect_stderr(&["no event has the field `value`", "`val`"]);
+    let output = check("cas-register", &format!("{write}1 :invoke :read nil\n1 :ok :read nil\n")).expect(1);
+    assert!(output.out.contains("op 2 (line 3, process 1): ok read nil"), "{output:#?}");
     let page = fs::read_to_string(folder.path().join("h-timeline.html")).unwrap();
     assert!(page.contains("write &quot;&lt;b&gt;&quot;") && !page.contains("http"), "{page}");
-    check("cas-register", &format!("{write}3 :ok :read 1\n")).expect(2).complains(&["h.log", "line 3", "process 3"]);
-    check("list-append", write).expect(2).complains(&["line 1", "is this the right model?"]);
-    check("queue", write).expect(2).complains(&["queue", "set-full"]);
+    check("cas-register", &format!("{write}3 :ok :read 1\n")).expect(2).expect_stderr(&[
+        "h.log",
+        "line 3",
+        "process 3",
+    ]);
+    check("list-append", write).expect(2).expect_stderr(&["line 1", "is this the right model?"]);
+    check("queue", write).expect(2).expect_stderr(&["queue", "set-full"]);
     assert!(check("set", "0 :invoke :add 1\n0 :ok :add 1\n").expect(3).out.contains("undecided"));
-    run(folder.path(), ["check", "h.log"]).expect(2).complains(&["--model"]);
+    run(folder.path(), ["check", "h.log"]).expect(2).expect_stderr(&["--model"]);
 }
 
 #[test]
@@ -70,17 +74,17 @@ fn consistency_models_decide_which_anomalies_count() {
     let check = |models| run(folder.path(), ["check", "-m", "list-append", "--consistency-models", models, "h.log"]);
     check("snapshot-isolation").expect(0);
     assert!(check("read-committed , serializable").expect(1).out.starts_with("G2-item: a cycle: op 0 read key \"x\""));
-    check("serialisable").expect(2).complains(&["serializable"]);
+    check("serialisable").expect(2).expect_stderr(&["serializable"]);
 }
 
 #[test]
 fn options_of_another_model_are_refused() {
     let check =
         |arguments: &str| run(folder().path(), ["check", "h.edn", "-m"].into_iter().chain(arguments.split(' ')));
-    check("set --initial 0").expect(2).complains(&["--initial"]);
-    check("counter --initial a").expect(2).complains(&["integer"]);
-    check("register --initial [1").expect(2).complains(&["--initial"]);
-    check("list-append --sequential-keys").expect(2).complains(&["rw-register"]);
+    check("set --initial 0").expect(2).expect_stderr(&["--initial"]);
+    check("counter --initial a").expect(2).expect_stderr(&["integer"]);
+    check("register --initial [1").expect(2).expect_stderr(&["--initial"]);
+    check("list-append --sequential-keys").expect(2).expect_stderr(&["rw-register"]);
 }
 
 #[test]
@@ -103,14 +107,14 @@ fn every_test_of_a_store_is_checked() {
     let check =
         |arguments: &str| run(folder.path(), ["check", "-m", "register"].into_iter().chain(arguments.split(' ')));
     assert!(check("store").expect(1).out.ends_with("histories: 1 valid, 2 invalid, 0 undecided, 1 refused\n"));
-    let said = check("store --json").expect(1).json();
-    assert_eq!((&said["valid"], &said["histories"][0]["events"]["used"]), (&false.into(), &4.into()));
-    assert_ne!(said["histories"][1]["timeline"], said["histories"][2]["timeline"]);
+    let output = check("store --json").expect(1).json();
+    assert_eq!((&output["valid"], &output["histories"][0]["events"]["used"]), (&false.into(), &4.into()));
+    assert_ne!(output["histories"][1]["timeline"], output["histories"][2]["timeline"]);
     check("store/latest store/a/1/history.txt").expect(0);
-    check("store/latest store/c").expect(2).complains(&["store/c/3/history.edn"]);
-    check("store --html a.html").expect(2).complains(&["--html"]);
+    check("store/latest store/c").expect(2).expect_stderr(&["store/c/3/history.edn"]);
+    check("store --html a.html").expect(2).expect_stderr(&["--html"]);
     fs::create_dir(folder.path().join("empty")).unwrap();
-    check("empty").expect(2).complains(&["history.edn"]);
+    check("empty").expect(2).expect_stderr(&["history.edn"]);
 }
 
 #[test]
@@ -121,5 +125,5 @@ fn a_history_that_may_not_fit_into_memory_is_refused() {
     let mut shell = Command::new("sh");
     shell.args(["-c", "ulimit -d 400000 && exec \"$0\" check -m set h.json", env!("CARGO_BIN_EXE_rumormill")]);
     let child = shell.current_dir(folder.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    finish(child).expect(2).complains(&["memory", "--scale-limits"]);
+    finish(child).expect(2).expect_stderr(&["memory", "--scale-limits"]);
 }

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::support::processes::{alive, all_gone};
-use crate::support::{Running, Said, eventually, folder, only_entry, root, rumormill, run};
+use crate::support::processes::{alive, assert_all_exit};
+use crate::support::{CommandOutput, Running, eventually, folder, only_entry, root, rumormill, run};
 
 const PRELUDE: &str = "\
 import os, socket, subprocess, sys, time
@@ -26,7 +26,7 @@ fn write(folder: &Path, code: &str, more: &str) {
     .unwrap();
 }
 
-fn launch(folder: &Path, code: &str, more: &str) -> Said {
+fn launch(folder: &Path, code: &str, more: &str) -> CommandOutput {
     write(folder, code, more);
     run(folder, ["run", "e.star", "--json"])
 }
@@ -72,22 +72,25 @@ end()";
 }
 
 #[test]
-fn failures_show_the_last_lines() {
+fn a_failure_shows_the_last_lines_of_program_output() {
     let folder = folder();
     let early = ["before it reported END", "its last lines"];
-    launch(folder.path(), "import nowhere", "").expect(1).complains(&early).complains(&["No module named 'nowhere'"]);
-    launch(folder.path(), "print('bye')", "").expect(1).complains(&early).complains(&["bye"]);
-    launch(folder.path(), "end(); 1 / 0", "").expect(1).complains(&["ZeroDivisionError"]);
+    launch(folder.path(), "import nowhere", "")
+        .expect(1)
+        .expect_stderr(&early)
+        .expect_stderr(&["No module named 'nowhere'"]);
+    launch(folder.path(), "print('bye')", "").expect(1).expect_stderr(&early).expect_stderr(&["bye"]);
+    launch(folder.path(), "end(); 1 / 0", "").expect(1).expect_stderr(&["ZeroDivisionError"]);
     let unmet = launch(folder.path(), "report(f'CTM{100 + me},all,1,2;'); end()", "").expect(1).json();
     assert_eq!(unmet["violations"][0]["property"], "done_means_targets_met");
-    launch(folder.path(), "", "network = loss(0.1)").expect(2).complains(&["own sockets", "remove network"]);
-    run(folder.path(), ["explore", "e.star"]).expect(2).complains(&["processes"]);
+    launch(folder.path(), "", "network = loss(0.1)").expect(2).expect_stderr(&["own sockets", "remove network"]);
+    run(folder.path(), ["explore", "e.star"]).expect(2).expect_stderr(&["processes"]);
     fs::write(
         folder.path().join("e.star"),
         "experiment(title = 't', protocol = program(['pithon']), parameters = [count('peers', 2)])",
     )
     .unwrap();
-    run(folder.path(), ["run", "e.star"]).expect(1).complains(&["cannot start pithon", "install it"]);
+    run(folder.path(), ["run", "e.star"]).expect(1).expect_stderr(&["cannot start pithon", "install it"]);
 }
 
 #[test]
@@ -107,5 +110,5 @@ time.sleep(600)";
         [1, 2].map(|peer| read(peer).unwrap()).join(" ").split(' ').map(|pid| pid.parse().unwrap()).collect();
     assert!(pids.iter().all(|&pid| alive(pid)));
     parent.kill();
-    all_gone(&pids, 60);
+    assert_all_exit(&pids, 60);
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::support::{Said, finish, folder, root, rumormill, run};
+use crate::support::{CommandOutput, finish, folder, root, rumormill, run};
 
 fn start(folder: &Path, flags: &str, node: &[&str]) -> std::process::Child {
     let common =
@@ -72,7 +72,7 @@ fn the_nemesis_and_latency_take_effect_and_are_recorded() {
 }
 
 #[test]
-fn a_kill_loses_memory_and_availability_but_not_the_services() {
+fn kills_affect_node_state_and_availability_but_not_services() {
     let folder = folder();
     let flags = "--nemesis kill --nemesis-interval 0.7 --time-limit 4 --rate 50 --concurrency 100";
     let stateless = example(folder.path(), &format!("-w txn-list-append --availability total {flags}"), ["txn", ""]);
@@ -97,7 +97,7 @@ fn script(code: &str) -> String {
 }
 
 /// Runs a short test of a [`script`].
-fn scripted(flags: &str, code: &str) -> Said {
+fn scripted(flags: &str, code: &str) -> CommandOutput {
     finish(start(folder().path(), &format!("{SHORT} {flags}"), &["-c", &script(code)]))
 }
 
@@ -109,7 +109,7 @@ const ROUNDS: &str = "--time-limit 1.5 --rate 100";
 
 const ECHO: &str = "reply(m, echo=b['echo'])";
 
-fn misbehaving(code: &str) -> Said {
+fn misbehaving(code: &str) -> CommandOutput {
     scripted("-w echo --node-count 1 --rate 200", code)
 }
 
@@ -118,7 +118,7 @@ fn text(results: &Value) -> &str {
 }
 
 #[test]
-fn a_node_that_misbehaves_is_named_with_its_line() {
+fn a_misbehaving_node_is_reported_with_the_offending_output() {
     for (code, words) in [
         (&*format!("print('hello'); {ECHO}"), ["line 2 from node n0 is not JSON", "hello"]),
         (&format!("reply(dict(m, src='n7')); {ECHO}"), ["line 2 from node n0 has an unknown dest", "n7"]),
@@ -196,7 +196,7 @@ else: reply(m, value=open('count', 'a').tell())";
 }
 
 #[test]
-fn a_store_that_denies_a_written_key_is_not_linearizable() {
+fn reporting_a_written_key_as_missing_is_not_linearizable() {
     let results = scripted(
         &format!("-w lin-kv --concurrency 4 {ROUNDS}"),
         "reply(m) if b['type'] == 'write' else reply(m, type='error', code=20)",
@@ -209,11 +209,11 @@ fn an_error_without_a_code_is_indefinite_and_unusual_messages_get_warnings() {
     let code = "\
 send('lin-kv', type='delete')
 reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')";
-    let said = scripted(&format!("-w unique-ids --concurrency 1 {ROUNDS}"), code).expect(0);
-    let results = said.json();
+    let output = scripted(&format!("-w unique-ids --concurrency 1 {ROUNDS}"), code).expect(0);
+    let results = output.json();
     assert_eq!(results["operations"]["generate"]["info"], 1);
     assert_eq!(results["warnings"].as_array().unwrap().len(), 3, "{results:#}");
-    said.complains(&[
+    output.expect_stderr(&[
         "generate_ok has the unknown field \"note\"",
         "the type \"delete\"",
         "no operation succeeded on n1",
@@ -224,12 +224,14 @@ reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')
 fn each_requested_fault_is_injected_and_listed() {
     let (folder, node) = (folder(), script(ECHO));
     let flags = "maelstrom test -w echo --node-count 2 --time-limit 0.4 --nemesis partition,pause --seed 40 --bin python3 -- -c";
-    let said = run(folder.path(), flags.split(' ').chain([&*node])).expect(0);
+    let output = run(folder.path(), flags.split(' ').chain([&*node])).expect(0);
     for step in ["s: start-partition n", "s: stop-partition", "s: pause n", "s: resume n"] {
-        assert!(said.out.contains(step), "{}", said.out);
+        assert!(output.out.contains(step), "{}", output.out);
     }
-    let results =
-        scripted("-w echo --nemesis partition", ECHO).expect(0).complains(&["no partition dropped a message"]).json();
+    let results = scripted("-w echo --nemesis partition", ECHO)
+        .expect(0)
+        .expect_stderr(&["no partition dropped a message"])
+        .json();
     assert_eq!(results["nemesis"][0]["value"], json!({ "n0": ["n1"], "n1": ["n0"] }));
 }
 
@@ -251,7 +253,7 @@ for m in map(json.loads, sys.stdin): reply(m, echo=m['body']['echo'])"
 }
 
 #[test]
-fn a_rate_of_zero_only_runs_the_nodes() {
+fn rate_zero_starts_nodes_without_client_requests() {
     let results = scripted("-w lin-kv --rate 0", "1 / 0").expect(0).json();
     assert_eq!((&results["idle"], &results["valid"]), (&json!(true), &Value::Null));
     let exits = format!("{PRELUDE}reply(init)");
@@ -283,7 +285,7 @@ fn serve_listens_on_the_given_port() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = taken.local_addr().unwrap().port();
     let flags = format!("maelstrom serve --no-open --host localhost --port {port}");
-    run(folder().path(), flags.split(' ')).expect(2).complains(&[&format!("port {port} is in use")]);
+    run(folder().path(), flags.split(' ')).expect(2).expect_stderr(&[&format!("port {port} is in use")]);
 }
 
 #[test]
@@ -300,6 +302,8 @@ fn bad_arguments_exit_as_in_maelstrom() {
         ("--bin sh --nodes-file missing", "cannot read missing"),
         ("--bin sh --nodes-file plain", "name 1 to 200 nodes"),
     ] {
-        run(folder.path(), ["maelstrom", "test"].into_iter().chain(flags.split(' '))).expect(254).complains(&[word]);
+        run(folder.path(), ["maelstrom", "test"].into_iter().chain(flags.split(' ')))
+            .expect(254)
+            .expect_stderr(&[word]);
     }
 }

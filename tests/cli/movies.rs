@@ -4,9 +4,9 @@ use std::fs;
 
 use serde_json::json;
 
-use crate::support::{Said, folder, run};
+use crate::support::{CommandOutput, folder, run};
 
-fn movies(arguments: &[&str]) -> Said {
+fn movies(arguments: &[&str]) -> CommandOutput {
     run(folder().path(), [&["movies"], arguments].concat())
 }
 
@@ -21,8 +21,8 @@ fn each_action_prints_its_result() {
         (&["change"], "server 3: online"),
         (&["change", "2", "overloaded"], "server 2: status changed from online to overloaded"),
     ] {
-        let said = movies(arguments).expect(0);
-        assert!(said.out.contains(words), "no {words:?} in {said:#?}");
+        let output = movies(arguments).expect(0);
+        assert!(output.out.contains(words), "no {words:?} in {output:#?}");
     }
 }
 
@@ -42,38 +42,38 @@ fn a_folder_of_data_is_read() {
     let folder = folder();
     fs::write(folder.path().join("movies.csv"), "movieId,title,genres\n5,Alien (1979),Horror\n").unwrap();
     fs::write(folder.path().join("ratings.csv"), "userId,movieId,rating,timestamp\n1,5,4,9\n2,5,3,9\n").unwrap();
-    let said = run(folder.path(), ["movies", "--data", ".", "average", "Alien"]).expect(0);
-    assert_eq!(said.out, "Alien (1979): 3.50 from 2 ratings\n");
+    let output = run(folder.path(), ["movies", "--data", ".", "average", "Alien"]).expect(0);
+    assert_eq!(output.out, "Alien (1979): 3.50 from 2 ratings\n");
     fs::write(folder.path().join("ratings.csv"), "userId,movieId,rating,timestamp\n1,5,4,9\n2,5,9,9\n").unwrap();
-    let said = run(folder.path(), ["movies", "--data", ".", "average", "Alien"]).expect(2);
-    said.complains(&["ratings.csv, line 3", "a rating from 0 to 5"]);
+    let output = run(folder.path(), ["movies", "--data", ".", "average", "Alien"]).expect(2);
+    output.expect_stderr(&["ratings.csv, line 3", "a rating from 0 to 5"]);
 }
 
 #[test]
 fn invalid_input_and_failed_operations_have_different_exit_codes() {
-    movies(&["rate", "#1", "9", "--user", "7"]).expect(2).complains(&["0 to 5"]);
-    movies(&["rate", "#1", "-1", "--user", "7"]).expect(2).complains(&["0 to 5"]);
-    movies(&["view", "#1"]).expect(2).complains(&["--user"]);
-    movies(&["--user", "me", "view", "#1"]).expect(2).complains(&["me"]);
-    movies(&["find", " "]).expect(2).complains(&["title"]);
-    movies(&["change", "9"]).expect(2).complains(&["no server 9", "1 to 3"]);
-    movies(&["change", "1", "asleep"]).expect(2).complains(&["online, offline or overloaded"]);
-    movies(&["--overload", "1", "find", "#1"]).expect(2).complains(&["overload: 1", "below 1"]);
-    movies(&["--data", "nowhere", "find", "#1"]).expect(2).complains(&["name a folder"]);
-    movies(&["--server", "localhost:80", "find", "#1"]).expect(2).complains(&["http://"]);
-    movies(&["find", "no such movie"]).expect(1).complains(&["\"no such movie\" is not in the database"]);
+    movies(&["rate", "#1", "9", "--user", "7"]).expect(2).expect_stderr(&["0 to 5"]);
+    movies(&["rate", "#1", "-1", "--user", "7"]).expect(2).expect_stderr(&["0 to 5"]);
+    movies(&["view", "#1"]).expect(2).expect_stderr(&["--user"]);
+    movies(&["--user", "me", "view", "#1"]).expect(2).expect_stderr(&["me"]);
+    movies(&["find", " "]).expect(2).expect_stderr(&["title"]);
+    movies(&["change", "9"]).expect(2).expect_stderr(&["no server 9", "1 to 3"]);
+    movies(&["change", "1", "asleep"]).expect(2).expect_stderr(&["online, offline or overloaded"]);
+    movies(&["--overload", "1", "find", "#1"]).expect(2).expect_stderr(&["overload: 1", "below 1"]);
+    movies(&["--data", "nowhere", "find", "#1"]).expect(2).expect_stderr(&["name a folder"]);
+    movies(&["--server", "localhost:80", "find", "#1"]).expect(2).expect_stderr(&["http://"]);
+    movies(&["find", "no such movie"]).expect(1).expect_stderr(&["\"no such movie\" is not in the database"]);
     let long = movies(&["find", &"z".repeat(5_000)]).expect(1);
     assert!(long.err.len() < 200 && long.err.contains("…\" is not in the database"), "{long:#?}");
-    movies(&["--server", "http://127.0.0.1:9", "find", "#1"]).expect(1).complains(&["is the front end up?"]);
+    movies(&["--server", "http://127.0.0.1:9", "find", "#1"]).expect(1).expect_stderr(&["is the front end up?"]);
 }
 
 #[test]
 fn overloaded_servers_are_counted() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
-    let told = movies(&arguments).expect(0).json();
-    assert_eq!(told["calls"], 2000);
+    let report = movies(&arguments).expect(0).json();
+    assert_eq!(report["calls"], 2000);
     // A call fails if all three servers are overloaded: 2,000 * 0.2^3 = 16 are expected.
-    assert!((3..=40).contains(&told["busy"].as_u64().unwrap()), "{told}");
+    assert!((3..=40).contains(&report["busy"].as_u64().unwrap()), "{report}");
 }
 
 /// A folder with this catalogue and these ratings.
@@ -85,7 +85,7 @@ fn data(movies: &str, ratings: &str) -> tempfile::TempDir {
 }
 
 #[test]
-fn searches_ignore_accents_and_titles_do_not_control_the_terminal() {
+fn searches_ignore_accents_and_printed_titles_are_sanitized() {
     let folder = data("1,Cafe\u{301} Bru\u{302}le\u{301}\n2,\"Misérables, Les\"\n3,Evil \x1b[2J\n", "1,99,4\n");
     let find = |title| run(folder.path(), ["movies", "--data", ".", "find", title]).expect(0);
     for (title, found) in [("Café Brûlé", "movie 1"), ("cafe brule", "movie 1"), ("Les Miserables", "movie 2")] {

@@ -21,7 +21,7 @@ const CTRL_D: &str = "\x04";
 struct Terminal {
     script: Running,
     keys: ChildStdin,
-    said: Receiver<Vec<u8>>,
+    output: Receiver<Vec<u8>>,
     /// The output since the last key press.
     recent: String,
     all: String,
@@ -37,7 +37,7 @@ impl Terminal {
             .envs([("RUMORMILL", env!("CARGO_BIN_EXE_rumormill")), ("SHELL", "/bin/sh"), ("TERM", "xterm")]);
         let mut script = Running::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()));
         let (keys, mut out) = (script.stdin.take().unwrap(), script.stdout.take().unwrap());
-        let (sender, said) = channel();
+        let (sender, output) = channel();
         thread::spawn(move || {
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = out.read(&mut bytes) {
@@ -46,7 +46,7 @@ impl Terminal {
                 }
             }
         });
-        Self { script, keys, said, recent: String::new(), all: String::new() }
+        Self { script, keys, output, recent: String::new(), all: String::new() }
     }
 
     fn press(&mut self, keys: &str) {
@@ -60,7 +60,7 @@ impl Terminal {
         let until = Instant::now() + LIMIT;
         while !words.iter().all(|word| self.recent.contains(word)) {
             let left = until.saturating_duration_since(Instant::now());
-            let Ok(bytes) = self.said.recv_timeout(left) else { panic!("no {words:?} in {:?}", self.all) };
+            let Ok(bytes) = self.output.recv_timeout(left) else { panic!("no {words:?} in {:?}", self.all) };
             let text = String::from_utf8_lossy(&bytes);
             self.recent += &text;
             self.all += &text;
@@ -144,7 +144,7 @@ fn without_a_terminal_only_results_are_printed() {
     let mut command = rumormill(folder.path());
     let mut child = command.args(["movies", "--user", "7"]).stdin(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(b"average\n#1\nquit\n").unwrap();
-    let said = finish(child).expect(0);
-    assert_eq!(said.out.lines().last(), Some("The Clockmaker's Orchard (1987): 4.25 from 10 ratings"), "{said:#?}");
-    assert!(!said.out.contains(['\x1b', '?']) && said.err.is_empty(), "{said:#?}");
+    let output = finish(child).expect(0);
+    assert_eq!(output.out.lines().last(), Some("The Clockmaker's Orchard (1987): 4.25 from 10 ratings"), "{output:#?}");
+    assert!(!output.out.contains(['\x1b', '?']) && output.err.is_empty(), "{output:#?}");
 }

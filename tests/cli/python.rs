@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::support::lab::Lab;
-use crate::support::{Said, folder, only_entry, root, run};
+use crate::support::{CommandOutput, folder, only_entry, root, run};
 
 /// Writes the experiment `e` for a class with this body.
 pub fn write(folder: &Path, body: &str, more: &str) {
@@ -22,7 +22,7 @@ pub fn write(folder: &Path, body: &str, more: &str) {
 }
 
 /// Explores a class whose peers each send one message, with this handler.
-fn explore(handler: &str) -> Said {
+fn explore(handler: &str) -> CommandOutput {
     let folder = folder();
     let start = "def on_start(self, cx): cx.send(1, 'ping'); cx.set_timer(1)\ndef on_timer(self, cx, _): cx.done()";
     write(folder.path(), &format!("{start}\ndef on_message(self, cx, sender, message):\n    {handler}"), "");
@@ -54,16 +54,20 @@ fn an_exception_is_a_failure_with_its_traceback_and_seed() {
         "It printed: oh",
         "e-seed-1.star",
     ];
-    explore("print('oh'); {}['pong']").expect(1).prints(&words);
-    explore("cx.send(1, {1})").expect(1).prints(&["line 7", "set is not JSON serializable"]);
-    explore("cx.set_timer(-1)").expect(1).prints(&["line 7", "a timer needs"]);
-    explore("sys.exit(3)").expect(1).prints(&["line 7", "SystemExit: 3"]);
+    explore("print('oh'); {}['pong']").expect(1).expect_stdout(&words);
+    explore("cx.send(1, {1})").expect(1).expect_stdout(&["line 7", "set is not JSON serializable"]);
+    explore("cx.set_timer(-1)").expect(1).expect_stdout(&["line 7", "a timer needs"]);
+    explore("sys.exit(3)").expect(1).expect_stdout(&["line 7", "SystemExit: 3"]);
 }
 
 #[test]
 fn a_hang_and_an_exit_are_failures() {
-    explore("while True: pass").expect(1).prints(&["seed 1: ", "did not reply in time", "line 7, in on_message"]);
-    explore("sys.stderr.write('last words'); os._exit(9)").expect(1).prints(&[
+    explore("while True: pass").expect(1).expect_stdout(&[
+        "seed 1: ",
+        "did not reply in time",
+        "line 7, in on_message",
+    ]);
+    explore("sys.stderr.write('last words'); os._exit(9)").expect(1).expect_stdout(&[
         "seed 1: ",
         "exit status: 9",
         "last words",
@@ -71,18 +75,18 @@ fn a_hang_and_an_exit_are_failures() {
 }
 
 #[test]
-fn stray_output_is_harmless_and_hash_order_is_fixed_but_other_nondeterminism_is_reported() {
+fn nondeterminism_is_reported_but_printing_and_hash_order_are_harmless() {
     let send = |value| format!("if message == 'ping': cx.send(2, ['pong', {value}])");
     explore(&send("list({'a', 'b', 'c', 'd'}), print('x'), os.write(1, b'{'), os.system('cat')"))
         .expect(0)
-        .prints(&["3 seeds"]);
+        .expect_stdout(&["3 seeds"]);
     for value in ["time.time()", "random.random()"] {
-        explore(&send(value)).expect(1).prints(&["deterministic", "pong"]);
+        explore(&send(value)).expect(1).expect_stdout(&["deterministic", "pong"]);
     }
 }
 
 #[test]
-fn a_program_that_cannot_start_says_why() {
+fn a_startup_failure_is_reported_with_its_cause() {
     let folder = folder();
     for (body, words) in [
         ("import nowhere", &["No module named 'nowhere'", "p.py\", line 4"][..]),
@@ -90,12 +94,12 @@ fn a_program_that_cannot_start_says_why() {
         ("workload = 'registers'", &["unknown model", "list-append"]),
     ] {
         write(folder.path(), body, "");
-        run(folder.path(), ["run", "e"]).expect(2).complains(words);
+        run(folder.path(), ["run", "e"]).expect(2).expect_stderr(words);
     }
     write(folder.path(), "pass", "faults = [at('0s', clients(1, '1s'))]");
-    run(folder.path(), ["run", "e"]).expect(2).complains(&["clients need"]);
+    run(folder.path(), ["run", "e"]).expect(2).expect_stderr(&["clients need"]);
     let without = crate::support::rumormill(folder.path()).args(["run", "e"]).env("RUMORMILL_PYTHON", "pithon").spawn();
-    crate::support::finish(without.unwrap()).expect(2).complains(&["cannot start pithon"]);
+    crate::support::finish(without.unwrap()).expect(2).expect_stderr(&["cannot start pithon"]);
 }
 
 #[test]
@@ -148,7 +152,7 @@ def on_message(self, cx, sender, message):
 def watched(peers): return True";
 
 #[test]
-fn batches_do_not_change_a_run() {
+fn batching_does_not_change_a_run() {
     let folder = folder();
     let faults = "[at('55ms', crash(share(0, 0.2))), at('100ms', restart(share(0, 0.2))), at('30ms', pause(3)), at('90ms', resume(3))]";
     write(folder.path(), COUNTER, &format!("network = latency(constant = '5ms'), faults = {faults}"));
@@ -162,7 +166,7 @@ fn batches_do_not_change_a_run() {
 }
 
 #[test]
-fn the_same_class_runs_as_processes() {
+fn a_python_protocol_runs_as_real_processes() {
     let folder = folder();
     write(folder.path(), COUNTER, "");
     let report = run(folder.path(), ["run", "e", "--as", "processes", "--every", "50ms", "--json"]).expect(0).json();
@@ -205,7 +209,7 @@ fn only_a_file_on_disk_can_name_a_program() {
     fs::remove_file(&marker).unwrap();
     fs::rename(author.path().join("runs"), reader.path().join("runs")).unwrap();
 
-    run(reader.path(), ["replay", "latest"]).expect(2).complains(&["a recorded run cannot start", "--experiments"]);
+    run(reader.path(), ["replay", "latest"]).expect(2).expect_stderr(&["a recorded run cannot start", "--experiments"]);
     let (lab, recorded) = (Lab::start(reader.path(), &[]), only_entry(&reader.path().join("runs")));
     let runs = format!("/api/runs/{}", recorded.file_name().unwrap().display());
     let answers = [

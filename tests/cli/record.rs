@@ -50,8 +50,8 @@ fn a_run_is_shown_and_replayed_to_the_same_digest() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let name = run_folder.file_name().unwrap().to_str().unwrap();
-    let said = run(folder.path(), ["show", name]).expect(0);
-    assert!(said.out.contains("flood") && said.out.contains("messages"), "{said:#?}");
+    let output = run(folder.path(), ["show", name]).expect(0);
+    assert!(output.out.contains("flood") && output.out.contains("messages"), "{output:#?}");
     run(folder.path(), ["replay", name]).expect(0);
     let replay = run(folder.path(), ["replay", run_folder.to_str().unwrap(), "--json"]).expect(0).json();
     assert!(replay.to_string().contains(report["digest"].as_str().unwrap()), "{replay:#}");
@@ -90,8 +90,8 @@ fn a_run_is_exported_in_every_format() {
         ("csv", "peer"),
         ("mermaid", "sequenceDiagram"),
     ] {
-        let said = run(folder.path(), ["export", run_folder.to_str().unwrap(), "--format", format]).expect(0);
-        assert!(said.out.contains(sign), "{format}: {:?}", said.out.get(..300));
+        let output = run(folder.path(), ["export", run_folder.to_str().unwrap(), "--format", format]).expect(0);
+        assert!(output.out.contains(sign), "{format}: {:?}", output.out.get(..300));
     }
 }
 

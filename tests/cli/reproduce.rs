@@ -11,8 +11,8 @@ use crate::support::{finish, folder, root, rumormill, run};
 
 #[test]
 fn reproductions_are_listed_and_documented() {
-    let said = run(folder().path(), ["reproduce"]).expect(0);
-    assert!(said.out.contains("lazy-replication") && said.out.contains("TOCS"), "{}", said.out);
+    let output = run(folder().path(), ["reproduce"]).expect(0);
+    assert!(output.out.contains("lazy-replication") && output.out.contains("TOCS"), "{}", output.out);
     let json = run(folder().path(), ["reproduce", "--json"]).expect(0).json();
     let all = json["reproductions"].as_array().unwrap();
     for one in all {
@@ -30,23 +30,25 @@ fn reproductions_are_listed_and_documented() {
 
 #[test]
 fn an_unknown_reproduction_or_part_is_rejected() {
-    run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
+    run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).expect_stderr(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
-        .complains(&["available: attacks, chord, demers, egoist, kademlia, lazy-replication, nat, swarm, swim"]);
+        .expect_stderr(&["available: attacks, chord, demers, egoist, kademlia, lazy-replication, nat, swarm, swim"]);
     run(folder().path(), ["reproduce", "swim", "cost"])
         .expect(2)
-        .complains(&["swim has no part \"cost\"", "has only one"]);
-    run(folder().path(), ["reproduce", "egoist", "coast"]).expect(2).complains(&["available: cost, social, newcomer"]);
+        .expect_stderr(&["swim has no part \"cost\"", "has only one"]);
+    run(folder().path(), ["reproduce", "egoist", "coast"])
+        .expect(2)
+        .expect_stderr(&["available: cost, social, newcomer"]);
 }
 
 #[test]
 fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
     let folder = folder();
     let arguments = ["reproduce", "lazy-replication", "--quick", "--seed", "3", "--json"];
-    let said = run(folder.path(), arguments).expect(1);
-    assert_eq!(said.err, "");
-    let found = said.json();
+    let output = run(folder.path(), arguments).expect(1);
+    assert_eq!(output.err, "");
+    let found = output.json();
     assert_eq!((&found["holds"], &found["seed"], &found["quick"]), (&false.into(), &3.into(), &true.into()));
     let expected = ["forced", "immediate"].map(|kind| format!("{kind} update: within 5 % of the formula"));
     assert_eq!(not_reproduced(&found), expected);
@@ -76,7 +78,7 @@ fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
     let by_batch = column(&found, "Messages per causal update", "ours");
     assert!(by_batch.windows(2).all(|pair| pair[1] < pair[0]), "{by_batch:?}");
     if is_full() {
-        assert_eq!(run(folder.path(), arguments).expect(1).out, said.out);
+        assert_eq!(run(folder.path(), arguments).expect(1).out, output.out);
         let other = run(folder.path(), ["reproduce", "lazy-replication", "--quick", "--seed", "4", "--json"]);
         assert_ne!(other.json()["tables"], found["tables"]);
     }
@@ -87,8 +89,8 @@ fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
 fn swim_detection_times_match_the_papers() {
     let folder = folder();
     let arguments = ["reproduce", "swim", "--quick", "--seed", "3", "--json"];
-    let said = run(folder.path(), [&arguments[..], &["--csv", "swim.csv"]].concat()).expect(0);
-    let found = said.json();
+    let output = run(folder.path(), [&arguments[..], &["--csv", "swim.csv"]].concat()).expect(0);
+    let found = output.json();
     let cells: usize = found["tables"]
         .as_array()
         .unwrap()
@@ -97,7 +99,7 @@ fn swim_detection_times_match_the_papers() {
         .map(|row| row.as_array().unwrap().len())
         .sum();
     assert_eq!(std::fs::read_to_string(folder.path().join("swim.csv")).unwrap().lines().count(), cells + 1);
-    assert_eq!((&found["holds"], said.err.as_str()), (&true.into(), ""), "{found:#}");
+    assert_eq!((&found["holds"], output.err.as_str()), (&true.into(), ""), "{found:#}");
     // Check the claims against the raw numbers, independently of the command's verdict.
     let periods = column(&found, "First detection", "ours");
     let errors = column(&found, "First detection", "± error");
@@ -108,7 +110,7 @@ fn swim_detection_times_match_the_papers() {
     let failures = column(&found, "False failure reports", "about healthy peers");
     assert!(failures[0] > 10.0 * failures[4], "{failures:?}");
     if is_full() {
-        assert_eq!(run(folder.path(), arguments).expect(0).out, said.out, "a seed decides the output");
+        assert_eq!(run(folder.path(), arguments).expect(0).out, output.out, "a seed decides the output");
     }
 }
 
@@ -138,9 +140,9 @@ fn kademlia_lookups_succeed_despite_colluding_nodes() {
 
 #[test]
 fn egoist_under_churn_is_not_reproduced() {
-    let said = run(folder().path(), ["reproduce", "egoist", "churn", "--quick"]).expect(1);
-    assert!(said.out.contains("✗ not reproduced: HybridBR overtakes best response"), "{}", said.out);
-    assert!(said.out.contains("✓ HybridBR is more efficient than k-Random"), "{}", said.out);
+    let output = run(folder().path(), ["reproduce", "egoist", "churn", "--quick"]).expect(1);
+    assert!(output.out.contains("✗ not reproduced: HybridBR overtakes best response"), "{}", output.out);
+    assert!(output.out.contains("✓ HybridBR is more efficient than k-Random"), "{}", output.out);
 }
 
 #[test]
@@ -164,21 +166,21 @@ fn reproduced(name: &str, part: &str) -> Value {
     let folder = folder();
     let part = if is_full() { &[][..] } else { &[part] };
     let arguments = &[&["reproduce", name], part, &["--quick", "--json"]].concat();
-    let said = run(folder.path(), arguments);
-    assert_eq!((said.json()["holds"].as_bool(), said.err.as_str()), (Some(true), ""), "{}", said.out);
+    let output = run(folder.path(), arguments);
+    assert_eq!((output.json()["holds"].as_bool(), output.err.as_str()), (Some(true), ""), "{}", output.out);
     if is_full() {
-        assert_eq!(run(folder.path(), arguments).expect(0).out, said.out);
+        assert_eq!(run(folder.path(), arguments).expect(0).out, output.out);
     }
-    said.json()
+    output.json()
 }
 
 #[test]
 fn text_output_has_tables_claims_and_the_source() {
-    let said = run(folder().path(), ["reproduce", "chord", "balance", "--quick"]).expect(0);
+    let output = run(folder().path(), ["reproduce", "chord", "balance", "--quick"]).expect(0);
     for words in ["Keys per node", "99th percentile", "✓ ", "Stoica", " hold"] {
-        assert!(said.out.contains(words), "no {words:?} in {}", said.out);
+        assert!(output.out.contains(words), "no {words:?} in {}", output.out);
     }
-    assert!(!said.out.contains('✗'), "{}", said.out);
+    assert!(!output.out.contains('✗'), "{}", output.out);
 }
 
 #[test]
@@ -187,8 +189,8 @@ fn ctrl_c_exits_cleanly_with_code_130() {
     let child = rumormill(folder.path()).args(["reproduce", "lazy-replication"]).spawn().unwrap();
     thread::sleep(Duration::from_secs(1));
     signal(child.id(), "INT");
-    let said = finish(child).expect(130);
-    assert_eq!((said.out.as_str(), said.err.as_str()), ("", ""));
+    let output = finish(child).expect(130);
+    assert_eq!((output.out.as_str(), output.err.as_str()), ("", ""));
 }
 
 /// Returns the numbers in a column of the table whose title starts with `title`.

@@ -60,10 +60,10 @@ fn parameters_are_set_by_name() {
 
 #[test]
 fn text_output_shows_the_outcome() {
-    let said = run(folder().path(), ["run", "flood", "--peers", "5", "--no-record"]).expect(0);
-    assert!(said.out.contains("ompleted"), "{said:#?}");
-    assert!(said.out.contains("messages"), "{said:#?}");
-    assert!(!said.out.contains('\u{1b}'), "colors without a terminal: {said:#?}");
+    let output = run(folder().path(), ["run", "flood", "--peers", "5", "--no-record"]).expect(0);
+    assert!(output.out.contains("ompleted"), "{output:#?}");
+    assert!(output.out.contains("messages"), "{output:#?}");
+    assert!(!output.out.contains('\u{1b}'), "colors without a terminal: {output:#?}");
 }
 
 #[test]
@@ -90,20 +90,23 @@ fn the_experiments_are_listed() {
     let experiments = list.as_array().or_else(|| list["experiments"].as_array()).unwrap();
     let names: Vec<&str> = experiments.iter().map(|experiment| experiment["name"].as_str().unwrap()).collect();
     assert!(names.contains(&"flood") && names.contains(&"flood-faults"), "{names:?}");
-    let said = run(folder().path(), ["list"]).expect(0);
-    assert!(said.out.contains("Flood"), "{}", said.out);
+    let output = run(folder().path(), ["list"]).expect(0);
+    assert!(output.out.contains("Flood"), "{}", output.out);
 }
 
 #[test]
-fn a_run_reports_prints_warnings_site_names_and_faults_that_came_too_late() {
+fn a_run_shows_experiment_output_warnings_and_unreached_faults() {
     let folder = folder();
     let source = "print('hello')\nexperiment(title = 'T', protocol = 'flood', parameters = [count('peers', 2), expression('messages', '2')], \
                   network = latency(matrix = 'rtt.csv'), faults = [at('1ms', heal()), at('50s', heal())])";
     std::fs::write(folder.path().join("e.star"), source).unwrap();
     std::fs::write(folder.path().join("rtt.csv"), ";Paris;Rome\nParis;0;0\nRome;12,5;0\n").unwrap();
-    let said = run(folder.path(), ["run", "e.star"]).expect(0);
-    assert!(said.out.contains("1 of 2 never happened"), "{said:#?}");
-    assert!(said.err.starts_with("hello\nwarning: ") && said.err.contains("between Paris and Rome is 0"), "{said:#?}");
+    let output = run(folder.path(), ["run", "e.star"]).expect(0);
+    assert!(output.out.contains("1 of 2 never happened"), "{output:#?}");
+    assert!(
+        output.err.starts_with("hello\nwarning: ") && output.err.contains("between Paris and Rome is 0"),
+        "{output:#?}"
+    );
     let shown = run(folder.path(), ["show", "latest", "--json"]).expect(0).json();
     assert_eq!(shown["run"]["plan"]["network"]["latency"]["sites"]["names"], serde_json::json!(["Paris", "Rome"]));
 }

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::{Said, finish, folder, rumormill};
+use crate::support::{CommandOutput, finish, folder, rumormill};
 
-fn run(folder: &Path, line: &str) -> Said {
+fn run(folder: &Path, line: &str) -> CommandOutput {
     crate::support::run(folder, line.split(' '))
 }
 
@@ -42,17 +42,17 @@ fn merged_shards_equal_one_run() {
 fn a_missing_damaged_or_foreign_shard_is_never_counted() {
     let folder = folder();
     let run = |line: &str| run(folder.path(), line);
-    run("merge .").expect(2).complains(&["no .shard files"]);
+    run("merge .").expect(2).expect_stderr(&["no .shard files"]);
     run("explore flood --seeds 1..4 --shard 1/2").expect(0);
-    run("merge .").expect(1).complains(&["1 of 2 shards have not reported (2)"]);
+    run("merge .").expect(1).expect_stderr(&["1 of 2 shards have not reported (2)"]);
     run("explore flood --seeds 1..5 --shard 2/2").expect(0);
-    run("merge .").expect(2).complains(&["flood-2-of-2.shard", "another job"]);
+    run("merge .").expect(2).expect_stderr(&["flood-2-of-2.shard", "another job"]);
     run("explore flood --seeds 1..4 --shard 2/2").expect(0);
     run("merge .").expect(0);
     let file = folder.path().join("flood-2-of-2.shard");
     let bytes = fs::read(&file).unwrap();
     fs::write(&file, &bytes[..bytes.len() - 1]).unwrap();
-    run("merge .").expect(2).complains(&["incomplete or damaged"]);
+    run("merge .").expect(2).expect_stderr(&["incomplete or damaged"]);
 }
 
 #[test]
@@ -65,18 +65,18 @@ fn an_experiment_that_changed_between_shards_is_refused() {
         fs::write(folder.path().join("e.star"), text).unwrap();
         run(folder.path(), &format!("explore e.star --seeds 1..2 --shard {shard}/2")).expect(0);
     }
-    run(folder.path(), "merge .").expect(2).complains(&["another job"]);
+    run(folder.path(), "merge .").expect(2).expect_stderr(&["another job"]);
 }
 
 #[test]
-fn a_missing_engine_is_named() {
+fn a_missing_engine_is_reported() {
     let folder = folder();
     for (engine, cause) in [("slurm", "Slurm login node"), ("ssh://a,b", "install the OpenSSH client")] {
         for command in ["explore flood", "run flood --as cluster --hosts 2 --no-record"] {
             let mut rumormill = rumormill(folder.path());
             rumormill.env("PATH", folder.path()).args(command.split(' ')).args(["--on", engine]);
-            let said = finish(rumormill.spawn().unwrap()).expect(1);
-            assert!(format!("{}{}", said.out, said.err).contains(cause), "{said:#?}");
+            let output = finish(rumormill.spawn().unwrap()).expect(1);
+            assert!(format!("{}{}", output.out, output.err).contains(cause), "{output:#?}");
         }
     }
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
@@ -98,6 +98,6 @@ fn contradictory_options_are_refused() {
     ] {
         let mut rumormill = rumormill(folder.path());
         rumormill.env("PATH", folder.path()).args(line.split(' '));
-        finish(rumormill.spawn().unwrap()).expect(2).complains(&[cause]);
+        finish(rumormill.spawn().unwrap()).expect(2).expect_stderr(&[cause]);
     }
 }

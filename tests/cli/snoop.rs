@@ -12,16 +12,16 @@ fn keygen_creates_a_key_and_snoop_requires_one() {
     let folder = folder();
     let key = run(folder.path(), ["keygen"]).expect(0).out.trim().to_string();
     assert_eq!(key.len(), 44, "{key}");
-    run(folder.path(), ["snoop", "trace"]).expect(2).complains(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);
-    run(folder.path(), ["snoop", "spy", "--key", &key[1..]]).expect(2).complains(&["44", "keygen"]);
-    run(folder.path(), ["snoop", "spy", "--broker", "nowhere"]).expect(2).complains(&["nowhere", "amqp://"]);
+    run(folder.path(), ["snoop", "trace"]).expect(2).expect_stderr(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);
+    run(folder.path(), ["snoop", "spy", "--key", &key[1..]]).expect(2).expect_stderr(&["44", "keygen"]);
+    run(folder.path(), ["snoop", "spy", "--broker", "nowhere"]).expect(2).expect_stderr(&["nowhere", "amqp://"]);
 }
 
 #[test]
 fn a_key_may_begin_with_a_hyphen() {
     let key = format!("-V{}", &Keys::generate()[2..]);
     let arguments = ["snoop", "trace", "--key", &key, "--broker", "amqp://guest:guest@127.0.0.1:1", "--for", "10ms"];
-    run(folder().path(), arguments).expect(1).complains(&["never connected to 127.0.0.1:1"]);
+    run(folder().path(), arguments).expect(1).expect_stderr(&["never connected to 127.0.0.1:1"]);
 }
 
 #[test]
@@ -29,14 +29,14 @@ fn a_password_is_never_printed() {
     for url in ["amqp://bob:hunter2@127.0.0.1:1?heartbeat", "amqp://bob:hunter2/x@127.0.0.1:1", "bob:hunter2@127.0.0.1"]
     {
         for arguments in [&["snoop", "trace", "--broker", url][..], &["snoop", "trace", url]] {
-            let said = run(folder().path(), arguments).expect(2);
-            assert!(said.err.contains("bob:***@") && !said.err.contains("hunter2"), "{said:#?}");
+            let output = run(folder().path(), arguments).expect(2);
+            assert!(output.err.contains("bob:***@") && !output.err.contains("hunter2"), "{output:#?}");
         }
     }
 }
 
 #[test]
-fn snoop_ends_when_its_reader_does() {
+fn snoop_exits_when_its_output_pipe_closes() {
     let folder = folder();
     let mut command = crate::support::rumormill(folder.path());
     command.args(["snoop", "trace", "--key", &Keys::generate(), "--broker", "amqp://127.0.0.1:1"]);
@@ -50,12 +50,12 @@ fn lan_prints_the_known_brokers_without_their_password() {
     let folder = folder();
     let known = r#"{"addresses": ["127.0.0.2"], "amqp_urls": [], "time_out_in_minutes": 30}"#;
     std::fs::write(folder.path().join(".miros_rabbitmq_lan_cache.json"), known).unwrap();
-    let said = run(folder.path(), ["lan", "--broker", "amqp://bob:hunter2@127.0.0.1:1", "--json"]).expect(0);
+    let output = run(folder.path(), ["lan", "--broker", "amqp://bob:hunter2@127.0.0.1:1", "--json"]).expect(0);
     assert!(
-        said.json()["others"][0]["url"].as_str().unwrap().starts_with("amqp://bob:***@127.0.0.2:1/%2F"),
-        "{said:#?}"
+        output.json()["others"][0]["url"].as_str().unwrap().starts_with("amqp://bob:***@127.0.0.2:1/%2F"),
+        "{output:#?}"
     );
-    assert!(said.json()["this"]["address"].is_string() && !said.out.contains("hunter2"), "{said:#?}");
+    assert!(output.json()["this"]["address"].is_string() && !output.out.contains("hunter2"), "{output:#?}");
 }
 
 #[test]
@@ -63,9 +63,13 @@ fn an_unreachable_broker_is_reported_once_and_retried() {
     let folder = folder();
     let key = run(folder.path(), ["keygen", "--json"]).expect(0).json()["key"].as_str().unwrap().to_string();
     let unreachable = "amqp://guest:guest@127.0.0.1:1";
-    let said =
+    let output =
         run(folder.path(), ["snoop", "trace", "--key", &key, "--broker", unreachable, "--for", "1500ms"]).expect(1);
-    assert_eq!((said.out.as_str(), said.err.matches("no connection to 127.0.0.1:1").count()), ("", 1), "{said:#?}");
+    assert_eq!(
+        (output.out.as_str(), output.err.matches("no connection to 127.0.0.1:1").count()),
+        ("", 1),
+        "{output:#?}"
+    );
 }
 
 /// Repeatedly publishes the trace of a chart that receives the signal `GO`.
@@ -107,14 +111,14 @@ fn a_subnet_scan_finds_a_broker_or_reports_that_there_is_none() {
     let key = Keys::generate();
     let asked = ["snoop", "trace", "--key", &key, "--find", "subnet", "--at", "127.0.0.1", "--broker", &broker];
     let found = run(folder.path(), asked.into_iter().chain(["--for", "10ms"])).expect(1);
-    found.complains(&["never connected to 127.0.0.77:"]);
+    found.expect_stderr(&["never connected to 127.0.0.77:"]);
     drop(listener);
-    run(folder.path(), asked).expect(1).complains(&["no broker responds", "127.0.0.1", "--join"]);
+    run(folder.path(), asked).expect(1).expect_stderr(&["no broker responds", "127.0.0.1", "--join"]);
 }
 
 #[test]
 fn watch_conflicts_with_mermaid_and_requires_a_key() {
     let folder = folder();
-    run(folder.path(), ["snoop", "both", "--watch", "--mermaid"]).expect(2).complains(&["--watch", "--mermaid"]);
-    run(folder.path(), ["snoop", "both", "--watch"]).expect(2).complains(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);
+    run(folder.path(), ["snoop", "both", "--watch", "--mermaid"]).expect(2).expect_stderr(&["--watch", "--mermaid"]);
+    run(folder.path(), ["snoop", "both", "--watch"]).expect(2).expect_stderr(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);
 }

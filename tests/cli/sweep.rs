@@ -10,17 +10,17 @@ use crate::support::{folder, run};
 fn a_sweep_measures_every_point_with_every_seed() {
     let folder = folder();
     let sweep = ["run", "flood", "--sweep", "peers=5,10,20", "--seeds", "1..4", "--csv", "runs.csv"];
-    let said = run(folder.path(), [&sweep[..], &["--json"]].concat()).expect(0).json();
+    let output = run(folder.path(), [&sweep[..], &["--json"]].concat()).expect(0).json();
     assert_eq!(
-        (&said["experiment"], &said["parameter"], &said["as"]),
+        (&output["experiment"], &output["parameter"], &output["as"]),
         (&"flood".into(), &"peers".into(), &"sim".into())
     );
-    let points = said["points"].as_array().unwrap();
+    let points = output["points"].as_array().unwrap();
     assert_eq!(points.iter().map(|point| point["value"].as_str().unwrap()).collect::<Vec<_>>(), ["5", "10", "20"]);
     for point in points {
         assert_eq!((&point["done"], &point["outcomes"]["completed"]), (&4.into(), &4.into()), "{point:#}");
         let measure = |name: &str| &point["measures"][name];
-        for name in said["measures"].as_array().unwrap() {
+        for name in output["measures"].as_array().unwrap() {
             let measure = measure(name.as_str().unwrap());
             assert_eq!(measure["values"].as_array().unwrap().len(), 4, "{name}");
             let [min, p50, mean, max] = ["min", "p50", "mean", "max"].map(|field| measure[field].as_f64().unwrap());
@@ -41,18 +41,18 @@ fn a_sweep_measures_every_point_with_every_seed() {
 
 #[test]
 fn text_output_of_a_sweep_is_a_table() {
-    let said = run(folder().path(), ["run", "flood", "--sweep", "peers=4..12:4", "--seeds", "1..2"]).expect(0);
+    let output = run(folder().path(), ["run", "flood", "--sweep", "peers=4..12:4", "--seeds", "1..2"]).expect(0);
     for word in ["peers", "completed", "2 of 2", " ± ", "seeds 1 to 2"] {
-        assert!(said.out.contains(word), "no {word:?} in {}", said.out);
+        assert!(output.out.contains(word), "no {word:?} in {}", output.out);
     }
-    assert_eq!(said.out.lines().count(), 5, "a title, a header and three points: {}", said.out);
+    assert_eq!(output.out.lines().count(), 5, "a title, a header and three points: {}", output.out);
 }
 
 #[test]
 fn seeds_that_fail_are_named() {
     let arguments = ["run", "flood-faults", "--sweep", "anti_entropy=yes,no", "--seeds", "1..3"];
-    let said = run(folder().path(), arguments).expect(1);
-    assert!(said.out.contains("anti_entropy = no: 3 violated (seed 1, 2, 3)"), "{}", said.out);
+    let output = run(folder().path(), arguments).expect(1);
+    assert!(output.out.contains("anti_entropy = no: 3 violated (seed 1, 2, 3)"), "{}", output.out);
     let json = run(folder().path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(json["points"][0]["failing"], Value::Array(Vec::new()));
     assert_eq!(json["points"][1]["failing"], serde_json::json!([1, 2, 3]));
@@ -69,16 +69,16 @@ fn sweeps_that_cannot_run_are_refused() {
         (&["--sweep", "peers=1..999", "--seeds", "1..999"], &["the limit of 20000 runs"]),
         (&["--seeds", "1..3"], &["--sweep"]),
     ] {
-        run(folder().path(), [&["run", "flood"], arguments].concat()).expect(2).complains(words);
+        run(folder().path(), [&["run", "flood"], arguments].concat()).expect(2).expect_stderr(words);
     }
 }
 
 #[test]
 fn a_sweep_runs_as_real_processes() {
     let arguments = ["run", "flood", "--as", "processes", "--sweep", "peers=2,3", "--seeds", "1..2", "--json"];
-    let said = run(folder().path(), arguments).expect(0).json();
-    assert_eq!(said["as"], "processes");
-    for point in said["points"].as_array().unwrap() {
+    let output = run(folder().path(), arguments).expect(0).json();
+    assert_eq!(output["as"], "processes");
+    for point in output["points"].as_array().unwrap() {
         assert_eq!((&point["done"], &point["outcomes"]["completed"]), (&2.into(), &2.into()), "{point:#}");
         assert!(point["measures"]["messages_delivered"]["min"].as_f64().unwrap() > 0.0, "{point:#}");
     }

@@ -27,9 +27,9 @@ const RENAMED: [(&str, &str, &str); 6] = [
 
 /// Runs a command and returns its JSON. Exit code 1 means that the run reached its time limit.
 fn json(directory: &Path, line: &str) -> Value {
-    let said = run(directory, line.split_whitespace().chain(["--json"]));
-    assert!(matches!(said.code, Some(0 | 1)), "{line}\n{said:#?}");
-    said.json()
+    let output = run(directory, line.split_whitespace().chain(["--json"]));
+    assert!(matches!(output.code, Some(0 | 1)), "{line}\n{output:#?}");
+    output.json()
 }
 
 #[test]
@@ -80,5 +80,7 @@ fn former_names_work_in_sweeps_searches_and_branches() {
 
 #[test]
 fn a_parameter_cannot_be_set_under_both_names() {
-    run(folder().path(), ["run", "raft", "--lines=1", "--entries=2"]).expect(2).complains(&["former name of entries"]);
+    run(folder().path(), ["run", "raft", "--lines=1", "--entries=2"])
+        .expect(2)
+        .expect_stderr(&["former name of entries"]);
 }

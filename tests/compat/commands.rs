@@ -22,8 +22,8 @@ fn alternatives(row: &[String]) -> Vec<Vec<&str>> {
 
 /// Parses a command line without running it: the parser checks every word and value before it reaches `--help`.
 fn parse(directory: &Path, words: &[&str]) -> Result<(), String> {
-    let said = run(directory, words.iter().chain(&["--help"]));
-    if said.code == Some(0) && said.out.contains("Usage: rumormill") { Ok(()) } else { Err(said.err) }
+    let output = run(directory, words.iter().chain(&["--help"]));
+    if output.code == Some(0) && output.out.contains("Usage: rumormill") { Ok(()) } else { Err(output.err) }
 }
 
 /// Whether `flag` is a flag of `run` or `explore`. These commands parse any unknown flag as an experiment parameter,
@@ -86,8 +86,8 @@ fn every_experiment_parameter_and_choice_is_accepted() {
     for row in fixture::rows("parameters.txt") {
         for words in alternatives(&row) {
             // Exit code 1 means that the run reached its time limit; 2 would mean rejected input.
-            let said = start(&words);
-            assert!(matches!(said.code, Some(0 | 1)), "{}\n{said:#?}", words.join(" "));
+            let output = start(&words);
+            assert!(matches!(output.code, Some(0 | 1)), "{}\n{output:#?}", words.join(" "));
         }
     }
     start(&["flood", "--no-such-parameter", "1"]).expect(2);
@@ -118,7 +118,7 @@ fn snoop_reads_keys_from_the_environment() {
         command.env_remove(TRACE).env_remove(SPY).env_remove(MESH).env(variable, "not-a-key");
         let child = command.args(["snoop", network, "--broker", &broker]).spawn().unwrap();
         // The error for an invalid key begins with the variable that held it.
-        finish(child).expect(2).complains(&[&format!("{variable}: ")]);
+        finish(child).expect(2).expect_stderr(&[&format!("{variable}: ")]);
     }
 }
 
@@ -145,9 +145,9 @@ fn token_interpreter_and_host_address_come_from_the_environment() {
         let _ = child.stdin.take().unwrap().write_all(b"stdio\n");
         finish(child)
     };
-    with("RUMORMILL_TOKEN", "not a token", &["ring", "restore", "f", "--dir=d"]).complains(&["RUMORMILL_TOKEN"]);
-    with("RUMORMILL_PYTHON", "no-such-python", &["run", protocol.to_str().unwrap()]).complains(&["no-such-python"]);
-    with("RUMORMILL_HOST_ADDRESS", "no address", &["agent"]).complains(&["RUMORMILL_HOST_ADDRESS"]);
+    with("RUMORMILL_TOKEN", "not a token", &["ring", "restore", "f", "--dir=d"]).expect_stderr(&["RUMORMILL_TOKEN"]);
+    with("RUMORMILL_PYTHON", "no-such-python", &["run", protocol.to_str().unwrap()]).expect_stderr(&["no-such-python"]);
+    with("RUMORMILL_HOST_ADDRESS", "no address", &["agent"]).expect_stderr(&["RUMORMILL_HOST_ADDRESS"]);
 }
 
 #[test]

@@ -64,8 +64,8 @@ impl Scenario {
             }
             ["UNTIL", ref step @ ..] => self.perform(step, frozen),
             _ => {
-                let said = run(directory, step);
-                (said.code.unwrap(), if said.out.is_empty() { said.err } else { said.out })
+                let finished = run(directory, step);
+                (finished.code.unwrap(), if finished.out.is_empty() { finished.err } else { finished.out })
             }
         }
     }

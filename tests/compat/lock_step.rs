@@ -70,7 +70,7 @@ fn a_search_checks_the_properties_and_reports_an_error_reply() {
 }
 
 #[test]
-fn the_lab_shows_a_state() {
+fn the_lab_shows_the_state_of_a_child() {
     let project = project();
     let lab = Server::start(project.path(), "lab --no-open --listen 127.0.0.1:0");
     let started = lab.request("POST", "/api/runs", Some(&json!({"experiment": "child", "speed": "max"}))).json();

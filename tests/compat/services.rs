@@ -132,8 +132,8 @@ fn a_synchronized_folder_of_version_2_restores_what_it_did_not_watch() {
     let directory = fixture::unpack("sync-2.tar.gz");
     let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
     fs::write(directory.path().join("notes/.ringignore"), "").unwrap();
-    let said = run(directory.path(), format!("ring sync notes --once --json --server {}", node.http).split(' '));
-    let report = said.expect(0).json();
+    let output = run(directory.path(), format!("ring sync notes --once --json --server {}", node.http).split(' '));
+    let report = output.expect(0).json();
     assert_eq!((&report["local_changes"], &report["conflicts"]), (&1.into(), &json!([])));
     assert_eq!(fs::read_to_string(directory.path().join("notes/ignored")).unwrap(), "kept");
     assert!(!directory.path().join("notes/gone").exists());
@@ -153,7 +153,7 @@ fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
     assert!(contact.starts_with(FOUNDER), "{contact}");
     assert_eq!(ask(&founder, "get greeting").expect(0).out, "hello");
     assert_eq!(ask(&founder, &format!("get {SIGNED}")).expect(0).out, "signed by the founder");
-    ask(&founder, "get deleted").expect(1).complains(&["deleted was deleted"]);
+    ask(&founder, "get deleted").expect(1).expect_stderr(&["deleted was deleted"]);
     ask(&founder, "get tree --output tree").expect(0);
     assert_eq!(fs::read_to_string(directory.path().join("tree/sub/long.txt")).unwrap(), "0123456789".repeat(30_000));
     assert_eq!(ask(&founder, &format!("get {SHARED}")).expect(0).out, "shared from disk");
@@ -207,7 +207,7 @@ fn a_tracker_journal_is_replayed_and_served() {
 }
 
 #[test]
-fn backups_restore() {
+fn backups_from_a_release_can_be_restored() {
     let directory = folder();
     for system in ["store", "ring"] {
         fs::copy(fixture::path(&format!("{system}.backup")), directory.path().join("backup")).unwrap();

@@ -55,9 +55,9 @@ async fn the_list_has_announced_and_manually_added_services() {
 async fn a_trackers_overlay_is_fetched_and_summarized() {
     let lab = Lab::new().await;
     let [one, other, gone] = ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"];
-    let node = |name: &str, standing: &str, event: &str, by: Value| {
+    let node = |name: &str, member_state: &str, event: &str, by: Value| {
         let events = json!([[9.5, "UPDATE", null], [3.5, event, by]]);
-        json!({ "node": name, "standing": standing, "silent_s": 9.5, "incarnation": 1, "reporters": [], "events": events })
+        json!({ "node": name, "standing": member_state, "silent_s": 9.5, "incarnation": 1, "reporters": [], "events": events })
     };
     let overlay = json!({
         "nodes": [node(one, "alive", "PROBE_OK", Value::Null), node(other, "suspect", "REMOVE", json!(one))],

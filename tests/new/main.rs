@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use support::{Said, finish, folder, root, rumormill, run};
+use support::{CommandOutput, finish, folder, root, rumormill, run};
 
 /// Shares one target directory between runs, so that only the first one compiles the SDK.
 fn with_cargo(mut command: Command) -> Command {
@@ -61,7 +61,7 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
 }
 
 /// Explores through a stand-in for ssh, whose host has no working cargo.
-fn explore_without_cargo(new: &Path) -> Said {
+fn explore_without_cargo(new: &Path) -> CommandOutput {
     let tools = folder();
     let remote = tools.path().join("remote");
     fs::create_dir(&remote).unwrap();
@@ -111,8 +111,8 @@ fn a_new_crate_can_depend_on_a_git_revision() {
 fn an_existing_folder_or_invalid_input_writes_nothing() {
     let folder = folder();
     fs::create_dir(folder.path().join("mine")).unwrap();
-    run(folder.path(), ["new", "mine"]).expect(2).complains(&["mine", "exists"]);
-    run(folder.path(), ["new", "My Crate"]).expect(2).complains(&["My Crate"]);
-    run(folder.path(), ["new", "other", "--path", "/nowhere"]).expect(2).complains(&["/nowhere"]);
+    run(folder.path(), ["new", "mine"]).expect(2).expect_stderr(&["mine", "exists"]);
+    run(folder.path(), ["new", "My Crate"]).expect(2).expect_stderr(&["My Crate"]);
+    run(folder.path(), ["new", "other", "--path", "/nowhere"]).expect(2).expect_stderr(&["/nowhere"]);
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
 }

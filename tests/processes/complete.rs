@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::lab::Lab;
 use crate::support::{finish, folder, processes, rumormill, run};
-use crate::{all_gone, order, peers_of};
+use crate::{assert_all_exit, order, peers_of};
 
 fn pids(report: &Value) -> Vec<u32> {
     let mut pids: Vec<u32> =
@@ -30,7 +30,7 @@ fn ten_peers_run_as_ten_processes_that_all_exit() {
     let pids = pids(&report);
     assert_eq!(pids.len(), 10, "{report:#}");
     assert!(!pids.contains(&runner));
-    all_gone(&pids, 3);
+    assert_all_exit(&pids, 3);
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn a_killed_peer_recovers_from_its_disk_and_the_run_completes() {
     assert_eq!(ended["outcome"], "completed", "{ended:#}");
     assert_eq!(ended["targets"], json!({"messages": {"met": 10, "peers": 10}}));
     assert_eq!(pids(&ended).len(), 11, "the peer that came back has a process of its own: {ended:#}");
-    all_gone(&pids(&ended), 3);
+    assert_all_exit(&pids(&ended), 3);
 }
 
 #[test]

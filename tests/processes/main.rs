@@ -12,7 +12,7 @@ mod support;
 use std::time::Duration;
 
 use serde_json::json;
-use support::processes::all_gone;
+use support::processes::assert_all_exit;
 use support::{eventually, processes};
 
 /// A run that lasts long enough for a test to interfere, because its messages are sent at intervals.

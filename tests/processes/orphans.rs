@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::support::lab::Lab;
 use crate::support::{Running, finish, folder, processes, rumormill, within};
-use crate::{LONG, all_gone, order, peers_of};
+use crate::{LONG, assert_all_exit, order, peers_of};
 
 #[test]
 fn peers_exit_when_the_runner_is_killed() {
@@ -12,7 +12,7 @@ fn peers_exit_when_the_runner_is_killed() {
     let mut runner = Running::spawn(rumormill(folder.path()).args(LONG).arg("--no-record"));
     let peers = peers_of(runner.id(), 10);
     runner.kill();
-    all_gone(&peers, 3);
+    assert_all_exit(&peers, 3);
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn a_paused_peer_exits_when_the_runner_is_killed() {
     assert!(within(Duration::from_secs(20), || processes::has_socket(peers[0])));
     processes::signal(peers[0], "STOP");
     runner.kill();
-    all_gone(&peers, 3);
+    assert_all_exit(&peers, 3);
 }
 
 #[test]
@@ -33,11 +33,11 @@ fn ctrl_c_stops_all_peers_and_finishes_the_recording() {
     let runner = rumormill(folder.path()).args(LONG).args(["--record", "runs"]).spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
     processes::signal(runner.id(), "INT");
-    let said = finish(runner).expect(130);
-    all_gone(&peers, 3);
+    let output = finish(runner).expect(130);
+    assert_all_exit(&peers, 3);
     let run = crate::support::only_entry(&folder.path().join("runs"));
     let file: serde_json::Value = serde_json::from_slice(&std::fs::read(run.join("run.json")).unwrap()).unwrap();
-    assert_eq!(file["outcome"], "stopped", "{said:#?}");
+    assert_eq!(file["outcome"], "stopped", "{output:#?}");
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn peers_exit_when_the_lab_is_killed() {
     lab.launch(&order());
     let peers = peers_of(lab.pid(), 10);
     drop(lab);
-    all_gone(&peers, 3);
+    assert_all_exit(&peers, 3);
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn the_lab_stops_its_runs_before_it_exits() {
     lab.launch(&order());
     let peers = peers_of(lab.pid(), 10);
     lab.stop();
-    all_gone(&peers, 1);
+    assert_all_exit(&peers, 1);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::support::lab::Lab;
 use crate::support::{eventually, folder, root};
 
 #[test]
-fn the_python_example_becomes_a_run() {
+fn the_lab_shows_the_python_reporter_as_a_run() {
     if Command::new("python3").arg("--version").output().is_err() {
         rumormill_test_kit::skip("there is no python3");
         return;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::processes::signal;
-use crate::support::{Running, Said, folder, http, rumormill, run, within};
+use crate::support::{CommandOutput, Running, folder, http, rumormill, run, within};
 
 fn spawn(folder: &Path, line: &str) -> Running {
     Running::spawn(rumormill(folder).arg("community").args(line.split(' '))).logged()
@@ -28,7 +28,7 @@ impl<'a> Node<'a> {
         self.ready[field].as_str().unwrap()
     }
 
-    fn run(&self, words: &[&str]) -> Said {
+    fn run(&self, words: &[&str]) -> CommandOutput {
         run(self.folder, [&["community"], words, &["--server", self.get("http")]].concat())
     }
 
@@ -72,7 +72,7 @@ fn a_revoke_waits_for_the_node_to_catch_up() {
 }
 
 #[test]
-fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
+fn revocation_undoes_the_posts_of_a_disconnected_member() {
     let folder = folder();
     let folder = folder.path();
     let alice = Node::start(folder, "create --dir alice");
@@ -87,7 +87,7 @@ fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
     alice.until_it_reads(&["welcome", "thanks"]);
 
     drop(bob);
-    alice.run(&["revoke", &key]).expect(0).complains(&["this node may be behind", "will be undone"]);
+    alice.run(&["revoke", &key]).expect(0).expect_stderr(&["this node may be behind", "will be undone"]);
     drop(alice);
     let bob = Node::start(folder, "node --dir bob");
     bob.json(&["post", "too late"]);
@@ -131,14 +131,14 @@ fn a_long_board_is_read_completely_with_control_characters_escaped() {
 }
 
 #[test]
-fn wrong_input_is_explained_and_changes_nothing() {
+fn invalid_input_is_reported_and_has_no_effect() {
     let folder = folder();
     std::fs::write(folder.path().join("secret"), "a-token-of-the-test").unwrap();
     let alice = Node::start(folder.path(), "create --dir alice --token-file secret");
     assert!(alice.run(&["post", "x"]).expect(1).err.contains("no token"));
     let refused = |words: &[&str], why: &str| {
-        let said = alice.run(&[words, &["--token-file", "secret"]].concat());
-        assert!(said.code != Some(0) && said.err.contains(why), "{said:?}");
+        let output = alice.run(&[words, &["--token-file", "secret"]].concat());
+        assert!(output.code != Some(0) && output.err.contains(why), "{output:?}");
     };
     refused(&["post", &"x".repeat(1025)], "the limit is 1024");
     refused(&["grant", "bob"], "64 hexadecimal digits");
@@ -155,6 +155,6 @@ fn wrong_input_is_explained_and_changes_nothing() {
         (&format!("join {other} --dir alice"), "is a member of the community"),
         (&format!("create --listen {}", alice.get("address")), "cannot listen"),
     ] {
-        run(folder.path(), ["community"].into_iter().chain(line.split(' '))).complains(&[why]);
+        run(folder.path(), ["community"].into_iter().chain(line.split(' '))).expect_stderr(&[why]);
     }
 }

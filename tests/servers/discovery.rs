@@ -82,10 +82,10 @@ fn the_lab_discovers_a_tracker_and_lists_its_nodes() {
     let found = listed(&lab, &http).expect("the tracker is found");
     let about = format!("nodes register at {}", tracker.ready["address"].as_str().unwrap());
     assert_eq!((&found["kind"], &found["about"]), (&json!("tracker"), &json!(about)));
-    tracker.say("REG@127.0.0.1:7000");
-    tracker.say("REG@127.0.0.1:7002");
-    tracker.say("UPT@127.0.0.1:7002@127.0.0.1:7000@20.5|");
-    tracker.say("RMV@127.0.0.1:7000@127.0.0.1:7002");
+    tracker.send_line("REG@127.0.0.1:7000");
+    tracker.send_line("REG@127.0.0.1:7002");
+    tracker.send_line("UPT@127.0.0.1:7002@127.0.0.1:7000@20.5|");
+    tracker.send_line("RMV@127.0.0.1:7000@127.0.0.1:7002");
     let response = lab.get(&format!("/api/trackers/{http}")).json()["told"].clone();
     assert_eq!(response["totals"], json!({ "nodes": 2, "suspects": 1, "links": 1 }));
     assert_eq!(response["nodes"][0]["reporters"], json!(["127.0.0.1:7002"]));
@@ -130,6 +130,6 @@ fn a_store_prints_a_url_that_the_lab_accepts_with_its_store_flag() {
     up.interrupt(LIMIT);
     assert_eq!(listed(&lab, address).expect("it was named")["pid"], Value::Null);
     for wrong in ["10.0.0.1:80", "nowhere", "https://127.0.0.1:80"] {
-        run(folder.path(), ["lab", "--no-open", "--store", wrong]).expect(2).complains(&["--store", wrong]);
+        run(folder.path(), ["lab", "--no-open", "--store", wrong]).expect(2).expect_stderr(&["--store", wrong]);
     }
 }

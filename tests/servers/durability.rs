@@ -106,12 +106,12 @@ fn an_unreadable_database_is_set_aside_unless_it_is_the_only_copy() {
 
     Ledger::default().write(&Store::up(folder.path(), &["--dir", "one", "--replicas", "1"]));
     damage("one");
-    let refused = run(folder.path(), ["store", "up", "--dir", "one"]).complains(&["is damaged", "store restore"]);
+    let refused = run(folder.path(), ["store", "up", "--dir", "one"]).expect_stderr(&["is damaged", "store restore"]);
     assert_ne!(refused.code, Some(0));
     assert_eq!(fs::read(folder.path().join("one/replica-1/disk/version")).unwrap(), b"damaged");
 
     fs::write(folder.path().join("one/replica-1/format"), "9\n").unwrap();
-    run(folder.path(), ["store", "up", "--dir", "one"]).complains(&["has format 9", "upgrade"]);
+    run(folder.path(), ["store", "up", "--dir", "one"]).expect_stderr(&["has format 9", "upgrade"]);
 }
 
 #[test]
@@ -147,14 +147,14 @@ fn a_backup_of_a_running_store_restores_to_a_working_one() {
     drop(store);
 
     let restore = |file: &str, dir: &str| run(folder.path(), ["store", "restore", file, "--dir", dir]);
-    restore("backup", "new").expect(0).complains(&["holds no access token", "--token-file"]);
+    restore("backup", "new").expect(0).expect_stderr(&["holds no access token", "--token-file"]);
     let given = run(folder.path(), ["store", "restore", "backup", "--dir", "closed", "--token", "0123456789abcdef"]);
     assert_eq!(given.expect(0).err, "");
     assert_eq!(fs::read_to_string(folder.path().join("closed/token")).unwrap().trim(), "0123456789abcdef");
-    restore("backup", "new").expect(2).complains(&["not empty"]);
+    restore("backup", "new").expect(2).expect_stderr(&["not empty"]);
     let bytes = fs::read(folder.path().join("backup")).unwrap();
     fs::write(folder.path().join("cut"), &bytes[..bytes.len() - 1]).unwrap();
-    restore("cut", "other").expect(2).complains(&["cut", "incomplete or damaged"]);
+    restore("cut", "other").expect(2).expect_stderr(&["cut", "incomplete or damaged"]);
     assert!(!folder.path().join("other").exists());
 
     let store = Store::up(folder.path(), &["--dir", "new"]);

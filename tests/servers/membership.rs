@@ -13,10 +13,10 @@ use crate::resp::Client;
 use crate::store::Store;
 use crate::support::http::send;
 use crate::support::processes::signal;
-use crate::support::{Said, eventually, finish, folder, rumormill, run, within};
+use crate::support::{CommandOutput, eventually, finish, folder, rumormill, run, within};
 
 /// Runs a `store` subcommand against this store.
-fn manage(folder: &Path, store: &Store, words: &[&str]) -> Said {
+fn manage(folder: &Path, store: &Store, words: &[&str]) -> CommandOutput {
     run(folder, [&["store"], words, &["--server", &store.url()]].concat())
 }
 
@@ -40,14 +40,14 @@ fn replicas_join_and_leave_under_load() {
     let writers = under_load(&store, WRITERS, || {
         let pause = || thread::sleep(Duration::from_millis(500));
         pause();
-        let said = [manage(folder.path(), &store, &["add", "6"]), manage(folder.path(), &store, &["remove", "1"])];
+        let output = [manage(folder.path(), &store, &["add", "6"]), manage(folder.path(), &store, &["remove", "1"])];
         pause();
         // A stopped process neither responds nor gets restarted by the supervisor.
         signal(store.process_of(2), "STOP");
         pause();
         let evicted = manage(folder.path(), &store, &["evict", "2"]);
         pause();
-        let [added, removed] = said.map(|said| said.expect(0).out);
+        let [added, removed] = output.map(|output| output.expect(0).out);
         assert_eq!(
             (added.as_str(), removed.as_str()),
             ("replica 6 is a member\n", "replica 1 is no longer a member\n")
@@ -132,10 +132,10 @@ fn an_isolated_replica_rejects_calls_after_its_lease_expires() {
     assert_eq!(write(30_000), 200);
     // The stopped replica's lease is not renewed, so it can be evicted once the lease expires.
     let start = Instant::now();
-    let said = manage(folder.path(), &store, &["evict", "2"]);
+    let output = manage(folder.path(), &store, &["evict", "2"]);
     println!("evicted after {:?}", start.elapsed());
     signal(others[1], "CONT");
-    said.expect(0);
+    output.expect(0);
     assert_eq!((write(30_000), members(&store)), (200, vec![1, 3]));
 }
 
@@ -144,25 +144,25 @@ fn invalid_membership_changes_are_reported() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "1", "--spares", "1"]);
     let manage = |words: &[&str]| manage(folder.path(), &store, words);
-    manage(&["add", "9"]).expect(2).complains(&["no replica 9", "1, 3"]);
-    manage(&["add", "2"]).expect(2).complains(&["no replica 2"]);
-    manage(&["remove", "first"]).expect(2).complains(&["first"]);
-    manage(&["remove", "1"]).expect(1).complains(&["last replica"]);
+    manage(&["add", "9"]).expect(2).expect_stderr(&["no replica 9", "1, 3"]);
+    manage(&["add", "2"]).expect(2).expect_stderr(&["no replica 2"]);
+    manage(&["remove", "first"]).expect(2).expect_stderr(&["first"]);
+    manage(&["remove", "1"]).expect(1).expect_stderr(&["last replica"]);
     // Membership changes are idempotent.
     manage(&["remove", "3"]).expect(0);
     let row = manage(&["add", "1", "--json"]).expect(0).json();
     assert_eq!((&row["replica"], &row["member"], &row["fenced"]), (&json!(1), &json!(true), &json!(false)));
     signal(store.process_of(3), "STOP");
-    let said = manage(&["add", "3"]);
+    let output = manage(&["add", "3"]);
     signal(store.process_of(3), "CONT");
-    said.expect(1).complains(&["replica 3"]);
+    output.expect(1).expect_stderr(&["replica 3"]);
     for (server, code, words) in [
         ("http://127.0.0.1:1", 1, "does not respond"),
         ("https://127.0.0.1:1", 2, "--server"),
         ("no address", 2, "--server"),
         (&store.redis(0), 1, "http://"),
     ] {
-        run(folder.path(), ["store", "status", "--server", server]).expect(code).complains(&[words]);
+        run(folder.path(), ["store", "status", "--server", server]).expect(code).expect_stderr(&[words]);
     }
 }
 
@@ -178,9 +178,9 @@ fn the_only_local_store_is_found_without_an_address() {
         command
     };
     let status = || finish(command().args(["store", "status"]).spawn().unwrap());
-    status().expect(2).complains(&["no store runs on this machine"]);
+    status().expect(2).expect_stderr(&["no store runs on this machine"]);
     let one = Store::start(command(), &[]);
     assert_eq!(status().expect(0).out.lines().count(), 4);
     let other = Store::start(command(), &[]);
-    status().expect(2).complains(&["2 stores", &one.url(), &other.url()]);
+    status().expect(2).expect_stderr(&["2 stores", &one.url(), &other.url()]);
 }

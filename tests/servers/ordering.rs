@@ -19,8 +19,8 @@ use crate::support::{eventually, folder};
 const SLOW_GOSSIP: [&str; 2] = ["--gossip-every", "5s"];
 
 /// Connects to a front end and sets the session's ordering.
-fn client(store: &Store, place: usize, order: &str) -> Client {
-    let mut client = Client::to(&store.redis(place));
+fn client(store: &Store, front_end: usize, order: &str) -> Client {
+    let mut client = Client::to(&store.redis(front_end));
     assert_eq!(client.ask(&["SESSION", "ORDER", order]), "+OK");
     assert_eq!(client.ask(&["SESSION", "ORDER"]), format!("+{order}"));
     client
@@ -39,27 +39,27 @@ fn forced_increments_are_totally_ordered() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "2"]);
     let counted: Vec<Vec<u64>> = thread::scope(|scope| {
-        let counting = |place| {
-            let mut client = client(&store, place, "forced");
+        let counting = |front_end| {
+            let mut client = client(&store, front_end, "forced");
             (0..EACH).map(|_| increment(&mut client)).collect()
         };
-        let all: Vec<_> = [0, 1, 0, 1].map(|place| scope.spawn(move || counting(place))).into();
+        let all: Vec<_> = [0, 1, 0, 1].map(|front_end| scope.spawn(move || counting(front_end))).into();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
     // Each result is a position in the total order. Two causal increments could have returned the same value.
     assert!(counted.iter().all(|own| own.is_sorted()), "{counted:?}");
     let all: BTreeSet<u64> = counted.into_iter().flatten().collect();
     assert!(all.into_iter().eq(1..=4 * EACH));
-    for place in [0, 1] {
-        assert_eq!(client(&store, place, "immediate").ask(&["GET", "counter"]), (4 * EACH).to_string());
+    for front_end in [0, 1] {
+        assert_eq!(client(&store, front_end, "immediate").ask(&["GET", "counter"]), (4 * EACH).to_string());
     }
 }
 
 #[test]
-fn immediate_reads_see_what_was_written_anywhere() {
+fn immediate_reads_see_writes_from_every_replica() {
     let folder = folder();
     let store = Store::up(folder.path(), &[&["--front-ends", "3"], &SLOW_GOSSIP[..]].concat());
-    let mut writers = [0, 1].map(|place| client(&store, place, "causal"));
+    let mut writers = [0, 1].map(|front_end| client(&store, front_end, "causal"));
     let mut reader = client(&store, 2, "immediate");
     for nth in 0..40 {
         let value = nth.to_string();
@@ -76,7 +76,7 @@ fn immediate_reads_see_what_was_written_anywhere() {
 fn immediate_updates_are_seen_at_once_and_counted_once() {
     let folder = folder();
     let store = Store::up(folder.path(), &[&["--front-ends", "2"], &SLOW_GOSSIP[..]].concat());
-    let mut clients = [0, 1].map(|place| client(&store, place, "immediate"));
+    let mut clients = [0, 1].map(|front_end| client(&store, front_end, "immediate"));
     for nth in 1..=30 {
         assert_eq!(increment(&mut clients[nth as usize % 2]), nth);
     }
@@ -93,8 +93,8 @@ fn forced_updates_continue_after_the_primary_is_killed() {
     let store = Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends"]);
     let (over, count) = (AtomicBool::new(false), AtomicUsize::new(0));
     let results: Vec<u64> = thread::scope(|scope| {
-        let counting = |place| {
-            let mut client = client(&store, place, "forced");
+        let counting = |front_end| {
+            let mut client = client(&store, front_end, "forced");
             let mut results = Vec::new();
             while !over.load(Ordering::Relaxed) {
                 results.push(increment(&mut client));
@@ -103,7 +103,7 @@ fn forced_updates_continue_after_the_primary_is_killed() {
             results
         };
         let before = || count.load(Ordering::Relaxed);
-        let all = [0, 1].map(|place| scope.spawn(move || counting(place)));
+        let all = [0, 1].map(|front_end| scope.spawn(move || counting(front_end)));
         let ends = StopOnDrop(&over);
         for _ in 0..2 {
             let had = before();
@@ -142,8 +142,8 @@ fn primary(store: &Store) -> u32 {
 fn number_of(pid: u32) -> Option<u64> {
     let line = std::fs::read(format!("/proc/{pid}/cmdline")).ok()?;
     let words: Vec<&[u8]> = line.split(|&byte| byte == 0).collect();
-    let place = words.iter().position(|word| *word == b"--number")?;
-    std::str::from_utf8(words.get(place + 1)?).ok()?.parse().ok()
+    let front_end = words.iter().position(|word| *word == b"--number")?;
+    std::str::from_utf8(words.get(front_end + 1)?).ok()?.parse().ok()
 }
 
 #[test]

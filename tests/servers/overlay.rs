@@ -44,7 +44,7 @@ impl Node {
     }
 
     /// Waits until it can reach `others` other nodes.
-    fn until_it_knows(&self, folder: &Path, others: usize) {
+    fn await_reachable(&self, folder: &Path, others: usize) {
         let known = eventually(LIMIT, || {
             let about = self.ask(folder, &["nodes"]);
             let up = about["nodes"].as_array().unwrap().iter().filter(|node| node["delay_ms"].is_number()).count();
@@ -77,7 +77,7 @@ fn a_connection_survives_the_crash_of_its_relays() {
     let first = Node::start(folder.path(), &["--expose", &port]);
     let mut others: Vec<Node> =
         (0..7).map(|_| Node::start(folder.path(), &["--expose", &port, "--join", first.says("contact")])).collect();
-    first.until_it_knows(folder.path(), 7);
+    first.await_reachable(folder.path(), 7);
 
     // Choose a destination that is not a neighbor.
     let links = eventually(LIMIT, || Some(first.links(folder.path())).filter(|links| links.len() == 2)).unwrap();
@@ -88,12 +88,12 @@ fn a_connection_survives_the_crash_of_its_relays() {
     let mut connection = TcpStream::connect(made["listen"].as_str().unwrap()).unwrap();
     connection.set_read_timeout(Some(LIMIT)).unwrap();
     let mut answers = BufReader::new(connection.try_clone().unwrap()).lines();
-    let mut say = |text: String| {
+    let mut send_line = |text: String| {
         writeln!(connection, "{text}").unwrap();
         assert_eq!(answers.next().unwrap().unwrap(), text);
     };
-    (0..100).for_each(|nth| say(format!("line {nth}")));
-    say("a long one ".repeat(200_000));
+    (0..100).for_each(|nth| send_line(format!("line {nth}")));
+    send_line("a long one ".repeat(200_000));
 
     // Kill both neighbors at once. One of them relays the connection.
     others.retain_mut(|node| {
@@ -104,7 +104,7 @@ fn a_connection_survives_the_crash_of_its_relays() {
         !carries
     });
     assert_eq!(others.len(), 4);
-    (100..200).for_each(|nth| say(format!("line {nth}")));
+    (100..200).for_each(|nth| send_line(format!("line {nth}")));
 
     let why = first.ask(folder.path(), &["explain", far.says("name")]);
     assert_eq!((&why["node"], why["links"].as_array().unwrap().len()), (&far.line["name"], 2));
@@ -128,14 +128,14 @@ fn only_exposed_ports_are_reachable() {
     let port = echo_server();
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);
-    second.until_it_knows(folder.path(), 1);
+    second.await_reachable(folder.path(), 1);
     let made = second.ask(folder.path(), &["forward", "0", "to", &format!("{}:{port}", first.says("name"))]);
     let mut connection = TcpStream::connect(made["listen"].as_str().unwrap()).unwrap();
     connection.set_read_timeout(Some(LIMIT)).unwrap();
     // The connection is closed or reset without any data.
     assert!(!matches!(connection.read(&mut [0; 10]), Ok(1..)));
     let wrong = ["overlay", "forward", "0", "to", "nobody:80", "--server", second.says("http")];
-    run(folder.path(), wrong).expect(1).complains(&["unknown node nobody"]);
+    run(folder.path(), wrong).expect(1).expect_stderr(&["unknown node nobody"]);
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn nodes_discover_each_other_through_a_tracker() {
     let tracker = Tracker::start(folder.path());
     let address = tracker.ready["address"].as_str().unwrap().to_string();
     let nodes = [(); 3].map(|()| Node::start(folder.path(), &["--tracker", &address]));
-    nodes.iter().for_each(|node| node.until_it_knows(folder.path(), 2));
+    nodes.iter().for_each(|node| node.await_reachable(folder.path(), 2));
     // The tracker also learns their links.
     let shown = eventually(LIMIT, || {
         let overlay: Value = serde_json::from_str(&tracker.get("/v1/overlay")).unwrap();

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::store::Store;
-use crate::support::{Said, finish, folder, root, rumormill, run, within};
+use crate::support::{CommandOutput, finish, folder, root, rumormill, run, within};
 
 /// Waits until all reachable replicas have converged. Each command is a new session, so it could otherwise read older
 /// state than the previous command.
@@ -24,13 +24,13 @@ fn await_convergence(store: &Store) {
 }
 
 /// Runs one `movies` action as user 7.
-fn movies(folder: &Path, store: &Store, action: &[&str]) -> Said {
+fn movies(folder: &Path, store: &Store, action: &[&str]) -> CommandOutput {
     await_convergence(store);
     run(folder, [&["movies", "--server", &store.url(), "--user", "7", "--json"], action].concat())
 }
 
 /// Types these lines at the prompt, and returns the output.
-fn typed(folder: &Path, store: &Store, lines: &[&str]) -> Said {
+fn typed(folder: &Path, store: &Store, lines: &[&str]) -> CommandOutput {
     await_convergence(store);
     let mut command = rumormill(folder);
     let mut child = command.args(["movies", "--server", &store.url()]).stdin(Stdio::piped()).spawn().unwrap();
@@ -55,8 +55,8 @@ fn the_ratings_scenario_works_with_single_commands() {
     for server in ["2", "3"] {
         act(&["change", server, "offline"]).expect(0);
     }
-    view().expect(1).complains(&["all servers are busy: try again later"]);
-    act(&["rate", "#1", "2"]).expect(1).complains(&["all servers are busy"]);
+    view().expect(1).expect_stderr(&["all servers are busy: try again later"]);
+    act(&["rate", "#1", "2"]).expect(1).expect_stderr(&["all servers are busy"]);
     let states = act(&["change"]).expect(0).json();
     assert!(states["servers"].as_array().unwrap().iter().all(|server| server["state"] == "offline"), "{states}");
     for server in ["1", "2", "3"] {
@@ -71,7 +71,7 @@ fn the_ratings_scenario_works_with_single_commands() {
 fn the_ratings_scenario_works_at_the_prompt() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--sample"]);
-    let said = typed(
+    let output = typed(
         folder.path(),
         &store,
         &[
@@ -81,8 +81,8 @@ fn the_ratings_scenario_works_at_the_prompt() {
     )
     .expect(0);
     let at = |words: &str, from: usize| {
-        let found = said.out[from..].find(words).map(|place| from + place + words.len());
-        found.unwrap_or_else(|| panic!("no {words:?} after {from} in {said:#?}"))
+        let found = output.out[from..].find(words).map(|place| from + place + words.len());
+        found.unwrap_or_else(|| panic!("no {words:?} after {from} in {output:#?}"))
     };
     let mut from = 0;
     for words in [

@@ -17,9 +17,9 @@ fn cli(port: &str, words: &[&str]) -> String {
     let mut command = Command::new("redis-cli");
     command.args(["-h", "127.0.0.1", "-p", port]).args(words);
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let said = finish(child.expect("redis-cli is there: `cargo xtask test` installs it"));
-    assert_eq!(said.err, "");
-    said.out.trim_end().to_string()
+    let output = finish(child.expect("redis-cli is there: `cargo xtask test` installs it"));
+    assert_eq!(output.err, "");
+    output.out.trim_end().to_string()
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn the_commands_of_cache_and_session_libraries_work() {
 }
 
 #[test]
-fn one_client_of_many_gets_a_lock() {
+fn exactly_one_competing_client_acquires_a_lock() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
     let mut clients = [0, 1, 2].map(|place| Client::to(&store.redis(place)));
@@ -259,9 +259,9 @@ fn a_half_closed_connection_gets_all_replies() {
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
     stream.write_all("INCR sum\r\n".repeat(ADDS).as_bytes()).unwrap();
     stream.shutdown(std::net::Shutdown::Write).unwrap();
-    let mut said = String::new();
-    stream.read_to_string(&mut said).unwrap();
-    assert_eq!((said.lines().count(), said.lines().last()), (ADDS, Some(":40000")));
+    let mut output = String::new();
+    stream.read_to_string(&mut output).unwrap();
+    assert_eq!((output.lines().count(), output.lines().last()), (ADDS, Some(":40000")));
 }
 
 #[test]
@@ -275,9 +275,9 @@ fn http_requests_to_the_redis_port_execute_no_commands() {
         let mut stream = TcpStream::connect(store.redis(0)).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         stream.write_all(request.as_bytes()).unwrap();
-        let mut said = Vec::new();
-        let _ = stream.read_to_end(&mut said); // a reset also ends the connection
-        assert!(!said.contains(&b'+'), "{}", said.escape_ascii());
+        let mut output = Vec::new();
+        let _ = stream.read_to_end(&mut output); // a reset also ends the connection
+        assert!(!output.contains(&b'+'), "{}", output.escape_ascii());
         assert_eq!(Client::to(&store.redis(0)).ask(&["EXISTS", key]), ":0");
     }
 }
@@ -291,9 +291,9 @@ fn a_protocol_error_closes_only_its_own_connection() {
         let mut stream = TcpStream::connect(store.redis(0)).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         stream.write_all(bytes).unwrap();
-        let mut said = String::new();
-        stream.read_to_string(&mut said).unwrap();
-        assert!(said.starts_with("-ERR Protocol error: "), "{said:?}");
+        let mut output = String::new();
+        stream.read_to_string(&mut output).unwrap();
+        assert!(output.starts_with("-ERR Protocol error: "), "{output:?}");
     }
     assert_eq!(other.ask(&["PING"]), "+PONG");
 }
@@ -342,10 +342,10 @@ fn redis_benchmark_runs_without_errors() {
     let mut command = Command::new("redis-benchmark");
     command.args(["-p", &store.port(0), "-t", "set,get,incr,hset", "-n", "2000", "--csv"]);
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let said = finish(child.expect("redis-benchmark is there: `cargo xtask test` installs it")).expect(0);
-    assert!(said.err.is_empty() && !said.out.contains("rror"), "{said:#?}");
+    let output = finish(child.expect("redis-benchmark is there: `cargo xtask test` installs it")).expect(0);
+    assert!(output.err.is_empty() && !output.out.contains("rror"), "{output:#?}");
     for test in ["\"SET\"", "\"GET\"", "\"INCR\"", "\"HSET\""] {
-        assert!(said.out.contains(test), "{said:#?}");
+        assert!(output.out.contains(test), "{output:#?}");
     }
     assert_eq!(Client::to(&store.redis(0)).ask(&["GET", "counter:__rand_int__"]), "2000", "each INCR once");
 }

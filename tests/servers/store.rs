@@ -71,18 +71,18 @@ impl Store {
     }
 
     /// The HTTP address of the front end with this 0-based index.
-    pub fn http(&self, place: usize) -> String {
-        self.line["front_ends"][place]["http"].as_str().unwrap().to_string()
+    pub fn http(&self, front_end: usize) -> String {
+        self.line["front_ends"][front_end]["http"].as_str().unwrap().to_string()
     }
 
     /// The Redis address of the front end with this index.
-    pub fn redis(&self, place: usize) -> String {
-        self.line["front_ends"][place]["redis"].as_str().unwrap().to_string()
+    pub fn redis(&self, front_end: usize) -> String {
+        self.line["front_ends"][front_end]["redis"].as_str().unwrap().to_string()
     }
 
     /// Its Redis port, for `redis-cli -p`.
-    pub fn port(&self, place: usize) -> String {
-        self.redis(place).rsplit_once(':').unwrap().1.to_string()
+    pub fn port(&self, front_end: usize) -> String {
+        self.redis(front_end).rsplit_once(':').unwrap().1.to_string()
     }
 
     /// The address for `rumormill movies --server`.

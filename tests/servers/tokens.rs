@@ -40,8 +40,8 @@ fn a_store_requires_its_token_on_both_protocols_and_after_a_restart() {
     let status = Lab::start(folder, &[]).get(&format!("/api/stores/{}", store.http(0))).json();
     assert_eq!(status["answers"], true, "{status}");
     let movies = ["movies", "--server", &store.url(), "find", "#1"];
-    run(folder, movies).expect(1).complains(&["no token", "--token-file"]);
-    run(folder, [&movies[..], &["--token", "other"]].concat()).expect(1).complains(&["wrong token"]);
+    run(folder, movies).expect(1).expect_stderr(&["no token", "--token-file"]);
+    run(folder, [&movies[..], &["--token", "other"]].concat()).expect(1).expect_stderr(&["wrong token"]);
     run(folder, [&movies[..], &["--token", "-s3cret"]].concat()).expect(0);
     finish(rumormill(folder).args(movies).env("RUMORMILL_TOKEN", "-s3cret").spawn().unwrap()).expect(0);
 }
@@ -50,11 +50,11 @@ fn a_store_requires_its_token_on_both_protocols_and_after_a_restart() {
 fn an_invalid_token_is_rejected_without_being_printed() {
     let folder = folder();
     fs::write(folder.path().join("empty"), "\n").unwrap();
-    run(folder.path(), ["store", "up", "--token-file", "empty"]).expect(2).complains(&["empty: a token must be"]);
-    run(folder.path(), ["tracker", "--token-file", "none"]).expect(2).complains(&["--token-file: none: "]);
+    run(folder.path(), ["store", "up", "--token-file", "empty"]).expect(2).expect_stderr(&["empty: a token must be"]);
+    run(folder.path(), ["tracker", "--token-file", "none"]).expect(2).expect_stderr(&["--token-file: none: "]);
     assert!(!run(folder.path(), ["ring", "node", "--token", "two words"]).expect(2).err.contains("words"));
     let drizzle = run(folder.path(), ["ring", "node", "--wire", "bitdrizzle", "--token", "t"]);
-    drizzle.expect(2).complains(&["has no authentication"]);
+    drizzle.expect(2).expect_stderr(&["has no authentication"]);
 }
 
 #[test]
@@ -88,17 +88,17 @@ fn a_restricted_ring_refuses_clients_without_its_token() {
         hosts.serve(1, &node, "log");
         assert!(hosts.read("log").contains(&format!("{dir}/token")));
         let put = format!("rumormill ring put hosts --key k --server 10.77.0.1:{port}");
-        hosts.run(2, &put).expect(1).complains(&["no token"]);
-        hosts.run(2, &format!("{put} --token guess")).expect(1).complains(&["wrong token"]);
+        hosts.run(2, &put).expect(1).expect_stderr(&["no token"]);
+        hosts.run(2, &format!("{put} --token guess")).expect(1).expect_stderr(&["wrong token"]);
         hosts.run(2, &format!("{put} --token-file {dir}/token")).expect(0);
     }
-    hosts.run(1, "rumormill ring size").expect(1).complains(&["no token"]);
+    hosts.run(1, "rumormill ring size").expect(1).expect_stderr(&["no token"]);
     let invite = "rumormill ring invite --permission read --json --server 127.0.0.1:7301 --token-file closed/token";
     let invitation = hosts.run(1, invite).expect(0).json()["invitation"].as_str().unwrap().to_string();
     let guest = |command| hosts.run(2, &format!("RUMORMILL_TOKEN={invitation} rumormill ring {command}"));
     assert_eq!(guest("get k --server 10.77.0.1:7301").expect(0).out, hosts.read("hosts"));
-    guest("delete k --server 10.77.0.1:7301").expect(1).complains(&["needs write permission"]);
-    guest("node").expect(2).complains(&["the token is an invitation"]);
+    guest("delete k --server 10.77.0.1:7301").expect(1).expect_stderr(&["needs write permission"]);
+    guest("node").expect(2).expect_stderr(&["the token is an invitation"]);
 }
 
 #[test]
@@ -119,6 +119,6 @@ fn a_tracker_admits_only_overlay_nodes_with_its_token() {
         hosts.run(2, &format!("bash -c \"exec 3<>/dev/tcp/h1/80; {request}\"")).expect(0).out
     };
     assert!(status("").contains(" 401 ") && status("Authorization: Bearer s3cret\\r\\n").contains(" 200 "));
-    hosts.run(2, "rumormill overlay nodes").expect(1).complains(&["no token"]);
+    hosts.run(2, "rumormill overlay nodes").expect(1).expect_stderr(&["no token"]);
     hosts.run(2, "rumormill overlay nodes --token s3cret").expect(0);
 }

@@ -25,13 +25,13 @@ impl Tracker {
     }
 
     /// Sends a line of the tracker's protocol, and returns the reply.
-    pub fn say(&self, line: &str) -> String {
+    pub fn send_line(&self, line: &str) -> String {
         let mut stream = TcpStream::connect(self.ready["address"].as_str().unwrap()).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
         write!(stream, "{line}\r\n").unwrap();
-        let mut said = String::new();
-        BufReader::new(stream).read_line(&mut said).unwrap();
-        said.trim_end().into()
+        let mut output = String::new();
+        BufReader::new(stream).read_line(&mut output).unwrap();
+        output.trim_end().into()
     }
 
     /// Returns the body of a successful GET request.
@@ -45,14 +45,14 @@ impl Tracker {
 fn the_overlay_outlives_a_tracker_that_is_killed() {
     let folder = folder();
     let tracker = Tracker::start(folder.path());
-    assert_eq!(tracker.say("REG@127.0.0.1:7000"), "REG@127.0.0.1:7000#");
-    assert_eq!(tracker.say("UPT@127.0.0.1:7000@127.0.0.1:7002@20.5|"), "");
-    assert_eq!(tracker.say("UPT@127.0.0.1:7002@127.0.0.1:7000@20.5|"), "NACK@UNKNOWN");
+    assert_eq!(tracker.send_line("REG@127.0.0.1:7000"), "REG@127.0.0.1:7000#");
+    assert_eq!(tracker.send_line("UPT@127.0.0.1:7000@127.0.0.1:7002@20.5|"), "");
+    assert_eq!(tracker.send_line("UPT@127.0.0.1:7002@127.0.0.1:7000@20.5|"), "NACK@UNKNOWN");
     drop(tracker);
 
     let tracker = Tracker::start(folder.path());
     let all = "REG@127.0.0.1:7000@127.0.0.1:7002#@127.0.0.1:7000@127.0.0.1:7002@20.5|";
-    assert_eq!(tracker.say("REG@127.0.0.1:7002"), all);
+    assert_eq!(tracker.send_line("REG@127.0.0.1:7002"), all);
     let known: Value = serde_json::from_str(&tracker.get("/v1/overlay")).unwrap();
     assert_eq!((&known["nodes"][0]["standing"], &known["links"][0]["cost_ms"]), (&"alive".into(), &20.5.into()));
     assert!(tracker.get("/metrics").contains("\nrumormill_tracker_nodes 2\n"));
@@ -71,14 +71,14 @@ fn the_tracker_exits_cleanly_and_reports_invalid_input() {
     let folder = folder();
     let mut tracker = Tracker::start(folder.path());
     let address = tracker.ready["address"].as_str().unwrap().to_string();
-    run(folder.path(), ["tracker", "--listen", &address]).expect(2).complains(&["is something else using it?"]);
-    run(folder.path(), ["tracker", "--replay", "nowhere"]).expect(2).complains(&["tracker.jsonl"]);
-    run(folder.path(), ["tracker", "--epoch", "1ms"]).expect(2).complains(&["at least 100ms"]);
+    run(folder.path(), ["tracker", "--listen", &address]).expect(2).expect_stderr(&["is something else using it?"]);
+    run(folder.path(), ["tracker", "--replay", "nowhere"]).expect(2).expect_stderr(&["tracker.jsonl"]);
+    run(folder.path(), ["tracker", "--epoch", "1ms"]).expect(2).expect_stderr(&["at least 100ms"]);
     assert_eq!(tracker.child.interrupt(Duration::from_secs(60)).code(), Some(130));
     std::fs::write(folder.path().join("kept/tracker.jsonl"), "{}\n").unwrap();
     run(folder.path(), ["tracker", "--dir", "kept", "--listen", "127.0.0.1:0"])
         .expect(2)
-        .complains(&["move the file away"]);
+        .expect_stderr(&["move the file away"]);
     let plain = rumormill(folder.path()).args(["tracker", "--listen", "127.0.0.1:0"]).spawn().unwrap();
     std::thread::sleep(Duration::from_secs(1));
     signal(plain.id(), "INT");

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::resp::Client;
 use crate::store::Store;
 use crate::support::http::request;
-use crate::support::processes::{all_gone, signal};
+use crate::support::processes::{assert_all_exit, signal};
 use crate::support::{eventually, folder, run};
 
 fn numbers(list: &Value) -> Vec<u64> {
@@ -50,13 +50,13 @@ fn the_store_is_ready_only_when_every_replica_has_the_data() {
 }
 
 #[test]
-fn a_folder_keeps_the_store_and_its_addresses() {
+fn data_and_addresses_survive_a_restart() {
     let folder = folder();
     let mut first = Store::up(folder.path(), &["--dir", "shop"]);
     assert_eq!(Client::to(&first.redis(0)).ask(&["SET", "kept", "yes"]), "+OK");
     let (line, pids) = (first.line.clone(), first.processes());
     assert_eq!(first.stop().code(), Some(130));
-    all_gone(&pids, 10);
+    assert_all_exit(&pids, 10);
     let second = Store::up(folder.path(), &["--dir", "shop"]);
     assert_eq!(Client::to(&second.redis(0)).ask(&["GET", "kept"]), "yes");
     for part in ["http", "redis", "address"] {
@@ -68,8 +68,8 @@ fn a_folder_keeps_the_store_and_its_addresses() {
 fn a_store_of_another_size_is_refused() {
     let folder = folder();
     Store::up(folder.path(), &["--dir", "shop"]).stop();
-    let said = run(folder.path(), ["store", "up", "--dir", "shop", "--replicas", "5"]);
-    said.expect(2).complains(&["3 replicas, 1 front ends and 0 spares", "another folder"]);
+    let output = run(folder.path(), ["store", "up", "--dir", "shop", "--replicas", "5"]);
+    output.expect(2).expect_stderr(&["3 replicas, 1 front ends and 0 spares", "another folder"]);
 }
 
 #[test]
@@ -108,11 +108,11 @@ fn an_address_in_use_is_rejected() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     for option in ["--http", "--redis"] {
-        run(folder.path(), ["store", "up", option, &address]).expect(2).complains(&[option, &address]);
+        run(folder.path(), ["store", "up", option, &address]).expect(2).expect_stderr(&[option, &address]);
     }
     let store = Store::up(folder.path(), &["--dir", "shop"]);
-    let said = run(folder.path(), ["store", "up", "--dir", "shop"]);
-    said.expect(2).complains(&["front end 4 cannot listen", "running already"]);
+    let output = run(folder.path(), ["store", "up", "--dir", "shop"]);
+    output.expect(2).expect_stderr(&["front end 4 cannot listen", "running already"]);
     assert_eq!(Client::to(&store.redis(0)).ask(&["PING"]), "+PONG");
 }
 
@@ -133,8 +133,8 @@ fn invalid_options_are_rejected_before_any_process_starts() {
         (&["--data", "nowhere"], "name a folder"),
         (&["--data", "nowhere", "--sample"], "cannot be used with"),
     ] {
-        let said = run(folder.path(), [&["store", "up", "--dir", "shop"], arguments].concat());
-        said.expect(2).complains(&[words]);
+        let output = run(folder.path(), [&["store", "up", "--dir", "shop"], arguments].concat());
+        output.expect(2).expect_stderr(&[words]);
     }
     assert!(!folder.path().join("shop").join("cluster.json").exists());
 }
@@ -151,22 +151,22 @@ fn no_process_outlives_the_store_after_any_signal() {
             "INT" => assert_eq!(store.stop().code(), Some(130)),
             other => signal(store.pid(), other),
         }
-        all_gone(&pids, 10);
+        assert_all_exit(&pids, 10);
     }
 }
 
 #[test]
-fn a_folder_belongs_to_one_process() {
+fn a_data_directory_is_locked_against_other_processes() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--dir", "shop"]);
-    let holder = store.line["replicas"][0]["pid"].to_string();
+    let owner_pid = store.line["replicas"][0]["pid"].to_string();
     let one = |role, number| ["store", role, "--cluster", "shop/cluster.json", "--number", number];
-    run(folder.path(), one("replica", "1")).expect(1).complains(&["in use by process", &holder]);
-    run(folder.path(), one("replica", "9")).expect(2).complains(&["no replica 9", "1, 2, 3"]);
-    run(folder.path(), one("frontend", "1")).expect(2).complains(&["no front end 1", "4"]);
+    run(folder.path(), one("replica", "1")).expect(1).expect_stderr(&["in use by process", &owner_pid]);
+    run(folder.path(), one("replica", "9")).expect(2).expect_stderr(&["no replica 9", "1, 2, 3"]);
+    run(folder.path(), one("frontend", "1")).expect(2).expect_stderr(&["no front end 1", "4"]);
     run(folder.path(), ["store", "replica", "--cluster", "none.json", "--number", "1"])
         .expect(2)
-        .complains(&["none.json"]);
+        .expect_stderr(&["none.json"]);
 }
 
 #[test]

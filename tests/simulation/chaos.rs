@@ -13,7 +13,7 @@ pub const PEERS: u32 = 10;
 pub const MESSAGES: u32 = 3;
 
 /// The time at which all faults are healed. Only 10 % message loss remains.
-const CALM: Duration = Duration::from_secs(8);
+const FAULTS_END: Duration = Duration::from_secs(8);
 
 /// The peers up to this number may crash. Their disks keep their durable data.
 pub fn last_victim(seed: u64) -> u32 {
@@ -26,10 +26,10 @@ pub fn case(seed: u64) -> Case {
     let victims = Peers::Numbers((1..=last_victim(seed)).collect());
     let slow = |by| Fault::Slow { peers: Peers::Random { count: 2, draw: 0 }, by };
     let mut plan = Plan::default()
-        .with_nemesis(Nemesis { settle: Duration::ZERO, peers: victims, ..Nemesis::new(CALM) })
+        .with_nemesis(Nemesis { settle: Duration::ZERO, peers: victims, ..Nemesis::new(FAULTS_END) })
         .with_fault(Duration::from_millis(1), slow(Duration::from_millis(rng.below(20))))
-        .with_fault(CALM, slow(Duration::ZERO))
-        .with_fault(CALM, Fault::Conditions(Conditions { loss: 0.1, ..Conditions::default() }));
+        .with_fault(FAULTS_END, slow(Duration::ZERO))
+        .with_fault(FAULTS_END, Fault::Conditions(Conditions { loss: 0.1, ..Conditions::default() }));
     plan.network.latency = latency(&mut rng);
     plan.network.conditions = conditions(&mut rng);
     plan.disk.latency = Duration::from_micros(rng.below(20_000));

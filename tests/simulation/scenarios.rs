@@ -18,7 +18,7 @@ fn halves() -> Fault {
 }
 
 #[test]
-fn without_faults_pushing_is_enough() {
+fn push_alone_completes_a_fault_free_flood() {
     let case = Case::new(1, 20, 2).with("anti_entropy", Value::Flag(false));
     let report = case.run();
     assert_eq!(report.outcome, Outcome::Completed);
@@ -83,7 +83,7 @@ fn a_restarted_peer_recovers_its_messages_from_disk() {
 }
 
 #[test]
-fn a_peer_with_a_lost_disk_learns_everything_again() {
+fn a_peer_recovers_all_messages_after_losing_its_disk() {
     let mut run = crash_of_peer_4(5, DiskFate::Lost).simulation();
     run.run_until(at(5_900));
     assert_eq!(held(&run, 4).len(), 3, "it has only what it created anew");
@@ -103,7 +103,7 @@ fn a_late_peer_catches_up() {
 }
 
 #[test]
-fn a_paused_peer_holds_up_only_itself() {
+fn a_paused_peer_does_not_delay_the_others() {
     let mut case = Case::new(7, 10, 1);
     let peers = Peers::Numbers(vec![3]);
     case.plan.faults = vec![fault(0, Fault::Pause { peers: peers.clone() }), fault(4_000, Fault::Resume { peers })];

@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use super::processes::children;
-use super::{Running, Said, finish, folder};
+use super::{CommandOutput, Running, finish, folder};
 
 /// A set of virtual hosts. Dropping it kills their processes and removes the namespaces.
 pub struct Hosts {
@@ -107,7 +107,7 @@ impl Hosts {
     }
 
     /// Runs a shell command line on a host, and waits for it.
-    pub fn run(&self, host: usize, line: &str) -> Said {
+    pub fn run(&self, host: usize, line: &str) -> CommandOutput {
         finish(self.shell(host, line).spawn().unwrap())
     }
 

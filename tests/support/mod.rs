@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_secs(280);
 
 /// The exit code and output of a finished command.
 #[derive(Debug)]
-pub struct Said {
+pub struct CommandOutput {
     /// The exit code, or `None` if a signal killed the process.
     pub code: Option<i32>,
     /// Standard output.
@@ -32,7 +32,7 @@ pub struct Said {
     pub err: String,
 }
 
-impl Said {
+impl CommandOutput {
     /// Parses standard output as one JSON document.
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error} in the output of {self:#?}"))
@@ -47,14 +47,14 @@ impl Said {
 
     /// Asserts that standard output contains all of `words`, and no traceback frame of our Python package.
     #[track_caller]
-    pub fn prints(self, words: &[&str]) {
+    pub fn expect_stdout(self, words: &[&str]) {
         assert!(words.iter().all(|word| self.out.contains(word)), "no {words:?} in {self:#?}");
         assert!(!self.out.contains("<rumormill"), "{self:#?}");
     }
 
     /// Asserts that standard error contains all of `words` and no panic.
     #[track_caller]
-    pub fn complains(self, words: &[&str]) -> Self {
+    pub fn expect_stderr(self, words: &[&str]) -> Self {
         for word in words {
             assert!(self.err.contains(word), "no {word:?} in {self:#?}");
         }
@@ -78,14 +78,14 @@ pub fn rumormill(folder: &Path) -> Command {
 }
 
 /// Runs the binary in this folder, and waits for it.
-pub fn run<I: AsRef<OsStr>>(folder: &Path, arguments: impl IntoIterator<Item = I>) -> Said {
+pub fn run<I: AsRef<OsStr>>(folder: &Path, arguments: impl IntoIterator<Item = I>) -> CommandOutput {
     let mut command = rumormill(folder);
     command.args(arguments);
     finish(command.spawn().unwrap())
 }
 
 /// Waits for a child process to exit, and collects its output.
-pub fn finish(mut child: Child) -> Said {
+pub fn finish(mut child: Child) -> CommandOutput {
     let read = |mut pipe: Box<dyn Read + Send>| {
         thread::spawn(move || {
             let mut bytes = Vec::new();
@@ -102,7 +102,7 @@ pub fn finish(mut child: Child) -> Said {
     }
     let (out, err) = (out.join().unwrap(), err.join().unwrap());
     match ended {
-        Some(status) => Said { code: status.code(), out, err },
+        Some(status) => CommandOutput { code: status.code(), out, err },
         None => panic!("still running after {LIMIT:?}\nstdout: {out}\nstderr: {err}"),
     }
 }

@@ -26,7 +26,7 @@ pub fn alive(pid: u32) -> bool {
 
 /// Asserts that all these processes exit within `seconds`.
 #[track_caller]
-pub fn all_gone(pids: &[u32], seconds: u64) {
+pub fn assert_all_exit(pids: &[u32], seconds: u64) {
     let left = || pids.iter().filter(|&&pid| alive(pid)).collect::<Vec<_>>();
     assert!(super::within(Duration::from_secs(seconds), || left().is_empty()), "left after {seconds} s: {:?}", left());
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::support::hosts::Hosts;
-use crate::support::{Said, eventually};
+use crate::support::{CommandOutput, eventually};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
@@ -83,7 +83,7 @@ impl Cluster {
         self.run(1, &format!("chmod +x bin/{name}")).expect(0);
     }
 
-    fn submit(&self, line: &str) -> Said {
+    fn submit(&self, line: &str) -> CommandOutput {
         self.run(1, &self.configured(line))
     }
 
@@ -118,7 +118,7 @@ impl Cluster {
 
     /// Waits until these hosts have no Rumormill process, and Slurm has no job.
     #[track_caller]
-    fn is_left_clean(&self, hosts: &[usize]) {
+    fn await_cleanup(&self, hosts: &[usize]) {
         self.until("no process is left", || hosts.iter().all(|&host| self.processes(host).is_empty()));
         self.until("no job is left", || self.submit("squeue -h -t pending,running").expect(0).out.is_empty());
     }

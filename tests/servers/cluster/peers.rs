@@ -55,19 +55,19 @@ fn checked(cluster: &Cluster, report: &Value) -> Vec<Event> {
 }
 
 #[test]
-fn nine_peers_complete_on_either_engine() {
+fn nine_peers_complete_over_ssh_and_slurm() {
     let Some(cluster) = Cluster::new() else { return };
     for (experiment, engine) in [("flood", SLURM), ("flood-faults", SSH)] {
-        let said = cluster
+        let output = cluster
             .submit(&format!("rumormill run {experiment} --peers 9 --as cluster --on {engine} {INSTALLED} --json"));
-        let report = said.expect(0).json();
+        let report = output.expect(0).json();
         assert_eq!(report["targets"]["messages"]["met"], 9);
         let events = checked(&cluster, &report);
         let count = |kind| events.iter().filter(|event| event.kind == kind).count();
         assert_eq!(count("crashed"), if experiment == "flood" { 0 } else { 3 });
         // The hosts' clocks are 1,000 s apart.
         assert!(count("delivered") > 8 && events.iter().all(|event| event.time < 500_000_000_000));
-        cluster.is_left_clean(&[1, 2, 3]);
+        cluster.await_cleanup(&[1, 2, 3]);
         assert!((1..=3).all(|host| cluster.run(host, "ls /run/tmp").out.is_empty()));
     }
 }
@@ -104,7 +104,7 @@ fn the_lab_follows_the_run_and_injects_faults() {
     assert_eq!(cluster.count(2, "peer"), 1);
     cluster.signal("INT");
     finish(run);
-    cluster.is_left_clean(&[1, 2, 3]);
+    cluster.await_cleanup(&[1, 2, 3]);
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn a_host_that_dies_shows_as_crashed_peers() {
     assert!(report["error"].as_str().unwrap().contains("peers 7 to 9 count as crashed"), "{report}");
     let crashed = checked(&cluster, &report).into_iter().filter(|event| event.kind == "crashed");
     assert_eq!(crashed.map(|event| event.peer).collect::<Vec<_>>(), [7, 8, 9]);
-    cluster.is_left_clean(&[1, 2]);
+    cluster.await_cleanup(&[1, 2]);
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn no_process_outlives_the_coordinator_or_its_agent() {
         }
         cluster.signal(signal);
         finish(run);
-        cluster.is_left_clean(&[1, 2, 3]);
+        cluster.await_cleanup(&[1, 2, 3]);
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::LIMIT;
 use crate::support::hosts::Hosts;
-use crate::support::{Said, folder, root, within};
+use crate::support::{CommandOutput, folder, root, within};
 
 const GUIDE: &str = include_str!("../../../docs/deploy.md");
 
@@ -23,8 +23,8 @@ fn start(hosts: &Hosts, host: usize, service: &str, environment: &str) {
 /// Repeats a command until it succeeds with this output.
 #[track_caller]
 fn until(hosts: &Hosts, host: usize, line: &str, out: &str) {
-    let mut last: Option<Said> = None;
-    let is_done = |said: &Said| said.code == Some(0) && said.out.contains(out);
+    let mut last: Option<CommandOutput> = None;
+    let is_done = |finished: &CommandOutput| finished.code == Some(0) && finished.out.contains(out);
     let done = within(LIMIT, || is_done(last.insert(hosts.run(host, line))));
     assert!(done, "{line} on h{host}: {last:#?}\n{}", hosts.read(&format!("log{host}")));
 }
@@ -112,12 +112,12 @@ fn systemd_accepts_the_units() {
         analyze.arg(file);
     }
     let Ok(output) = analyze.output() else { return rumormill_test_kit::skip("systemd-analyze is not installed") };
-    let complaints = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && !complaints.contains(folder.path().to_str().unwrap()), "{complaints}");
+    let diagnostics = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && !diagnostics.contains(folder.path().to_str().unwrap()), "{diagnostics}");
 }
 
 #[test]
-fn a_store_is_not_created_for_wrong_hosts() {
+fn store_creation_rejects_invalid_hosts() {
     let folder = folder();
     let run = |line: &str| crate::support::run(folder.path(), line.split(' '));
     for (hosts, cause) in [
@@ -130,12 +130,12 @@ fn a_store_is_not_created_for_wrong_hosts() {
         ("10.0.0.1,fd00::1", "IPv4 or IPv6"),
         ("10.0.0.1 --ack f+1", "at least 2 replicas"),
     ] {
-        run(&format!("store init --dir shop --hosts {hosts}")).expect(2).complains(&[cause]);
+        run(&format!("store init --dir shop --hosts {hosts}")).expect(2).expect_stderr(&[cause]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
     let init = "store init --dir shop --hosts 10.0.0.1,10.0.0.2 --spares 10.0.0.3 --json";
     assert_eq!(run(init).expect(0).json()["hosts"][2]["number"], 5);
     assert!(folder.path().join("shop/10.0.0.3/replica-5").is_dir());
-    run(init).expect(2).complains(&["shop is not empty"]);
-    run("store serve --dir shop").expect(2).complains(&["one host's folder"]);
+    run(init).expect(2).expect_stderr(&["shop is not empty"]);
+    run("store serve --dir shop").expect(2).expect_stderr(&["one host's folder"]);
 }

@@ -23,7 +23,7 @@ fn searches_and_sweeps_equal_local_ones() {
     let jobs = cluster.submit("squeue -h -t all -p short -o '%a %l %k %N'").out;
     assert!(!jobs.is_empty() && jobs.lines().all(|line| line.starts_with("lab 5:00 x")), "{jobs}");
     assert!(!cluster.folder().join("jobs").exists());
-    cluster.is_left_clean(&[1, 2, 3]);
+    cluster.await_cleanup(&[1, 2, 3]);
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn the_shards_of_a_host_that_is_switched_off_count_once() {
     cluster.until("h3 has a shard", || cluster.folder().join("started").exists());
     cluster.power_off(3);
     assert_eq!(finish(search).expect(0).json(), local);
-    cluster.is_left_clean(&[1, 2]);
+    cluster.await_cleanup(&[1, 2]);
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn a_job_ends_with_its_coordinator() {
         cluster.until("the shards run", || cluster.count(2, "shard") == 2);
         cluster.signal(signal);
         assert_eq!(finish(search).code, code);
-        cluster.is_left_clean(&[1, 2, 3]);
+        cluster.await_cleanup(&[1, 2, 3]);
     }
 }
 
@@ -62,32 +62,33 @@ fn a_detached_job_is_collected_and_resumed() {
     let collect = format!("rumormill collect {folder} --json");
     assert_eq!(cluster.submit(&collect).expect(0).json(), local);
     cluster.submit(&format!("cd {folder}/shards && rm 2.shard && truncate -s -1 4.shard")).expect(0);
-    let said = cluster.submit(&collect).expect(1).complains(&["2 of 4 shards have not reported (2, 4)", "--resume"]);
-    assert!(!said.out.contains("held"), "{said:#?}");
+    let output =
+        cluster.submit(&collect).expect(1).expect_stderr(&["2 of 4 shards have not reported (2, 4)", "--resume"]);
+    assert!(!output.out.contains("held"), "{output:#?}");
     assert_eq!(cluster.submit(&format!("{collect} --resume")).expect(0).json(), local);
 }
 
 #[test]
-fn errors_of_squeue_lose_no_result() {
+fn results_survive_squeue_errors() {
     let Some(cluster) = Cluster::new() else { return };
     let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
     let search = format!("PATH=$PWD/bin:$PATH {EXPLORE} --json --on slurm --shards 2");
     cluster.write_script("squeue", "echo 'slurm_load_jobs error: Socket timed out on send/recv operation' >&2; exit 1");
-    let said = cluster.submit(&search).expect(0).complains(&["Socket timed out", "collect jobs/", "--resume"]);
-    assert_eq!(said.json(), local);
+    let output = cluster.submit(&search).expect(0).expect_stderr(&["Socket timed out", "collect jobs/", "--resume"]);
+    assert_eq!(output.json(), local);
 
     // The second shard hangs. Once the first has finished, `squeue` reports that the job cannot be scheduled.
     cluster.write_script("wrapper", "[ $3 = 2 ] && [ ! -e ../../resumed ] && sleep 1000; exec rumormill \"$@\"");
     cluster.write_script("squeue", "[ -e jobs/*/shards/1.shard ] && echo PENDING PartitionConfig || echo RUNNING None");
-    let said = cluster.submit(&format!("{search} --remote-binary $PWD/bin/wrapper")).expect(1);
-    said.complains(&["would never start", "finished shards are kept", "--resume"]);
-    cluster.is_left_clean(&[1, 2, 3]);
-    let said = cluster.submit("touch resumed && rumormill collect jobs/* --resume --json").expect(0);
-    assert_eq!(said.complains(&["with 1 shard"]).json(), local);
+    let output = cluster.submit(&format!("{search} --remote-binary $PWD/bin/wrapper")).expect(1);
+    output.expect_stderr(&["would never start", "finished shards are kept", "--resume"]);
+    cluster.await_cleanup(&[1, 2, 3]);
+    let output = cluster.submit("touch resumed && rumormill collect jobs/* --resume --json").expect(0);
+    assert_eq!(output.expect_stderr(&["with 1 shard"]).json(), local);
 }
 
 #[test]
-fn a_job_on_another_cluster_is_tracked_there_and_says_why_it_waits() {
+fn a_job_on_another_cluster_is_tracked_with_its_pending_reason() {
     let Some(cluster) = Cluster::new() else { return };
     // Real federation needs slurmdbd. These scripts mock a second cluster, and reject commands not addressed to it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {
@@ -105,21 +106,21 @@ fn a_job_on_another_cluster_is_tracked_there_and_says_why_it_waits() {
         cluster.until("the reason is printed", || cluster.read("log").contains(&format!("is pending: {reason}")));
         cluster.signal("INT");
         assert_eq!(finish(search).code, Some(130));
-        cluster.is_left_clean(&[1, 2, 3]);
+        cluster.await_cleanup(&[1, 2, 3]);
     }
 }
 
 #[test]
-fn a_python_protocol_travels_without_a_shared_file_system() {
+fn a_python_protocol_runs_without_a_shared_file_system() {
     let Some(cluster) = Cluster::new() else { return };
     cluster.write_python("pass");
     let search = "cd /run/own && rumormill explore e.star --seeds 1..8";
     assert_eq!(cluster.equals_local(search, "slurm --partition short", 0)["held"], 8);
-    let said = cluster
+    let output = cluster
         .submit("cd /run/own && rumormill run e.star --as cluster --on slurm --hosts 1 --partition short --json")
         .expect(0);
-    assert_eq!(said.json()["messages"]["sent"], 3);
-    cluster.is_left_clean(&[1, 2, 3]);
+    assert_eq!(output.json()["messages"]["sent"], 3);
+    cluster.await_cleanup(&[1, 2, 3]);
 }
 
 #[test]
@@ -137,9 +138,9 @@ fn jobs_that_slurm_cannot_run_are_refused() {
         (format!("{ENDLESS} --partition short --job-time 1h"), "would never start"),
         (format!("{ENDLESS} --slurm-option=--no-such-option"), "no-such-option"),
     ] {
-        let said = cluster.submit(&command).expect(1);
-        assert!(format!("{}{}", said.out, said.err).contains(cause), "{command}: {said:#?}");
-        cluster.is_left_clean(&[1, 2, 3]);
+        let output = cluster.submit(&command).expect(1);
+        assert!(format!("{}{}", output.out, output.err).contains(cause), "{command}: {output:#?}");
+        cluster.await_cleanup(&[1, 2, 3]);
     }
     assert!(!cluster.folder().join("jobs").exists());
 }

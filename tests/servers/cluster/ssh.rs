@@ -4,28 +4,28 @@ use super::{Cluster, EXPLORE, INSTALLED};
 use crate::support::finish;
 
 #[test]
-fn a_search_equals_a_local_one_and_wrong_hosts_are_refused() {
+fn an_ssh_search_matches_a_local_one_and_rejects_invalid_hosts() {
     let Some(cluster) = Cluster::new() else { return };
     assert_eq!(cluster.equals_local(EXPLORE, "ssh://root@h3:22,alias", 0)["held"], 12);
     cluster
         .submit(&format!("{EXPLORE} --on ssh://h2,10.77.0.9"))
         .expect(1)
-        .complains(&["10.77.0.9", "No route to host"]);
+        .expect_stderr(&["10.77.0.9", "No route to host"]);
     cluster
         .submit(&format!("{EXPLORE} --on ssh://nobody@h2"))
         .expect(1)
-        .complains(&["cannot start an agent on nobody@h2"]);
-    cluster.submit(&format!("{EXPLORE} --on ssh://h2 --hosts 2")).expect(1).complains(&["2 hosts are requested"]);
+        .expect_stderr(&["cannot start an agent on nobody@h2"]);
+    cluster.submit(&format!("{EXPLORE} --on ssh://h2 --hosts 2")).expect(1).expect_stderr(&["2 hosts are requested"]);
     let installed = format!("{EXPLORE} --on ssh://h2 --remote-binary /run/other");
-    cluster.submit(&installed).expect(1).complains(&["/run/other is not an executable there"]);
+    cluster.submit(&installed).expect(1).expect_stderr(&["/run/other is not an executable there"]);
     cluster.run(2, "cp $(command -v rumormill) /run/other && echo >>/run/other").expect(0);
-    cluster.submit(&installed).expect(1).complains(&["h2 has a different build"]);
+    cluster.submit(&installed).expect(1).expect_stderr(&["h2 has a different build"]);
     cluster.write_script("old", "echo \"$0: /lib/libc.so.6: version \\`GLIBC_2.34' not found\" >&2; exit 1");
-    let said = cluster.submit(&format!("{EXPLORE} --on ssh://h2 --remote-binary $PWD/bin/old"));
-    said.expect(1).complains(&["GLIBC_2.34", "has an older glibc"]);
+    let output = cluster.submit(&format!("{EXPLORE} --on ssh://h2 --remote-binary $PWD/bin/old"));
+    output.expect(1).expect_stderr(&["GLIBC_2.34", "has an older glibc"]);
     cluster.run(3, "mount -t tmpfs -o noexec cache /run/cache").expect(0);
-    cluster.submit(&format!("{EXPLORE} --on ssh://h3")).expect(1).complains(&["mounted noexec", "XDG_CACHE_HOME"]);
-    cluster.is_left_clean(&[1, 2, 3]);
+    cluster.submit(&format!("{EXPLORE} --on ssh://h3")).expect(1).expect_stderr(&["mounted noexec", "XDG_CACHE_HOME"]);
+    cluster.await_cleanup(&[1, 2, 3]);
 }
 
 #[test]
@@ -39,8 +39,8 @@ fn hosts_use_the_virtual_environment_and_no_other_version_of_python() {
     cluster.submit(&search).expect(0);
     cluster.submit(&format!("{activated} run /run/own/e.star --as cluster --on ssh://h2 {INSTALLED}")).expect(0);
     cluster.write_script("older", "echo Python 3.7");
-    let said = cluster.submit(&format!("{search} --remote-python $PWD/bin/older"));
-    said.expect(1).complains(&["on h2: the job needs Python 3.", "bin/older is Python 3.7", "--remote-python"]);
+    let output = cluster.submit(&format!("{search} --remote-python $PWD/bin/older"));
+    output.expect(1).expect_stderr(&["on h2: the job needs Python 3.", "bin/older is Python 3.7", "--remote-python"]);
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
     }
     let run =
         "rumormill run flood --peers 4 --time-limit 1s --as cluster --on ssh://h2,h3 --remote-binary $PWD/bin/wrapper";
-    cluster.submit(run).complains(&["h2 (10.77.0.2) and on h3 (fd00::3) cannot reach each other"]);
+    cluster.submit(run).expect_stderr(&["h2 (10.77.0.2) and on h3 (fd00::3) cannot reach each other"]);
 }
 
 #[test]
@@ -68,6 +68,6 @@ fn the_other_hosts_take_over_from_one_that_is_switched_off() {
     let search = cluster.spawn(&format!("{command} --on ssh://h2,h3 {INSTALLED}"));
     cluster.until("h3 has a shard", || cluster.run(3, "test -e /run/started").code == Some(0));
     cluster.power_off(3);
-    assert_eq!(finish(search).expect(0).complains(&["h3 was lost"]).json(), local);
-    cluster.is_left_clean(&[1, 2]);
+    assert_eq!(finish(search).expect(0).expect_stderr(&["h3 was lost"]).json(), local);
+    cluster.await_cleanup(&[1, 2]);
 }

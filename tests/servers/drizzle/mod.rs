@@ -9,7 +9,7 @@ use std::time::Duration;
 use rumormill_dht_service::drizzle::{DrizzleError, LocalPort};
 
 use crate::support::{eventually, folder, root, run, within};
-use nodes::{Ours, Theirs, tell};
+use nodes::{Ours, Theirs, send_command};
 
 /// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
@@ -51,10 +51,10 @@ fn a_node_reports_its_address_and_leaves_gracefully() {
     let one = Ours::start(folder.path(), ports.free(), None);
     let other = Ours::start(folder.path(), ports.free(), Some(one.port()));
     assert_eq!((one.line["nodes"].as_u64(), other.line["nodes"].as_u64()), (Some(1), Some(2)));
-    assert_eq!(tell(one.local(), "WRITE_DATA|KEY|a|b"), "OK");
+    assert_eq!(send_command(one.local(), "WRITE_DATA|KEY|a|b"), "OK");
     assert_eq!(one.stop().code(), Some(130));
-    assert_eq!(tell(other.local(), "READ_DATA|KEY"), "a|b");
-    assert_eq!(tell(other.local(), "NETWORK_SIZE|"), "Total nodes in network: 1");
+    assert_eq!(send_command(other.local(), "READ_DATA|KEY"), "a|b");
+    assert_eq!(send_command(other.local(), "NETWORK_SIZE|"), "Total nodes in network: 1");
 }
 
 #[test]
@@ -63,10 +63,12 @@ fn invalid_addresses_are_rejected() {
     let node = |arguments: &[&str]| run(folder.path(), [&["ring", "node", "--wire", "bitdrizzle"], arguments].concat());
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
-    node(&["--listen", &address]).expect(2).complains(&["cannot listen on", &address]);
-    node(&["--listen", "0.0.0.0:0"]).expect(2).complains(&["not an address that other nodes can dial"]);
-    node(&["--join", "nowhere"]).expect(2).complains(&["127.0.0.1:20000"]);
-    node(&["--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"]).expect(1).complains(&["no BitDrizzle node answers"]);
+    node(&["--listen", &address]).expect(2).expect_stderr(&["cannot listen on", &address]);
+    node(&["--listen", "0.0.0.0:0"]).expect(2).expect_stderr(&["not an address that other nodes can dial"]);
+    node(&["--join", "nowhere"]).expect(2).expect_stderr(&["127.0.0.1:20000"]);
+    node(&["--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"])
+        .expect(1)
+        .expect_stderr(&["no BitDrizzle node answers"]);
 }
 
 #[test]
@@ -90,8 +92,8 @@ fn mixed_ring(source: &Path) {
     let mut theirs = vec![Theirs::start(source, ports.first)];
     for _ in 0..2 {
         let mut node = Theirs::start(source, ports.first);
-        assert!(node.say("FN").starts_with("Found network at: 127.0.0.1,"));
-        assert!(node.say("JN").starts_with("Joined at: 127.0.0.1,"));
+        assert!(node.send_line("FN").starts_with("Found network at: 127.0.0.1,"));
+        assert!(node.send_line("JN").starts_with("Joined at: 127.0.0.1,"));
         theirs.push(node);
     }
     let ours = (0..3).map(|_| Ours::start(folder.path(), ports.free(), Some(theirs[0].port())));
@@ -104,7 +106,7 @@ fn mixed_ring(source: &Path) {
     let mut keys = Vec::new();
     for (value, &local) in values.iter().zip(locals.iter().cycle()) {
         let key = nodes::md5(value);
-        assert_eq!(tell(local, &format!("WRITE_DATA|{key}|{value}")), "OK");
+        assert_eq!(send_command(local, &format!("WRITE_DATA|{key}|{value}")), "OK");
         keys.push(key);
     }
     let all: Vec<(&String, &String)> = keys.iter().zip(&values).collect();
@@ -113,7 +115,7 @@ fn mixed_ring(source: &Path) {
 
     // One node of each kind leaves. A BitDrizzle node does not hand off its values, so they are lost.
     let left: Vec<_> = all.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[2].port()).collect();
-    assert_eq!(theirs[2].say("LN"), "Left network");
+    assert_eq!(theirs[2].send_line("LN"), "Left network");
     drop(theirs.remove(2));
     assert_eq!(ours.remove(2).stop().code(), Some(130));
     all_count(&mut theirs, &ours, 4);
@@ -122,12 +124,12 @@ fn mixed_ring(source: &Path) {
     // One node of each kind crashes. Our node's values survive on their replicas.
     let left: Vec<_> = left.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[1].port()).collect();
     drop(theirs.remove(1));
-    counts(&ours[0], 3);
-    assert!(within(HEALED_WITHIN, || is_copied(&ours[1], &left)), "the next node does not get its copies");
+    await_ring_size(&ours[0], 3);
+    assert!(within(HEALED_WITHIN, || is_replicated(&ours[1], &left)), "the next node does not get its copies");
     drop(ours.remove(1));
-    counts(&ours[0], 2);
+    await_ring_size(&ours[0], 2);
     // BitDrizzle keeps using the node through which it joined. Searching for the network again selects a live one.
-    assert!(theirs[0].say("FN").starts_with("Found network at: 127.0.0.1,"));
+    assert!(theirs[0].send_line("FN").starts_with("Found network at: 127.0.0.1,"));
     all_read(&mut theirs, &ours, &left);
 }
 
@@ -144,33 +146,33 @@ fn in_pieces(local: u16) {
 
 /// Returns the port of the node that owns this key.
 fn owner(asked: &Ours, key: &str) -> u16 {
-    let node = tell(asked.local(), &format!("LOOKUP|{key}"));
+    let node = send_command(asked.local(), &format!("LOOKUP|{key}"));
     node.split(',').nth(1).unwrap().parse().unwrap()
 }
 
 /// Whether this node's successor has replicas of all the values that this node owns.
-fn is_copied(node: &Ours, values: &[(&String, &String)]) -> bool {
-    let status = tell(node.local(), "GET_NET_STAT|CSV");
+fn is_replicated(node: &Ours, values: &[(&String, &String)]) -> bool {
+    let status = send_command(node.local(), "GET_NET_STAT|CSV");
     let next = status.rsplit(',').next().unwrap().parse().unwrap();
     let mut own = values.iter().filter(|(key, _)| owner(node, key) == node.port());
-    own.all(|(key, value)| tell(next, &format!("READ_DATA|{key}|127.0.0.1|1")) == **value)
+    own.all(|(key, value)| send_command(next, &format!("READ_DATA|{key}|127.0.0.1|1")) == **value)
 }
 
 /// Waits until this node reports a ring of `count` nodes.
 #[track_caller]
-fn counts(node: &Ours, count: usize) {
+fn await_ring_size(node: &Ours, count: usize) {
     let expected = format!("Total nodes in network: {count}");
-    let counted = within(HEALED_WITHIN, || tell(node.local(), "NETWORK_SIZE|") == expected);
-    assert!(counted, "not {expected}: {}", tell(node.local(), "NETWORK_SIZE|"));
+    let counted = within(HEALED_WITHIN, || send_command(node.local(), "NETWORK_SIZE|") == expected);
+    assert!(counted, "not {expected}: {}", send_command(node.local(), "NETWORK_SIZE|"));
 }
 
 #[track_caller]
 fn all_count(theirs: &mut [Theirs], ours: &[Ours], count: usize) {
     for node in ours {
-        counts(node, count);
+        await_ring_size(node, count);
     }
     for node in theirs {
-        assert_eq!(node.say("SZ"), format!("Total nodes in network: {count}"));
+        assert_eq!(node.send_line("SZ"), format!("Total nodes in network: {count}"));
     }
 }
 
@@ -178,11 +180,14 @@ fn all_count(theirs: &mut [Theirs], ours: &[Ours], count: usize) {
 fn all_read(theirs: &mut [Theirs], ours: &[Ours], values: &[(&String, &String)]) {
     for (nth, (key, value)) in values.iter().enumerate() {
         let node = &mut theirs[nth % theirs.len()];
-        let (_, read) =
-            node.say(&format!("RN {key}")).split_once("got:\n").map(|(a, b)| (a.to_string(), b.to_string())).unwrap();
+        let (_, read) = node
+            .send_line(&format!("RN {key}"))
+            .split_once("got:\n")
+            .map(|(a, b)| (a.to_string(), b.to_string()))
+            .unwrap();
         assert_eq!(read, **value);
         for node in ours {
-            assert_eq!(tell(node.local(), &format!("READ_DATA|{key}")), **value);
+            assert_eq!(send_command(node.local(), &format!("READ_DATA|{key}")), **value);
         }
     }
 }

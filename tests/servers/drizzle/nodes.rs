@@ -21,7 +21,7 @@ const PROMPT: &str = "Enter a command or type H for help: ";
 
 /// Sends a command to a node's local port, as BitDrizzle's command line does, and returns the answer.
 #[track_caller]
-pub fn tell(port: u16, command: &str) -> String {
+pub fn send_command(port: u16, command: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
     stream.set_read_timeout(Some(LIMIT)).unwrap();
     stream.write_all(command.as_bytes()).unwrap();
@@ -71,7 +71,7 @@ impl Ours {
 /// A BitDrizzle node, driven through its command line.
 pub struct Theirs {
     child: Running,
-    said: mpsc::Receiver<String>,
+    replies: mpsc::Receiver<String>,
     port: u16,
     _folder: tempfile::TempDir,
 }
@@ -91,13 +91,13 @@ impl Theirs {
         command.args(["-u", "-W", "ignore", "bit_drizzle_cmd_line.py"]).current_dir(folder.path());
         let mut child = Running::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()));
         let output = child.stdout.take().unwrap();
-        let (tell, said) = mpsc::channel();
-        thread::spawn(move || answers(output, &tell));
-        let mut node = Self { child, said, port: 0, _folder: folder };
+        let (sender, replies) = mpsc::channel();
+        thread::spawn(move || answers(output, &sender));
+        let mut node = Self { child, replies, port: 0, _folder: folder };
         node.answer("");
         // Its command line crashes if it queries the node before the node listens.
-        assert!(within(LIMIT, || node.say("LL").contains("is listening")), "a node of BitDrizzle starts");
-        node.port = node.say("RI CSV").split(',').next().unwrap().parse().unwrap();
+        assert!(within(LIMIT, || node.send_line("LL").contains("is listening")), "a node of BitDrizzle starts");
+        node.port = node.send_line("RI CSV").split(',').next().unwrap().parse().unwrap();
         node
     }
 
@@ -113,26 +113,26 @@ impl Theirs {
 
     /// Types a command, and returns what is printed before the next prompt.
     #[track_caller]
-    pub fn say(&mut self, command: &str) -> String {
+    pub fn send_line(&mut self, command: &str) -> String {
         writeln!(self.child.stdin.as_mut().unwrap(), "{command}").unwrap();
         self.answer(command)
     }
 
     #[track_caller]
     fn answer(&self, command: &str) -> String {
-        self.said.recv_timeout(LIMIT).unwrap_or_else(|_| panic!("BitDrizzle hangs in {command:?}"))
+        self.replies.recv_timeout(LIMIT).unwrap_or_else(|_| panic!("BitDrizzle hangs in {command:?}"))
     }
 }
 
 /// Sends the output between consecutive prompts to the channel.
-fn answers(mut output: impl Read, tell: &mpsc::Sender<String>) {
+fn answers(mut output: impl Read, sender: &mpsc::Sender<String>) {
     let (mut bytes, mut piece) = (Vec::new(), [0; 4_096]);
     while let Ok(count @ 1..) = output.read(&mut piece) {
         bytes.extend_from_slice(&piece[..count]);
         while let Some(at) = bytes.windows(PROMPT.len()).position(|window| window == PROMPT.as_bytes()) {
-            let said = String::from_utf8_lossy(&bytes[..at]).trim_end_matches('\n').to_string();
+            let reply = String::from_utf8_lossy(&bytes[..at]).trim_end_matches('\n').to_string();
             bytes.drain(..at + PROMPT.len());
-            let _ = tell.send(said); // the receiver is gone after the test
+            let _ = sender.send(reply); // the receiver is gone after the test
         }
     }
 }

@@ -104,13 +104,13 @@ fn leaving_nodes_hand_all_keys_to_the_last_one_and_its_backup_restores() {
     check(&nodes[0], "after the others have left");
 
     run(folder.path(), ["ring", "backup", "backup", "--server", nodes[0].http()]).expect(0);
-    run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).complains(&["a backup of a ring"]);
-    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0).complains(&["holds no access token"]);
+    run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).expect_stderr(&["a backup of a ring"]);
+    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0).expect_stderr(&["holds no access token"]);
     check(&restart(folder.path(), 9).ready(), "from the backup");
 }
 
 #[test]
-fn a_full_disk_stops_a_node_with_advice_and_loses_nothing() {
+fn a_full_disk_stops_a_node_with_a_hint_and_no_data_loss() {
     let folder = folder();
     let Some(disk) = SmallDisk::mount(folder.path(), "8m") else { return };
     drop(filled(disk.0, 1));
@@ -125,7 +125,7 @@ fn a_full_disk_stops_a_node_with_advice_and_loses_nothing() {
 }
 
 #[test]
-fn a_node_of_a_newer_version_is_refused_with_advice() {
+fn a_node_of_a_newer_version_is_refused_with_a_hint() {
     let folder = folder();
     let mut node = Node::with_stderr(folder.path(), &["--dir", "0"], Stdio::piped()).ready();
     let contact: Contact = node.line["contact"].as_str().unwrap().parse().unwrap();

@@ -55,7 +55,7 @@ fn get_writes_into_a_device() {
 }
 
 #[test]
-fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
+fn symlinks_and_key_changes_do_not_corrupt_a_stored_folder() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
     let node = Node::start(folder.path(), &[]);
@@ -64,13 +64,13 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     files.iter().for_each(|(name, text)| fs::write(path("tree").join(name), text).unwrap());
     fs::write(path("other"), "other").unwrap();
     symlink("short", path("tree/link")).unwrap();
-    node.run(&["put", "tree", "--key", "tree"]).expect(0).complains(&["skipped tree/link"]);
+    node.run(&["put", "tree", "--key", "tree"]).expect(0).expect_stderr(&["skipped tree/link"]);
 
     for (name, _) in &files {
         let hash = node.run(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();
-        node.run(&["put", "other", "--key", &hash]).expect(1).complains(&["is the hash of other content"]);
+        node.run(&["put", "other", "--key", &hash]).expect(1).expect_stderr(&["is the hash of other content"]);
         node.run(&["delete", &hash]).expect(0);
-        node.run(&["delete", &hash]).expect(1).complains(&["was already deleted"]);
+        node.run(&["delete", &hash]).expect(1).expect_stderr(&["was already deleted"]);
     }
     node.run(&["get", "tree", "-o", "copy"]).expect(0);
     for (name, text) in &files {
@@ -80,7 +80,7 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     // A link inside the output folder may lead anywhere.
     fs::remove_file(path("copy/short")).unwrap();
     symlink("../other", path("copy/short")).unwrap();
-    node.run(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is not a regular file"]);
+    node.run(&["get", "tree", "-o", "copy"]).expect(2).expect_stderr(&["copy/short exists and is not a regular file"]);
     assert_eq!(fs::read(path("other")).unwrap(), b"other");
 }
 

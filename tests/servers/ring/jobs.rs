@@ -63,26 +63,26 @@ fn the_result_equals_a_local_run_even_when_nodes_hang_or_crash() {
 }
 
 #[test]
-fn only_a_node_that_allows_it_runs_a_job() {
+fn jobs_run_only_on_nodes_that_opt_in() {
     let (folder, job) = (folder(), word_count());
     let folder = folder.path();
     fs::write(folder.join("short"), "b\na \x1b[2J b\nb").unwrap();
     for (options, code) in [(&[][..], 1), (&["--allow-jobs"], 0)] {
         let node = Node::start(folder, options);
         node.run_json(&["put", "short", "--key", "short"]).expect(0);
-        let said = run(folder, ["ring", "map", &job, "short", "--server", node.http()]).expect(code);
+        let output = run(folder, ["ring", "map", &job, "short", "--server", node.http()]).expect(code);
         if code == 1 {
-            said.complains(&["--allow-jobs"]);
+            output.expect_stderr(&["--allow-jobs"]);
             continue;
         }
-        assert_eq!(said.out, "1\t[2J\n1\ta\n3\tb\n");
-        node.run_json(&["map", &job, "absent"]).expect(1).complains(&["absent has no value"]);
+        assert_eq!(output.out, "1\t[2J\n1\ta\n3\tb\n");
+        node.run_json(&["map", &job, "absent"]).expect(1).expect_stderr(&["absent has no value"]);
         fs::create_dir(folder.join("directory")).unwrap();
         node.run_json(&["put", "directory", "--key", "directory"]).expect(0);
-        node.run_json(&["map", &job, "directory"]).expect(1).complains(&["is a folder"]);
+        node.run_json(&["map", &job, "directory"]).expect(1).expect_stderr(&["is a folder"]);
         fs::write(folder.join("loop.wat"), module("", "(loop (br 0))")).unwrap();
         let endless = ["map", "loop.wat", "short", "--split=pieces", "--fuel=10000"];
-        node.run_json(&endless).expect(1).complains(&["ran out of fuel"]);
+        node.run_json(&endless).expect(1).expect_stderr(&["ran out of fuel"]);
     }
 }
 
@@ -117,11 +117,11 @@ fn a_job_stays_within_its_limits() {
         (" ".repeat(5 << 20), 2, "at most 4 MiB"),
     ];
     for (job, code, complaint) in cases {
-        map(job.as_bytes(), "text").expect(code).complains(&[complaint]);
+        map(job.as_bytes(), "text").expect(code).expect_stderr(&[complaint]);
     }
     let small = "(func (param i32) (result i32) (i32.add (i32.mul (local.get 0) (i32.const 70000)) (i32.const 70000)))";
     let deep = "(func $deep (param i32) (if (local.get 0) (then (call $deep (i32.sub (local.get 0) (i32.const 1))))))";
     map(module(&(small.repeat(12_000) + deep), "(call $deep (i32.const 90000))").as_bytes(), "text").expect(0);
     assert_eq!(map(module("", &emit(0, 3)).as_bytes(), "\x1b\t\n").expect(0).out, "1\t\\u001b\\t\\n\n");
-    map(module("", "").as_bytes(), &"x".repeat(2 << 20)).expect(1).complains(&["longer than 1 MiB", "--split"]);
+    map(module("", "").as_bytes(), &"x".repeat(2 << 20)).expect(1).expect_stderr(&["longer than 1 MiB", "--split"]);
 }

@@ -24,8 +24,8 @@ use rumormill_net::{Identity, Refusal};
 use serde_json::Value;
 
 use crate::support::http::{request, send};
-use crate::support::processes::{all_gone, signal};
-use crate::support::{Running, Said, finish, folder, rumormill, run, within};
+use crate::support::processes::{assert_all_exit, signal};
+use crate::support::{CommandOutput, Running, finish, folder, rumormill, run, within};
 use prompt::Prompt;
 
 /// Edge-case values that have broken other systems: empty, long, with field separators, and multi-byte text.
@@ -38,7 +38,7 @@ fn values() -> Vec<Vec<u8>> {
 
 /// Returns the HTTP address of the node that the prompt uses.
 fn http(prompt: &mut Prompt) -> String {
-    let (info, _) = prompt.say("RI FULL");
+    let (info, _) = prompt.send_line("RI FULL");
     info.lines().find_map(|line| line.strip_prefix("http")).unwrap().trim().to_string()
 }
 
@@ -46,8 +46,8 @@ fn http(prompt: &mut Prompt) -> String {
 fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
     let folder = folder();
     let mut prompt = Prompt::open(folder.path());
-    assert_eq!(prompt.say("MM").0, "24 of 24 nodes are up, 24 on the ring");
-    assert_eq!(prompt.say("sz").0, "24 nodes");
+    assert_eq!(prompt.send_line("MM").0, "24 of 24 nodes are up, 24 on the ring");
+    assert_eq!(prompt.send_line("sz").0, "24 nodes");
     assert_correct_owners(&http(&mut prompt));
 
     // Each value is stored under its content hash, and is read back from whichever node holds it.
@@ -55,7 +55,7 @@ fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
         .zip(values())
         .map(|(nth, value)| {
             fs::write(folder.path().join(format!("in{nth}")), &value).unwrap();
-            let (key, amount) = prompt.say(&format!("W in{nth}"));
+            let (key, amount) = prompt.send_line(&format!("W in{nth}"));
             let bytes = if value.len() == 1 { "1 byte".into() } else { format!("{} bytes", grouped(value.len())) };
             assert!(amount.starts_with(&bytes), "{amount}");
             (key, value)
@@ -65,26 +65,26 @@ fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
         for (nth, (key, value)) in written.iter().enumerate() {
             let out = folder.path().join(format!("out{nth}"));
             let _ = fs::remove_file(&out);
-            prompt.say(&format!("R {key} out{nth}"));
+            prompt.send_line(&format!("R {key} out{nth}"));
             assert!(fs::read(out).unwrap() == *value, "value {nth} differs {when}");
         }
     };
     all_are_there(&mut prompt, "at first");
 
     // Kill two nodes at once, including the one that the prompt uses.
-    let (nodes, _) = prompt.say("LL");
+    let (nodes, _) = prompt.send_line("LL");
     let pids: Vec<u32> = nodes.lines().map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect();
     assert_eq!(pids.len(), 24);
     [pids[0], pids[11]].iter().for_each(|&pid| signal(pid, "KILL"));
     all_are_there(&mut prompt, "after two nodes have died");
 
-    assert!(prompt.say("LN").0.ends_with("has left the ring"));
+    assert!(prompt.send_line("LN").0.ends_with("has left the ring"));
     all_are_there(&mut prompt, "after a node has left");
-    let size = within(Duration::from_secs(30), || prompt.say("SZ").0 == "21 nodes");
+    let size = within(Duration::from_secs(30), || prompt.send_line("SZ").0 == "21 nodes");
     assert!(size, "the ring does not remove the dead nodes");
 
     assert!(prompt.leave().success());
-    all_gone(&pids, 10);
+    assert_all_exit(&pids, 10);
 }
 
 /// Checks the lookups of 1,000 random keys against the owners computed from the full membership.
@@ -120,11 +120,12 @@ fn a_prompt_script_sizes_small_rings_and_stores_a_file_in_pieces() {
                   put colour light|blue\nget colour\nD colour\nget colour\nQQ\nX\n";
     let mut child = rumormill(folder.path()).arg("ring").stdin(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
-    let said = finish(child).expect(1).complains(&["colour was deleted", "unknown command \"QQ\""]);
-    let sizes: Vec<&str> = said.out.lines().filter(|line| line.ends_with("node") || line.ends_with("nodes")).collect();
-    assert_eq!(sizes, ["1 node", "2 nodes", "3 nodes"], "{said:#?}");
-    assert!(said.out.contains("3,000 bytes in 6 pieces") && said.out.contains("\nlight|blue\n"), "{said:#?}");
-    assert_eq!(said.out.matches(&"0123456789".repeat(300)).count(), 2, "{said:#?}");
+    let output = finish(child).expect(1).expect_stderr(&["colour was deleted", "unknown command \"QQ\""]);
+    let sizes: Vec<&str> =
+        output.out.lines().filter(|line| line.ends_with("node") || line.ends_with("nodes")).collect();
+    assert_eq!(sizes, ["1 node", "2 nodes", "3 nodes"], "{output:#?}");
+    assert!(output.out.contains("3,000 bytes in 6 pieces") && output.out.contains("\nlight|blue\n"), "{output:#?}");
+    assert_eq!(output.out.matches(&"0123456789".repeat(300)).count(), 2, "{output:#?}");
 }
 
 struct Node {
@@ -154,11 +155,11 @@ impl Node {
     }
 
     /// Runs a `ring` subcommand against this node, in its working directory.
-    fn run(&self, arguments: &[&str]) -> Said {
+    fn run(&self, arguments: &[&str]) -> CommandOutput {
         run(&self.folder, [&["ring"], arguments, &["--server", self.http()]].concat())
     }
 
-    fn run_json(&self, arguments: &[&str]) -> Said {
+    fn run_json(&self, arguments: &[&str]) -> CommandOutput {
         self.run(&[arguments, &["--json"]].concat())
     }
 
@@ -249,7 +250,7 @@ fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
     let two = Node::start(folder.path(), &["--dir", "two", "--join", invited["invitation"].as_str().unwrap()]);
     one.await_size(2);
     for refused in [&["invite"][..], &["revoke", invited["key"].as_str().unwrap()]] {
-        two.run_json(refused).expect(1).complains(&["grants write permission, but this needs admin permission"]);
+        two.run_json(refused).expect(1).expect_stderr(&["grants write permission, but this needs admin permission"]);
     }
 
     // Another node can read a signed value, but cannot overwrite it.
@@ -258,7 +259,7 @@ fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
     let key = put["key"].as_str().unwrap();
     assert_eq!(run(folder.path(), ["ring", "get", key, "--server", two.http()]).expect(0).out, "signed");
     two.run_json(&["get", key, "--output", "copy"]).expect(0);
-    two.run_json(&["put", "page", "--key", key]).expect(1).complains(&["only the key's author can write it"]);
+    two.run_json(&["put", "page", "--key", key]).expect(1).expect_stderr(&["only the key's author can write it"]);
 
     // A restarted node needs no new invitation, and stays a member until its invitation is revoked.
     drop(two);
@@ -294,27 +295,27 @@ async fn an_allow_list_admits_only_the_listed_nodes() {
 fn invalid_commands_and_cross_site_requests_are_rejected() {
     let folder = folder();
     let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments].concat());
-    ring(&["node", "--listen", "0.0.0.0:0"]).expect(2).complains(&["not an address that other nodes can dial"]);
-    ring(&["node", "--join", "nowhere"]).expect(2).complains(&["127.0.0.1:7300"]);
-    ring(&["node", "--join", "rmi1.nothing"]).expect(2).complains(&["invalid invitation"]);
-    ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).complains(&["does not support --closed"]);
-    ring(&["node", "--allow", "no such file"]).expect(2).complains(&["cannot read no such file"]);
+    ring(&["node", "--listen", "0.0.0.0:0"]).expect(2).expect_stderr(&["not an address that other nodes can dial"]);
+    ring(&["node", "--join", "nowhere"]).expect(2).expect_stderr(&["127.0.0.1:7300"]);
+    ring(&["node", "--join", "rmi1.nothing"]).expect(2).expect_stderr(&["invalid invitation"]);
+    ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).expect_stderr(&["does not support --closed"]);
+    ring(&["node", "--allow", "no such file"]).expect(2).expect_stderr(&["cannot read no such file"]);
     let unreachable = ["ring", "node", "--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"];
     let mut joining = Running::spawn(rumormill(folder.path()).args(unreachable));
     let line = BufReader::new(joining.stderr.as_mut().unwrap()).lines().next().unwrap().unwrap();
     assert!(["is a node running there?", "KEY@HOST:PORT", "retrying"].iter().all(|word| line.contains(word)), "{line}");
     assert!(joining.try_wait().unwrap().is_none());
     drop(joining);
-    ring(&["size", "--server", "127.0.0.1:1"]).expect(1).complains(&["is a node running there?"]);
-    ring(&["size", "--server", "https://127.0.0.1"]).expect(2).complains(&["http://127.0.0.1:7300"]);
+    ring(&["size", "--server", "127.0.0.1:1"]).expect(1).expect_stderr(&["is a node running there?"]);
+    ring(&["size", "--server", "https://127.0.0.1"]).expect(2).expect_stderr(&["http://127.0.0.1:7300"]);
 
     let node = Node::start(folder.path(), &["--dir", "node"]);
-    node.run(&["put", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    node.run(&["get", "nothing"]).expect(1).complains(&["nothing has no value"]);
-    node.run(&["get", "nothing", "--json"]).expect(2).complains(&["--output"]);
-    node.run(&["delete", "nothing"]).expect(1).complains(&["nothing has no value"]);
-    node.run(&["invite"]).expect(1).complains(&["this ring is open"]);
-    node.run(&["revoke", "key"]).expect(2).complains(&["a key is 64 hexadecimal digits"]);
+    node.run(&["put", "no such file"]).expect(2).expect_stderr(&["cannot read no such file"]);
+    node.run(&["get", "nothing"]).expect(1).expect_stderr(&["nothing has no value"]);
+    node.run(&["get", "nothing", "--json"]).expect(2).expect_stderr(&["--output"]);
+    node.run(&["delete", "nothing"]).expect(1).expect_stderr(&["nothing has no value"]);
+    node.run(&["invite"]).expect(1).expect_stderr(&["this ring is open"]);
+    node.run(&["revoke", "key"]).expect(2).expect_stderr(&["a key is 64 hexadecimal digits"]);
 
     // Cross-origin writes and DNS rebinding are rejected.
     let put = |headers: &[&str]| send(node.address(), "PUT", "/v1/keys/a", headers, "b").status;

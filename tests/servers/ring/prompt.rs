@@ -20,7 +20,7 @@ impl Prompt {
 
     /// Types a command. Returns its output, and the final line that reports its duration.
     #[track_caller]
-    pub fn say(&mut self, command: &str) -> (String, String) {
+    pub fn send_line(&mut self, command: &str) -> (String, String) {
         writeln!(self.0.stdin.as_mut().unwrap(), "{command}").unwrap();
         let mut lines = Vec::new();
         loop {

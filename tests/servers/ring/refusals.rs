@@ -8,7 +8,7 @@ use rumormill_net::Identity;
 
 use super::Node;
 use crate::support::http::request;
-use crate::support::{Said, eventually, folder, run, within};
+use crate::support::{CommandOutput, eventually, folder, run, within};
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -18,7 +18,7 @@ fn logging(folder: &Path, arguments: &[&str]) -> Node {
 }
 
 /// Starts a node that must be refused.
-fn join(folder: &Path, through: &str, more: &[&str]) -> Said {
+fn join(folder: &Path, through: &str, more: &[&str]) -> CommandOutput {
     run(folder, [&["ring", "node", "--listen", "127.0.0.1:0", "--join", through], more].concat()).expect(1)
 }
 
@@ -31,7 +31,7 @@ fn is_counted_and_logged(folder: &Path, node: &Node, name: &str, words: &str) {
 }
 
 #[test]
-fn a_refused_join_gets_its_reason() {
+fn a_refused_join_reports_the_reason() {
     let folder = folder();
     let folder = folder.path();
     let one = logging(folder, &["--closed"]);
@@ -39,16 +39,16 @@ fn a_refused_join_gets_its_reason() {
     let invite = |more: &[&str]| one.run_json(&[&["invite"], more].concat()).expect(0).json();
     let short = invite(&["--for", "1s"]);
 
-    join(folder, contact, &[]).complains(&["not invited", "needs an invitation"]);
+    join(folder, contact, &[]).expect_stderr(&["not invited", "needs an invitation"]);
     is_counted_and_logged(folder, &one, "not_invited", "not invited");
 
     let wrong = format!("{}@{}", Identity::from_seed(&[7; 32]).key(), contact.split_once('@').unwrap().1);
-    join(folder, &wrong, &[]).complains(&["wrong key"]);
+    join(folder, &wrong, &[]).expect_stderr(&["wrong key"]);
     is_counted_and_logged(folder, &one, "wrong_key", "wrong key");
 
     let revoked = invite(&[]);
     one.run_json(&["revoke", revoked["key"].as_str().unwrap()]).expect(0);
-    join(folder, revoked["invitation"].as_str().unwrap(), &[]).complains(&["revoked"]);
+    join(folder, revoked["invitation"].as_str().unwrap(), &[]).expect_stderr(&["revoked"]);
     is_counted_and_logged(folder, &one, "revoked", "revoked");
 
     // A node detects these two problems locally, and keeps its existing capability chain.
@@ -56,19 +56,19 @@ fn a_refused_join_gets_its_reason() {
     drop(Node::start(folder, &["--dir", "two", "--join", good["invitation"].as_str().unwrap()]));
     std::thread::sleep(Duration::from_secs(1));
     for (invitation, why) in [(short, "expired"), (invite(&["--permission", "read"]), "read-only invitation")] {
-        join(folder, invitation["invitation"].as_str().unwrap(), &["--dir", "two"]).complains(&[why]);
+        join(folder, invitation["invitation"].as_str().unwrap(), &["--dir", "two"]).expect_stderr(&[why]);
     }
     let two = Node::start(folder, &["--dir", "two"]);
     two.await_size(2);
 }
 
 #[test]
-fn a_node_outside_the_allow_list_gets_the_reason() {
+fn a_node_outside_the_allow_list_reports_why_it_was_refused() {
     let folder = folder();
     let folder = folder.path();
     fs::write(folder.join("allowed"), Identity::from_seed(&[7; 32]).key().to_string()).unwrap();
     let one = logging(folder, &["--allow", "allowed"]);
-    join(folder, one.line["contact"].as_str().unwrap(), &[]).complains(&["not on the allow list"]);
+    join(folder, one.line["contact"].as_str().unwrap(), &[]).expect_stderr(&["not on the allow list"]);
     is_counted_and_logged(folder, &one, "not_allowed", "allow list");
 }
 
@@ -91,7 +91,7 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     let refuses = |node: &Node, why: &str| {
         let put = || node.run_json(&["put", "file", "--key", "late"]);
         assert!(within(LIMIT, || put().err.contains(why)), "{:#?}", put());
-        put().expect(1).complains(&["no longer part of its ring", why]);
+        put().expect(1).expect_stderr(&["no longer part of its ring", why]);
     };
     refuses(&two, "revoked");
     refuses(&three, "revoked");
@@ -100,6 +100,6 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     // Otherwise `two` may join through `three` before any node has refused it.
     drop((two, three));
     let again = run(folder, ["ring", "node", "--listen", "127.0.0.1:0", "--dir", "two"]);
-    again.expect(1).complains(&["revoked"]);
+    again.expect(1).expect_stderr(&["revoked"]);
     assert!(eventually(LIMIT, || one.run_json(&["put", "file"]).code.filter(|code| *code == 0)).is_some());
 }

@@ -43,5 +43,5 @@ fn a_node_shares_the_content_that_it_downloads() {
     get(&fourth, "four");
 
     let unshared = "00".repeat(32);
-    fourth.run_json(&["get", &unshared, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
+    fourth.run_json(&["get", &unshared, "--output", "five"]).expect(1).expect_stderr(&["no reachable node shares it"]);
 }

@@ -28,9 +28,9 @@ fn are_equal(folder: &Path, names: [&str; 2]) -> bool {
 /// Collects garbage once the ring has settled, and returns the bytes that were removed.
 fn collect(node: &Node, options: &[&str]) -> u64 {
     let attempt = || {
-        let said = node.run(&[&["gc", "--json"], options].concat());
-        assert!(said.code == Some(0) || said.err.contains("try again"), "{said:?}");
-        (said.code == Some(0)).then(|| said.json()["bytes"].as_u64().unwrap())
+        let output = node.run(&[&["gc", "--json"], options].concat());
+        assert!(output.code == Some(0) || output.err.contains("try again"), "{output:?}");
+        (output.code == Some(0)).then(|| output.json()["bytes"].as_u64().unwrap())
     };
     eventually(TIMEOUT, attempt).unwrap()
 }
@@ -68,7 +68,7 @@ fn values_stay_on_disk_and_their_space_is_reclaimed() {
 }
 
 #[test]
-fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
+fn gc_keeps_referenced_blocks_even_when_nodes_are_offline() {
     let folder = folder();
     let path = folder.path();
     let mut nodes = vec![Node::start(path, &["--dir", "0", "--replication-factor", "2"])];
@@ -123,7 +123,7 @@ async fn collection_waits_for_an_upload_that_has_no_key_yet() {
 fn a_quota_refuses_writes_until_there_is_room() {
     let folder = folder();
     let path = folder.path();
-    run(path, ["ring", "node", "--quota", "much"]).expect(2).complains(&["--quota", "much"]);
+    run(path, ["ring", "node", "--quota", "much"]).expect(2).expect_stderr(&["--quota", "much"]);
     drop(Node::start(path, &["--dir", "0", "--quota", "1MB"]));
     let node = restart(path, 0).ready();
     for (name, seed, bytes) in [("one", 1, 600_000), ("two", 2, 600_000), ("huge", 3, 20_000_000)] {
@@ -131,7 +131,7 @@ fn a_quota_refuses_writes_until_there_is_room() {
     }
     node.run(&["put", "one", "--key", "one"]).expect(0);
     for name in ["huge", "two"] {
-        node.run(&["put", name]).expect(1).complains(&["reached its storage quota"]);
+        node.run(&["put", name]).expect(1).expect_stderr(&["reached its storage quota"]);
     }
     node.run(&["get", "one", "-o", "copy"]).expect(0);
     node.run(&["delete", "one"]).expect(0);

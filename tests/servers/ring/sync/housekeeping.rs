@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{Setup, random};
 use crate::support::disk::SmallDisk;
-use crate::support::{Said, run};
+use crate::support::{CommandOutput, run};
 
 impl Setup {
     #[track_caller]
@@ -20,7 +20,7 @@ impl Setup {
         );
     }
 
-    fn trash(&self, arguments: &str) -> Said {
+    fn trash(&self, arguments: &str) -> CommandOutput {
         run(self.root.path(), format!("ring trash {arguments} --json").split(' '))
     }
 
@@ -53,14 +53,14 @@ fn files_removed_while_ignored_or_skipped_are_downloaded_again() {
 }
 
 #[test]
-fn a_subdirectory_whose_disk_is_missing_deletes_nothing() {
+fn an_unmounted_subdirectory_causes_no_deletions() {
     let setup = Setup::new();
     ["a/photos/1", "a/text"].iter().for_each(|path| setup.write(path, path));
     setup.sync("a b");
     fs::remove_file(setup.at("a/photos/1")).unwrap();
     let mount_point = setup.at("a/photos");
     let Some(disk) = SmallDisk::mount(&mount_point, "1m") else { return };
-    setup.once("a", &[]).expect(0).complains(&["\"photos\" is skipped", "another file system"]);
+    setup.once("a", &[]).expect(0).expect_stderr(&["\"photos\" is skipped", "another file system"]);
     drop(disk);
     setup.sync("a b");
     assert_eq!(setup.texts("b"), ["a/photos/1", "a/text"]);
@@ -81,7 +81,7 @@ fn a_partial_or_torn_backup_neither_deletes_nor_reverts() {
 }
 
 #[test]
-fn ignored_files_do_not_dilute_a_mass_deletion() {
+fn mass_deletion_detection_excludes_ignored_files() {
     let setup = Setup::new();
     (0..30).for_each(|number| setup.write(format!("a/build/{number}"), "built"));
     (0..12).for_each(|number| setup.write(format!("a/text/{number}"), number.to_string()));
@@ -104,8 +104,8 @@ fn the_trash_restores_deleted_and_replaced_files_within_its_limits() {
     let restored = setup.trash(&format!("restore b plan.txt --at {}", first.as_str().unwrap())).expect(0).json();
     assert_eq!(restored["restored"], json!([{"path": "plan.txt", "to": "plan.restored.txt"}]));
     setup.trash("restore b ./private").expect(0);
-    setup.trash("restore b ../a").expect(2).complains(&["the trash has no", "ring trash list"]);
-    setup.trash("list node").expect(2).complains(&["not a synchronized folder"]);
+    setup.trash("restore b ../a").expect(2).expect_stderr(&["the trash has no", "ring trash list"]);
+    setup.trash("list node").expect(2).expect_stderr(&["not a synchronized folder"]);
     setup.sync("b a");
     assert_eq!(setup.texts("a"), ["plan.txt", "private/key", "stays", "third"]);
     assert_eq!(setup.mode("b/private"), 0o700);
@@ -155,7 +155,7 @@ fn paths_excluded_by_either_ignore_file_are_not_uploaded() {
 }
 
 #[test]
-fn conflicts_and_moves_keep_private_modes() {
+fn conflicts_and_moves_preserve_restrictive_permissions() {
     let setup = Setup::new();
     setup.shell("mkdir a/private; echo 1 >a/secret; echo 2 >a/private/key; echo 3 >a/private/out; echo 4 >a/public");
     setup.shell("chmod 600 a/secret a/private/key; chmod 700 a/private; chmod 644 a/public a/private/out");
@@ -170,12 +170,12 @@ fn conflicts_and_moves_keep_private_modes() {
 }
 
 #[test]
-fn a_folder_of_a_node_is_never_synchronized() {
+fn a_node_data_directory_is_never_synchronized() {
     let setup = Setup::new();
     let _inside = crate::ring::Node::start(&setup.at("a"), &["--dir", "node"]);
     setup.write("a/file", "text");
-    setup.once("a", &[]).expect(0).complains(&["\"node\" is skipped", "private key"]);
-    setup.once("node", &[]).expect(1).complains(&["private key"]);
+    setup.once("a", &[]).expect(0).expect_stderr(&["\"node\" is skipped", "private key"]);
+    setup.once("node", &[]).expect(1).expect_stderr(&["private key"]);
     setup.sync("b");
     assert!(setup.contents("b").keys().eq(["file"]));
 }

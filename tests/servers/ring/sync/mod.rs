@@ -18,7 +18,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::Node;
-use crate::support::{Running, Said, eventually, folder, rumormill, within};
+use crate::support::{CommandOutput, Running, eventually, folder, rumormill, within};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -49,11 +49,11 @@ impl Setup {
         fs::write(self.at(path), content).unwrap();
     }
 
-    fn ring(&self, arguments: &[&str]) -> Said {
+    fn ring(&self, arguments: &[&str]) -> CommandOutput {
         self.node.run_json(arguments)
     }
 
-    fn once(&self, folder: &str, options: &[&str]) -> Said {
+    fn once(&self, folder: &str, options: &[&str]) -> CommandOutput {
         self.ring(&[&["sync", folder, "--name=shared", "--once"], options].concat())
     }
 
@@ -105,7 +105,7 @@ fn random(bytes: usize) -> Vec<u8> {
 }
 
 #[test]
-fn files_names_and_deletions_go_both_ways_and_survive_garbage_collection() {
+fn changes_sync_in_both_directions_and_survive_garbage_collection() {
     let setup = Setup::new();
     let longest = "n".repeat(255);
     let names = ["empty", "with space/ž\n.txt", "-rf", &longest].map(OsStr::new);
@@ -185,7 +185,7 @@ fn a_copied_or_rolled_back_folder_loses_no_edit() {
     assert_eq!(setup.texts("a")[..2], ["after the rollback", "before the rollback"]);
 
     setup.write("a/.rumormill-sync/state", &state[..state.len() - 1]);
-    setup.once("a", &[]).expect(2).complains(&["state is damaged", "deletes no file"]);
+    setup.once("a", &[]).expect(2).expect_stderr(&["state is damaged", "deletes no file"]);
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     setup.sync("a b");
     let all = setup.contents("a");
     fs::remove_dir_all(setup.at("a/files")).unwrap();
-    assert_eq!(setup.once("a", &[]).expect(1).complains(&["--confirm-deletions"]).json()["held_deletions"], 12);
+    assert_eq!(setup.once("a", &[]).expect(1).expect_stderr(&["--confirm-deletions"]).json()["held_deletions"], 12);
     // The mass deletion stays blocked even when the missing files are no longer the majority.
     (0..30).for_each(|number| setup.write(format!("a/more/{number}"), "more"));
     (0..2).for_each(|_| drop(setup.once("a", &[]).expect(1)));
@@ -213,14 +213,14 @@ fn an_emptied_or_unmounted_folder_deletes_nothing() {
     setup.write("b/proof", "that it runs");
     setup.sync("b");
     eventually(TIMEOUT, || setup.at("a/proof").exists().then_some(())).unwrap();
-    setup.once("a", &[]).expect(2).complains(&["another `rumormill ring sync`"]);
+    setup.once("a", &[]).expect(2).expect_stderr(&["another `rumormill ring sync`"]);
     fs::rename(setup.at("a"), setup.at("unmounted")).unwrap();
     fs::create_dir(setup.at("a")).unwrap();
     assert_eq!(running.exits_within(TIMEOUT).code(), Some(1));
     setup.sync("a b");
     setup.assert_equal("a", "unmounted");
     setup.assert_equal("b", "unmounted");
-    setup.once("absent", &[]).expect(2).complains(&["absent is not a folder"]);
+    setup.once("absent", &[]).expect(2).expect_stderr(&["absent is not a folder"]);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
     fs::create_dir(setup.at("outside")).unwrap();
     symlink("../outside", setup.at("b/link")).unwrap();
     setup.sync("a");
-    setup.once("b", &[]).expect(0).complains(&["\"link\" is skipped", "symbolic link"]);
+    setup.once("b", &[]).expect(0).expect_stderr(&["\"link\" is skipped", "symbolic link"]);
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]) && setup.contents("outside").is_empty());
 
     // A file that becomes ignored is not deleted elsewhere.
@@ -240,11 +240,11 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
     setup.sync("a b b");
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]));
     setup.write("a/.ringignore", "fine\n{unclosed");
-    setup.once("a", &[]).expect(1).complains(&[".ringignore, line 2"]);
+    setup.once("a", &[]).expect(1).expect_stderr(&[".ringignore, line 2"]);
 }
 
 #[test]
-fn an_inserted_byte_moves_a_few_chunks_and_an_interrupted_download_resumes() {
+fn transfers_are_incremental_and_resumable() {
     let setup = Setup::new();
     let mut content = random(if is_full() { 100_000_000 } else { 8_000_000 });
     setup.write("a/large", &content);
@@ -268,7 +268,7 @@ fn an_inserted_byte_moves_a_few_chunks_and_an_interrupted_download_resumes() {
 }
 
 #[test]
-fn watchers_follow_edits_also_when_the_node_has_restarted() {
+fn watchers_keep_syncing_after_a_node_restart() {
     let mut setup = Setup::new();
     let _running = [setup.watch("a"), setup.watch("b")];
     let arrives = |setup: &Setup, text: &str, from: &str, to: &str| {

@@ -10,7 +10,7 @@ use std::thread;
 use super::{Setup, TIMEOUT, random};
 use crate::ring::Node;
 use crate::support::http::request;
-use crate::support::{Said, eventually, run};
+use crate::support::{CommandOutput, eventually, run};
 
 /// A fault that the proxy injects once its clients have sent a given number of bytes.
 #[derive(Clone, Copy, PartialEq)]
@@ -67,7 +67,7 @@ fn proxy(node: &Node, fault: Fault, after_bytes: usize) -> String {
 }
 
 impl Setup {
-    fn through(&self, proxy: &str, arguments: &str) -> Said {
+    fn through(&self, proxy: &str, arguments: &str) -> CommandOutput {
         run(self.root.path(), format!("ring {arguments} --server {proxy}").split(' '))
     }
 
@@ -93,10 +93,10 @@ fn put_and_sync_reupload_garbage_collected_blocks() {
 }
 
 #[test]
-fn a_node_of_an_earlier_release_is_named_as_the_cause() {
+fn an_upload_to_an_outdated_node_reports_the_version_mismatch() {
     let setup = Setup::with_files();
-    let said = setup.through(&proxy(&setup.node, Fault::IsOutdated, 0), "put a --key folder").expect(1);
-    said.complains(&["lacks a route", "older version"]);
+    let output = setup.through(&proxy(&setup.node, Fault::IsOutdated, 0), "put a --key folder").expect(1);
+    output.expect_stderr(&["lacks a route", "older version"]);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn an_index_that_the_ring_lacks_is_published_again() {
     let key = format!("sync/shared/{}", setup.sync("a")["device"].as_str().unwrap());
     setup.write("a/new", random(100_000));
     setup.through(&proxy(&setup.node, Fault::HidesCollection, 0), "sync a --name=shared --once").expect(0);
-    setup.once("b", &[]).expect(1).complains(&["cannot read this device's index", &key]);
+    setup.once("b", &[]).expect(1).expect_stderr(&["cannot read this device's index", &key]);
     setup.sync("a b");
     setup.assert_equal("a", "b");
 }
@@ -120,7 +120,10 @@ fn content_that_was_published_without_its_blocks_is_repaired() {
         if is_upgrade {
             fs::remove_file(setup.at("a/.rumormill-sync/verified")).unwrap();
         } else {
-            setup.once("b", &[]).expect(1).complains(&["\"large\" is not synchronized", "the ring lacks the block"]);
+            setup
+                .once("b", &[])
+                .expect(1)
+                .expect_stderr(&["\"large\" is not synchronized", "the ring lacks the block"]);
         }
         setup.sync("a b");
         setup.assert_equal("a", "b");
@@ -143,7 +146,7 @@ fn devices_that_start_at_once_are_all_registered() {
 }
 
 #[test]
-fn a_file_beyond_the_quota_of_any_node_blocks_no_other_and_takes_no_room() {
+fn an_over_quota_file_uses_no_space_and_does_not_block_other_files() {
     let setup = Setup::new();
     let contact = setup.node.line["contact"].as_str().unwrap();
     let other = Node::start(setup.root.path(), &["--dir", "other", "--join", contact, "--quota=1MB"]);
@@ -152,8 +155,8 @@ fn a_file_beyond_the_quota_of_any_node_blocks_no_other_and_takes_no_room() {
     setup.write("a/video", random(2_000_000));
     for (text, node) in [("one", &setup.node), ("two", &other)] {
         setup.write("a/notes", text);
-        let said = setup.through(node.http(), "sync a --name=shared --once");
-        said.expect(1).complains(&["\"video\" is not synchronized", "quota"]);
+        let output = setup.through(node.http(), "sync a --name=shared --once");
+        output.expect(1).expect_stderr(&["\"video\" is not synchronized", "quota"]);
         setup.sync("b");
         assert_eq!(setup.texts("b"), [text]);
     }
