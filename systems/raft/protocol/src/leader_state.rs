@@ -26,9 +26,11 @@ pub(super) struct LeaderState {
     /// Whether TimeoutNow was sent. Its receiver may be elected at any time, which voids the lease.
     pub handed_over: bool,
     /// The target of a pending leadership transfer, until the target has caught up.
-    pub hand_to: Option<Member>,
+    #[serde(rename = "hand_to")]
+    pub transfer_target: Option<Member>,
     /// Pending ReadIndex requests, as (request ID, round that a quorum must acknowledge).
-    pub confirms: VecDeque<(u64, u64)>,
+    #[serde(rename = "confirms")]
+    pub pending_reads: VecDeque<(u64, u64)>,
     round: u64,
     /// The last round that a quorum has acknowledged and all later ones, as (round, start time).
     rounds: VecDeque<(u64, Instant)>,
@@ -51,8 +53,8 @@ impl LeaderState {
             followers: BTreeMap::new(),
             candidate: None,
             handed_over: false,
-            hand_to: None,
-            confirms: VecDeque::new(),
+            transfer_target: None,
+            pending_reads: VecDeque::new(),
             round: 0,
             rounds: VecDeque::new(),
         }

@@ -19,7 +19,7 @@ impl<C: Command> Raft<C> {
         let member = self.log.members().iter().copied().find(|member| member.peer == to);
         let State::Leader(lead) = &mut self.state else { return };
         if let Some(member) = member.filter(|member| lead.followers.contains_key(member)) {
-            lead.hand_to = Some(member);
+            lead.transfer_target = Some(member);
             self.transfer_when_caught_up(cx);
         }
     }
@@ -28,8 +28,8 @@ impl<C: Command> Raft<C> {
     pub(super) fn transfer_when_caught_up(&mut self, cx: &mut Context<'_, Self>) {
         let State::Leader(lead) = &mut self.state else { return };
         let is_ready = |member: &Member| lead.followers.get(member).is_some_and(|f| f.matched == self.log.last_index());
-        if let Some(member) = lead.hand_to.filter(is_ready) {
-            (lead.hand_to, lead.handed_over) = (None, true);
+        if let Some(member) = lead.transfer_target.filter(is_ready) {
+            (lead.transfer_target, lead.handed_over) = (None, true);
             cx.note(format_args!("transfers leadership to {member}"));
             self.send(cx, member.peer, Body::TakeOver);
         }

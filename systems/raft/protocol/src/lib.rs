@@ -103,7 +103,8 @@ enum State {
 #[derive(Clone, Debug, Serialize)]
 struct Ballot {
     /// Whether this is a PreVote.
-    beforehand: bool,
+    #[serde(rename = "beforehand")]
+    is_pre_vote: bool,
     /// Whether a leadership transfer started this election. Voters then vote even if they have a current leader.
     is_transfer: bool,
     /// The members that granted their vote, including the candidate.
@@ -469,7 +470,7 @@ impl<C: Command> Raft<C> {
     /// Fails the requests that were pending when this peer lost leadership.
     fn fail_pending(&mut self, cx: &mut Context<'_, Self>, lead: LeaderState) {
         let leader = self.leader.map(|leader| leader.peer);
-        for (id, _) in lead.confirms {
+        for (id, _) in lead.pending_reads {
             cx.indicate(Indication::Unconfirmed { id, leader });
         }
         if let Some(candidate) = lead.candidate {

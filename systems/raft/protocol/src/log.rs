@@ -21,7 +21,8 @@ const SNAPSHOT_METADATA: &[u8] = b"mark";
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Log<C> {
-    mark: SnapshotMetadata,
+    #[serde(rename = "mark")]
+    snapshot: SnapshotMetadata,
     /// The entries after the snapshot.
     slots: VecDeque<Slot<C>>,
     /// The configuration entries in `slots`, as (index, members) in log order.
@@ -37,7 +38,7 @@ struct Slot<C> {
 
 impl<C> Default for Log<C> {
     fn default() -> Self {
-        Self { mark: SnapshotMetadata::default(), slots: VecDeque::new(), changes: Vec::new() }
+        Self { snapshot: SnapshotMetadata::default(), slots: VecDeque::new(), changes: Vec::new() }
     }
 }
 
@@ -46,13 +47,13 @@ impl<C: Command> Log<C> {
     pub fn load(cx: &mut Context<'_, Raft<C>>) -> Result<Self, Unreadable> {
         let mut log = Self::default();
         if let Some(bytes) = cx.stored(SNAPSHOT_METADATA) {
-            log.mark = decode(&bytes)?;
+            log.snapshot = decode(&bytes)?;
         }
         let (mut stale, mut is_intact) = (Vec::new(), true);
         cx.scan(ENTRY, |key, value| {
             let index = index_of(key);
             match (index, decode(value)) {
-                (Some(index), _) if index <= log.mark.index => stale.push(index),
+                (Some(index), _) if index <= log.snapshot.index => stale.push(index),
                 (Some(index), Ok(entry)) if index == log.last_index() + 1 => log.push(entry, value.len()),
                 _ => is_intact = false,
             }
@@ -70,54 +71,54 @@ impl<C: Command> Log<C> {
     }
 
     pub fn snapshot_metadata(&self) -> &SnapshotMetadata {
-        &self.mark
+        &self.snapshot
     }
 
     /// Returns the index of the last entry, or 0 if there is none.
     pub fn last_index(&self) -> u64 {
-        self.mark.index + self.slots.len() as u64
+        self.snapshot.index + self.slots.len() as u64
     }
 
     /// Returns the term of the last entry, or 0 if there is none.
     pub fn last_term(&self) -> u64 {
-        self.slots.back().map_or(self.mark.term, |slot| slot.entry.term)
+        self.slots.back().map_or(self.snapshot.term, |slot| slot.entry.term)
     }
 
     /// Returns the term at `index`, which is known from the snapshot's last entry to the end of the log.
     pub fn term_at(&self, index: u64) -> Option<u64> {
-        if index == self.mark.index {
-            return Some(self.mark.term);
+        if index == self.snapshot.index {
+            return Some(self.snapshot.term);
         }
         self.entry(index).map(|entry| entry.term)
     }
 
     /// Returns the entry at `index`, unless it is compacted or beyond the log.
     pub fn entry(&self, index: u64) -> Option<&Entry<C>> {
-        let position = index.checked_sub(self.mark.index + 1)?;
+        let position = index.checked_sub(self.snapshot.index + 1)?;
         self.slots.get(usize::try_from(position).ok()?).map(|slot| &slot.entry)
     }
 
     /// Returns the members of the latest configuration, committed or not.
     pub fn members(&self) -> &[Member] {
-        self.changes.last().map_or(&self.mark.members, |(_, members)| members)
+        self.changes.last().map_or(&self.snapshot.members, |(_, members)| members)
     }
 
     /// Returns the index of the latest configuration entry, or the snapshot's index if that entry is compacted.
     pub fn last_change(&self) -> u64 {
-        self.changes.last().map_or(self.mark.index, |(index, _)| *index)
+        self.changes.last().map_or(self.snapshot.index, |(index, _)| *index)
     }
 
     /// Returns the metadata for a snapshot whose last entry is at `index`.
     pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
         let term = self.term_at(index)?;
         let change = self.changes.iter().rev().find(|(at, _)| *at <= index);
-        let members = change.map_or(&self.mark.members, |(_, members)| members).clone();
+        let members = change.map_or(&self.snapshot.members, |(_, members)| members).clone();
         Some(SnapshotMetadata { index, term, members })
     }
 
     /// Returns entries from `index` on, up to `bytes_max` in total. The first is included whatever its size.
     pub fn batch(&self, index: u64, bytes_max: usize) -> Vec<Entry<C>> {
-        let from = index.saturating_sub(self.mark.index + 1) as usize;
+        let from = index.saturating_sub(self.snapshot.index + 1) as usize;
         let mut bytes = 0;
         let fitting = self.slots.iter().skip(from).take_while(|slot| {
             let is_first = bytes == 0;
@@ -131,7 +132,7 @@ impl<C: Command> Log<C> {
     /// cannot match this one beyond it.
     pub fn last_up_to(&self, index: u64, term: u64) -> u64 {
         let mut index = index.min(self.last_index());
-        while index > self.mark.index && self.term_at(index).is_some_and(|here| here > term) {
+        while index > self.snapshot.index && self.term_at(index).is_some_and(|here| here > term) {
             index -= 1;
         }
         index
@@ -157,7 +158,7 @@ impl<C: Command> Log<C> {
 
     /// Removes the entries from `index` on.
     pub fn truncate(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
-        debug_assert!(index > self.mark.index, "compacted entries are never truncated");
+        debug_assert!(index > self.snapshot.index, "compacted entries are never truncated");
         while self.last_index() >= index && !self.slots.is_empty() {
             cx.forget(&key_of(self.last_index()));
             self.slots.pop_back();
@@ -167,32 +168,33 @@ impl<C: Command> Log<C> {
 
     /// Discards the entries up to `index`, which the snapshot of the layer above covers.
     pub fn compact(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
-        if let Some(mark) = self.snapshot_metadata_at(index).filter(|mark| mark.index > self.mark.index) {
-            self.replace(cx, mark);
+        if let Some(snapshot) = self.snapshot_metadata_at(index).filter(|snapshot| snapshot.index > self.snapshot.index)
+        {
+            self.replace(cx, snapshot);
         }
     }
 
     /// Installs another member's snapshot metadata. Later entries are kept if the log has the snapshot's last entry.
-    pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
-        if self.term_at(mark.index) != Some(mark.term) {
+    pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, snapshot: SnapshotMetadata) {
+        if self.term_at(snapshot.index) != Some(snapshot.term) {
             // Entries from here on are uncommitted. Earlier ones may be committed, so they are deleted only after the
             // metadata is written.
-            self.truncate(cx, mark.index);
+            self.truncate(cx, snapshot.index);
         }
-        self.replace(cx, mark);
+        self.replace(cx, snapshot);
     }
 
     /// Persists the snapshot metadata, then deletes the entries that it covers.
-    fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
-        debug_assert!(mark.index > self.mark.index, "a snapshot is replaced only by a later one");
-        cx.persist(SNAPSHOT_METADATA, &encode(&mark));
-        let covered = (mark.index - self.mark.index).min(self.slots.len() as u64);
+    fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, snapshot: SnapshotMetadata) {
+        debug_assert!(snapshot.index > self.snapshot.index, "a snapshot is replaced only by a later one");
+        cx.persist(SNAPSHOT_METADATA, &encode(&snapshot));
+        let covered = (snapshot.index - self.snapshot.index).min(self.slots.len() as u64);
         for offset in 1..=covered {
-            cx.forget(&key_of(self.mark.index + offset));
+            cx.forget(&key_of(self.snapshot.index + offset));
         }
         self.slots.drain(..covered as usize);
-        self.changes.retain(|(at, _)| *at > mark.index);
-        self.mark = mark;
+        self.changes.retain(|(at, _)| *at > snapshot.index);
+        self.snapshot = snapshot;
     }
 }
 

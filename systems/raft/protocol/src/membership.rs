@@ -130,7 +130,7 @@ impl<C: Command> Raft<C> {
         let candidate = lead.candidate.map(|candidate| candidate.member);
         lead.followers.retain(|member, follower| {
             let counts = members.contains(member) || candidate == Some(*member);
-            let knows = follower.told_commit >= change && follower.round > follower.told_round;
+            let knows = follower.sent_commit >= change && follower.round > follower.sent_commit_round;
             counts || !knows && cx.now.since(follower.heard_at) < cx.config.timeout * CATCH_UP_TIMEOUTS
         });
     }

@@ -17,15 +17,18 @@ pub(super) struct Progress {
     pub next: u64,
     mode: Mode,
     /// The last index of each AppendEntries in flight.
-    under_way: VecDeque<u64>,
+    #[serde(rename = "under_way")]
+    in_flight: VecDeque<u64>,
     /// The highest heartbeat round that the follower has acknowledged.
     pub round: u64,
     /// When the follower last responded, on the leader's clock.
     pub heard_at: Instant,
     /// The highest commit index sent to the follower.
-    pub told_commit: u64,
-    /// The round in which `told_commit` was first sent.
-    pub told_round: u64,
+    #[serde(rename = "told_commit")]
+    pub sent_commit: u64,
+    /// The round in which `sent_commit` was first sent.
+    #[serde(rename = "told_round")]
+    pub sent_commit_round: u64,
     /// When the need for a snapshot was last reported to the layer above.
     snapshot_at: Option<Instant>,
 }
@@ -36,7 +39,8 @@ enum Mode {
     /// One message at a time, to find where the logs diverge.
     Probe {
         /// Whether a probe is in flight.
-        waits: bool,
+        #[serde(rename = "waits")]
+        is_pending: bool,
     },
     /// Pipelined, up to the in-flight window.
     Stream,
@@ -49,12 +53,12 @@ impl Progress {
             matched: 0,
             matched_in: 0,
             next: last + 1,
-            mode: Mode::Probe { waits: false },
-            under_way: VecDeque::new(),
+            mode: Mode::Probe { is_pending: false },
+            in_flight: VecDeque::new(),
             round: 0,
             heard_at: now,
-            told_commit: 0,
-            told_round: 0,
+            sent_commit: 0,
+            sent_commit_round: 0,
             snapshot_at: None,
         }
     }
@@ -62,23 +66,23 @@ impl Progress {
     /// Whether flow control allows sending more entries.
     pub fn can_send(&self, window: usize) -> bool {
         match self.mode {
-            Mode::Probe { waits } => !waits,
-            Mode::Stream => self.under_way.len() < window.max(1),
+            Mode::Probe { is_pending } => !is_pending,
+            Mode::Stream => self.in_flight.len() < window.max(1),
         }
     }
 
     /// Whether the follower has acknowledged all entries sent to it.
     pub fn is_idle(&self) -> bool {
-        self.under_way.is_empty() && self.mode == Mode::Stream
+        self.in_flight.is_empty() && self.mode == Mode::Stream
     }
 
     /// Records that the entries up to `last` were sent.
     pub fn sent(&mut self, last: u64) {
         match &mut self.mode {
-            Mode::Probe { waits } => *waits = true,
+            Mode::Probe { is_pending } => *is_pending = true,
             Mode::Stream => {
-                debug_assert!(self.under_way.back() < Some(&last), "the messages in flight are in log order");
-                self.under_way.push_back(last);
+                debug_assert!(self.in_flight.back() < Some(&last), "the messages in flight are in log order");
+                self.in_flight.push_back(last);
                 self.next = last + 1;
             }
         }
@@ -95,8 +99,8 @@ impl Progress {
         if index > self.matched {
             (self.matched, self.matched_in) = (index, current_round);
         }
-        while self.under_way.front().is_some_and(|&last| last <= index) {
-            self.under_way.pop_front();
+        while self.in_flight.front().is_some_and(|&last| last <= index) {
+            self.in_flight.pop_front();
         }
         // A response to an earlier message does not answer the current probe.
         if index + 1 >= self.next {
@@ -124,8 +128,8 @@ impl Progress {
             return false;
         }
         self.next = common.max(self.matched) + 1;
-        self.under_way.clear();
-        self.mode = Mode::Probe { waits: false };
+        self.in_flight.clear();
+        self.mode = Mode::Probe { is_pending: false };
         true
     }
 

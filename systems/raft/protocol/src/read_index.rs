@@ -17,12 +17,12 @@ impl<C: Command> Raft<C> {
         let State::Leader(lead) = &mut self.state else {
             return cx.indicate(Indication::Unconfirmed { id, leader });
         };
-        if lead.confirms.len() == READ_INDEX_MAX {
+        if lead.pending_reads.len() == READ_INDEX_MAX {
             return cx.indicate(Indication::Unconfirmed { id, leader });
         }
         // Requests that arrive while a round is in flight share the next round.
-        let is_quiet = lead.confirms.is_empty();
-        lead.confirms.push_back((id, lead.round() + 1));
+        let is_quiet = lead.pending_reads.is_empty();
+        lead.pending_reads.push_back((id, lead.round() + 1));
         if is_quiet {
             self.begin_round(cx);
             self.advance(cx);
@@ -36,10 +36,10 @@ impl<C: Command> Raft<C> {
         if self.commit < lead.first {
             return;
         }
-        while let Some((id, _)) = lead.confirms.pop_front_if(|(_, asked)| *asked <= round) {
+        while let Some((id, _)) = lead.pending_reads.pop_front_if(|(_, asked)| *asked <= round) {
             cx.indicate(Indication::Confirmed { id, index: self.commit });
         }
-        if lead.confirms.front().is_some_and(|(_, asked)| *asked > lead.round()) {
+        if lead.pending_reads.front().is_some_and(|(_, asked)| *asked > lead.round()) {
             self.begin_round(cx);
         }
     }

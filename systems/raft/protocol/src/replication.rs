@@ -112,8 +112,8 @@ impl<C: Command> Raft<C> {
         if !entries.is_empty() {
             follower.sent(prev_index + entries.len() as u64);
         }
-        if follower.told_commit < self.commit {
-            (follower.told_commit, follower.told_round) = (self.commit, round);
+        if follower.sent_commit < self.commit {
+            (follower.sent_commit, follower.sent_commit_round) = (self.commit, round);
         }
         let prev_term = self.log.term_at(prev_index).unwrap_or(0);
         self.send(cx, member.peer, Body::Append { round, prev_index, prev_term, commit: self.commit, entries });
@@ -202,7 +202,7 @@ impl<C: Command> Raft<C> {
         let State::Leader(lead) = &self.state else { return };
         let last = self.log.last_index();
         let is_waiting =
-            |follower: &Progress| follower.is_idle() && follower.next > last && follower.told_commit < self.commit;
+            |follower: &Progress| follower.is_idle() && follower.next > last && follower.sent_commit < self.commit;
         let waiting = |lead: &LeaderState| {
             let waiting = lead.followers.iter().filter(|(_, follower)| is_waiting(follower));
             waiting.map(|(member, _)| *member).collect::<Vec<_>>()

@@ -39,29 +39,29 @@ impl<C: Command> Raft<C> {
     }
 
     /// Sends RequestVote in a new term, or PreVote in the current one.
-    pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, beforehand: bool, handed_over: bool) {
+    pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, is_pre_vote: bool, handed_over: bool) {
         if !self.may_elect((self.log.last_term(), self.log.last_index())) {
             return self.reset_election_timeout(cx);
         }
         let me = self.me(cx.me);
-        if !beforehand {
+        if !is_pre_vote {
             let Some(term) = self.vote.term.checked_add(1) else { return };
             self.begin_term(cx, term, Some(me));
         }
         let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
-        let doing = if beforehand { "sends PreVote for the term after" } else { "sends RequestVote in" };
+        let doing = if is_pre_vote { "sends PreVote for the term after" } else { "sends RequestVote in" };
         cx.note(format_args!(
             "{doing} term {}; its last log index is {last_index}, of term {last_term}",
             self.vote.term
         ));
         self.set_state(
             cx,
-            State::Candidate(Ballot { beforehand, is_transfer: handed_over, votes: BTreeSet::from([me]) }),
+            State::Candidate(Ballot { is_pre_vote, is_transfer: handed_over, votes: BTreeSet::from([me]) }),
         );
         self.set_leader(cx, None);
         self.reset_election_timeout(cx);
         for member in self.log.members().iter().filter(|member| **member != me) {
-            self.send(cx, member.peer, Body::Ask { beforehand, handed_over, last_index, last_term });
+            self.send(cx, member.peer, Body::Ask { beforehand: is_pre_vote, handed_over, last_index, last_term });
         }
         self.advance_on_quorum(cx);
     }
@@ -73,20 +73,20 @@ impl<C: Command> Raft<C> {
         cx: &mut Context<'_, Self>,
         candidate: Member,
         term: u64,
-        beforehand: bool,
+        is_pre_vote: bool,
         last_entry: (u64, u64),
     ) {
         let last_term =
             if cx.config.has(InjectedBug::ComparesLogLengths) { last_entry.0 } else { self.log.last_term() };
         // The election restriction (section 3.6.1): a leader must have every committed entry.
         let is_behind = last_entry < (last_term, self.log.last_index()) || !self.may_elect(last_entry);
-        let is_free = beforehand || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
+        let is_free = is_pre_vote || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         let granted = term == self.vote.term && !is_behind && is_free && self.role() != Role::Leader;
-        if granted && !beforehand {
+        if granted && !is_pre_vote {
             self.begin_term(cx, term, Some(candidate));
             self.reset_election_timeout(cx);
         }
-        self.send(cx, candidate.peer, Body::Vote { beforehand, granted });
+        self.send(cx, candidate.peer, Body::Vote { beforehand: is_pre_vote, granted });
     }
 
     /// Records a vote. Only votes of members count towards the quorum.
@@ -95,12 +95,12 @@ impl<C: Command> Raft<C> {
         cx: &mut Context<'_, Self>,
         voter: Member,
         term: u64,
-        beforehand: bool,
+        is_pre_vote: bool,
         granted: bool,
     ) {
         let State::Candidate(ballot) = &mut self.state else { return };
         let is_current = term == self.vote.term || cx.config.has(InjectedBug::CountsStaleVotes);
-        if granted && is_current && beforehand == ballot.beforehand {
+        if granted && is_current && is_pre_vote == ballot.is_pre_vote {
             ballot.votes.insert(voter);
             self.advance_on_quorum(cx);
         }
@@ -114,7 +114,7 @@ impl<C: Command> Raft<C> {
         if votes <= members.len() / 2 {
             return;
         }
-        if ballot.beforehand {
+        if ballot.is_pre_vote {
             self.request_votes(cx, false, false);
         } else {
             cx.note(format_args!("is elected in term {} with {votes} of {} votes", self.vote.term, members.len()));

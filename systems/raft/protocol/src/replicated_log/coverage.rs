@@ -28,7 +28,7 @@ fn any(name: &'static str, holds: fn(&Member) -> bool) -> Coverage<ReplicatedLog
 /// Returns whether the member is the leader and, for a candidate past PreVote, whether a transfer started its election.
 fn role(raft: &Member) -> (bool, Option<bool>) {
     let election = match &raft.state {
-        State::Candidate(ballot) if !ballot.beforehand => Some(ballot.is_transfer),
+        State::Candidate(ballot) if !ballot.is_pre_vote => Some(ballot.is_transfer),
         _ => None,
     };
     (raft.role() == Role::Leader, election)

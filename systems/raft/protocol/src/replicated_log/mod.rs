@@ -48,7 +48,8 @@ const RECENT_MAX: usize = 512;
 pub struct ReplicatedLog {
     peerid: u32,
     raft: Raft<ClientEntry>,
-    kept: StateMachine,
+    #[serde(rename = "kept")]
+    state_machine: StateMachine,
     /// Number of entries that this peer has created since it started. They are numbered consecutively.
     created: u32,
     /// At the leader: the entries that it has proposed in its term and not yet applied.
@@ -156,7 +157,7 @@ impl Launch for ReplicatedLog {
         Self {
             peerid: seat.peerid,
             raft: Raft::default(),
-            kept: StateMachine::default(),
+            state_machine: StateMachine::default(),
             created: 0,
             pending: BTreeSet::new(),
             recent: VecDeque::new(),
@@ -215,7 +216,7 @@ impl Protocol for ReplicatedLog {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         if let Some(kept) = cx.stored(KEY).and_then(|bytes| decode(&bytes).ok()) {
-            self.kept = kept;
+            self.state_machine = kept;
         }
         self.report(cx);
         self.drive(cx, |raft, cx| raft.on_start(cx));
@@ -251,7 +252,7 @@ impl Protocol for ReplicatedLog {
                 }
             }
             Timer::Again => {
-                let missing = self.kept.missing(self.peerid, self.created).take(ENTRIES_MAX);
+                let missing = self.state_machine.missing(self.peerid, self.created).take(ENTRIES_MAX);
                 let missing = missing.map(|number| ClientEntry { author: self.peerid, number }).collect();
                 self.submit(cx, missing);
                 cx.set_timer(RESEND_EVERY, Timer::Again);
@@ -290,7 +291,7 @@ impl ReplicatedLog {
     /// This peer's state machine.
     #[must_use]
     pub fn state_machine(&self) -> &StateMachine {
-        &self.kept
+        &self.state_machine
     }
 
     /// Returns the state machine's hash after the command at `index`, if that command was applied recently.
@@ -348,12 +349,12 @@ impl ReplicatedLog {
             }
             super::Indication::Knocks { member } => return Some(super::Request::Change(Change::Add(member))),
             super::Indication::NeedsSnapshot { member } => {
-                if let Some(mark) = self.raft.snapshot_metadata_at(self.kept.index) {
-                    cx.send(member.peer, Message::Snapshot { mark, kept: self.kept.clone() });
+                if let Some(mark) = self.raft.snapshot_metadata_at(self.state_machine.index) {
+                    cx.send(member.peer, Message::Snapshot { mark, kept: self.state_machine.clone() });
                 }
             }
             super::Indication::Confirmed { id, index } => {
-                cx.indicate(Indication::Read { id, index, lines: self.kept.lines });
+                cx.indicate(Indication::Read { id, index, lines: self.state_machine.lines });
             }
             super::Indication::Unconfirmed { id, .. } => cx.indicate(Indication::Unread { id }),
             super::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
@@ -374,12 +375,12 @@ impl ReplicatedLog {
         index: u64,
         line: ClientEntry,
     ) -> Option<super::Request<ClientEntry>> {
-        if index <= self.kept.index {
+        if index <= self.state_machine.index {
             return None;
         }
         self.pending.remove(&line);
-        self.kept.write(index, line);
-        self.recent.push_back((index, self.kept.hash));
+        self.state_machine.write(index, line);
+        self.recent.push_back((index, self.state_machine.hash));
         if self.recent.len() > RECENT_MAX {
             self.recent.pop_front();
         }
@@ -389,7 +390,7 @@ impl ReplicatedLog {
         let slack = cx.config.compact_every;
         let upto = index.saturating_sub(slack);
         (upto >= self.raft.compacted().index + slack).then(|| {
-            cx.persist(KEY, &encode(&self.kept));
+            cx.persist(KEY, &encode(&self.state_machine));
             super::Request::Compact { upto }
         })
     }
@@ -404,10 +405,10 @@ impl ReplicatedLog {
         if !mark.is_sound() || mark.index != kept.index || !kept.is_sound(|author| cx.config.share(author)) {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "a malformed snapshot" });
         }
-        self.kept = kept;
+        self.state_machine = kept;
         self.recent.clear();
-        self.recent.push_back((self.kept.index, self.kept.hash));
-        cx.persist(KEY, &encode(&self.kept));
+        self.recent.push_back((self.state_machine.index, self.state_machine.hash));
+        cx.persist(KEY, &encode(&self.state_machine));
         self.report(cx);
         self.drive(cx, |raft, cx| raft.on_request(cx, super::Request::Installed(mark)));
     }
@@ -427,15 +428,15 @@ impl ReplicatedLog {
             return;
         }
         for line in lines {
-            if !self.kept.has(line) && self.pending.insert(line) {
+            if !self.state_machine.has(line) && self.pending.insert(line) {
                 self.drive(cx, |raft, cx| raft.on_request(cx, super::Request::Propose(line)));
             }
         }
     }
 
     fn report(&mut self, cx: &mut Context<'_, Self>) {
-        cx.progress(TARGET, self.kept.lines, cx.config.total);
-        if self.kept.lines >= cx.config.total {
+        cx.progress(TARGET, self.state_machine.lines, cx.config.total);
+        if self.state_machine.lines >= cx.config.total {
             cx.done();
         }
     }

@@ -46,7 +46,7 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
             "everyone_has_all",
             "every peer that is up has every entry",
             |peer| {
-                let (lines, total) = (peer.state.kept.lines, peer.config.total);
+                let (lines, total) = (peer.state.state_machine.lines, peer.config.total);
                 if lines == total { Ok(()) } else { Err(format!("it has {lines} of {total} entries")) }
             },
         ),
@@ -141,9 +141,9 @@ fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) ->
 }
 
 fn state_machine_safety(seen: &mut Seen<u64>, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
-    let Some(_) = seen.update(peer, peer.state.kept.index) else { return Ok(()) };
+    let Some(_) = seen.update(peer, peer.state.state_machine.index) else { return Ok(()) };
     for other in world.peers() {
-        let index = peer.state.kept.index.min(other.state.kept.index);
+        let index = peer.state.state_machine.index.min(other.state.state_machine.index);
         if peer.state.hash_at(index).zip(other.state.hash_at(index)).is_some_and(|(mine, theirs)| mine != theirs) {
             let (one, other) = (peer.seat.peerid, other.seat.peerid);
             return Err(format!("peers {one} and {other} have applied different entries up to {index}"));

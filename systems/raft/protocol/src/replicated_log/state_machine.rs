@@ -32,15 +32,15 @@ pub struct AppliedEntries {
 
 impl StateMachine {
     /// Applies the entry at log index `index`. A duplicate only advances the index.
-    pub fn write(&mut self, index: u64, line: ClientEntry) {
+    pub fn write(&mut self, index: u64, client_entry: ClientEntry) {
         self.index = index;
-        if self.has(line) {
+        if self.has(client_entry) {
             return;
         }
         self.lines += 1;
-        self.hash = mix(self.hash ^ mix(u64::from(line.author) << 32 | u64::from(line.number)));
-        let applied = self.authors.entry(line.author).or_default();
-        applied.beyond.insert(line.number);
+        self.hash = mix(self.hash ^ mix(u64::from(client_entry.author) << 32 | u64::from(client_entry.number)));
+        let applied = self.authors.entry(client_entry.author).or_default();
+        applied.beyond.insert(client_entry.number);
         while applied.upto < u32::MAX && applied.beyond.remove(&(applied.upto + 1)) {
             applied.upto += 1;
         }
@@ -48,9 +48,10 @@ impl StateMachine {
 
     /// Returns whether the entry has been applied.
     #[must_use]
-    pub fn has(&self, line: ClientEntry) -> bool {
-        let applied = self.authors.get(&line.author);
-        applied.is_some_and(|applied| line.number <= applied.upto || applied.beyond.contains(&line.number))
+    pub fn has(&self, client_entry: ClientEntry) -> bool {
+        let applied = self.authors.get(&client_entry.author);
+        applied
+            .is_some_and(|applied| client_entry.number <= applied.upto || applied.beyond.contains(&client_entry.number))
     }
 
     /// Returns the author's sequence numbers up to `last` that have not been applied.
@@ -77,7 +78,7 @@ impl StateMachine {
 mod tests {
     use super::*;
 
-    fn line(author: u32, number: u32) -> ClientEntry {
+    fn client_entry(author: u32, number: u32) -> ClientEntry {
         ClientEntry { author, number }
     }
 
@@ -85,11 +86,13 @@ mod tests {
     fn duplicate_and_reordered_entries_are_applied_once() {
         let mut machine = StateMachine::default();
         for (index, number) in (1..).zip([3, 1, 3, 5, 2, 1]) {
-            machine.write(index, line(7, number));
+            machine.write(index, client_entry(7, number));
         }
         assert_eq!((machine.lines, machine.index), (4, 6));
         assert_eq!(machine.authors[&7], AppliedEntries { upto: 3, beyond: [5].into() });
-        assert!(machine.has(line(7, 5)) && !machine.has(line(7, 4)) && !machine.has(line(8, 1)));
+        assert!(
+            machine.has(client_entry(7, 5)) && !machine.has(client_entry(7, 4)) && !machine.has(client_entry(8, 1))
+        );
         assert!(machine.missing(7, 8).eq([4, 6, 7, 8]) && machine.missing(8, 2).eq([1, 2]));
         assert!(machine.is_sound(|_| 5) && !machine.is_sound(|_| 4));
         assert!(!StateMachine { lines: 9, ..machine }.is_sound(|_| 5));
@@ -98,10 +101,10 @@ mod tests {
     #[test]
     fn the_hash_depends_on_the_order_of_entries() {
         let (mut one, mut other) = (StateMachine::default(), StateMachine::default());
-        one.write(1, line(1, 1));
-        one.write(2, line(2, 1));
-        other.write(1, line(2, 1));
-        other.write(2, line(1, 1));
+        one.write(1, client_entry(1, 1));
+        one.write(2, client_entry(2, 1));
+        other.write(1, client_entry(2, 1));
+        other.write(2, client_entry(1, 1));
         assert_ne!(one.hash, other.hash);
     }
 }

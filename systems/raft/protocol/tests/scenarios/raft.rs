@@ -367,7 +367,7 @@ fn forgotten_votes_are_found() {
 }
 
 #[test]
-fn counting_old_terms_is_found() {
+fn committing_old_term_entries_by_replica_count_is_detected() {
     let (seed, violation) = find_violation("counts-old-terms");
     assert_eq!(violation.property, "leader_lacks_committed", "seed {seed}: {violation:?}");
 }
@@ -378,7 +378,7 @@ fn reused_incarnations_are_found() {
 }
 
 #[test]
-fn faults_select_pre_votes_by_either_kind() {
+fn faults_match_pre_votes_by_current_or_former_message_kind() {
     let count_sent = |dropped: &str, kind: &str| {
         let messages = Messages { from: Peers::All, to: Peers::All, kind: Some(dropped.into()) };
         let drop = Fault::Intercept { messages, action: Intercept::DropFor(Duration::from_secs(2)) };
