@@ -36,7 +36,7 @@ fn alarm() -> Result<Chart<Alarm, u16>, ChartError> {
 }
 
 /// Dispatches an event to the alarm, and posts the alarm's output as the clock's next events.
-fn tell_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
+fn dispatch_to_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
     cx.data.alarm.handle(event);
     for (_, said) in cx.data.alarm.take_sent() {
         let _ = cx.post_first(said);
@@ -47,12 +47,12 @@ fn tell_alarm(cx: &mut Cx<'_, Clock, u16>, event: Event<u16>) {
 fn clock() -> Result<Chart<Clock, u16>, ChartError> {
     let tick = |cx: &mut Cx<'_, Clock, u16>, _: &Event<u16>| {
         cx.data.minute = (cx.data.minute + 1) % DAY;
-        tell_alarm(cx, Event::new("TIME", cx.data.minute));
+        dispatch_to_alarm(cx, Event::new("TIME", cx.data.minute));
     };
     let running = State::<Clock, u16>::new("running").initial("24 hours").on("TICK").hook(tick);
     // Alarm events are forwarded in every state of the clock.
-    let running = running.on("ON").hook(|cx, event| tell_alarm(cx, event.clone()));
-    let running = running.on("OFF").hook(|cx, event| tell_alarm(cx, event.clone()));
+    let running = running.on("ON").hook(|cx, event| dispatch_to_alarm(cx, event.clone()));
+    let running = running.on("OFF").hook(|cx, event| dispatch_to_alarm(cx, event.clone()));
     let of_24 = State::<Clock, u16>::new("24 hours").within("running").on("BUTTON").go("12 hours");
     let of_24 = of_24.on("RING").hook(|cx, event| show(cx, event.payload / 60, event.payload % 60, ""));
     let of_12 = State::<Clock, u16>::new("12 hours").within("running").on("BUTTON").go("24 hours");

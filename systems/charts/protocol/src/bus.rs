@@ -77,8 +77,8 @@ impl<P: Clone + Send + 'static> Bus<P> {
         if self.members.iter().any(|member| member.machine.name() == machine.name()) {
             return Err(BusError::Twice(machine.name().into()));
         }
-        let place = self.members.partition_point(|member| member.priority >= priority);
-        self.members.insert(place, Member { priority, topic: topic.into(), machine: Box::new(machine) });
+        let index = self.members.partition_point(|member| member.priority >= priority);
+        self.members.insert(index, Member { priority, topic: topic.into(), machine: Box::new(machine) });
         Ok(())
     }
 

@@ -26,12 +26,12 @@ pub(crate) struct Rule<D, P> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Target {
     pub(crate) id: Id,
-    pub(crate) way: Entry,
+    pub(crate) entry_kind: Entry,
 }
 
 impl From<Id> for Target {
     fn from(id: Id) -> Self {
-        Self { id, way: Entry::Initial }
+        Self { id, entry_kind: Entry::Initial }
     }
 }
 
@@ -162,7 +162,8 @@ impl<D, P> Builder<D, P> {
         let node = |state| resolve(state, &find);
         let mut nodes = self.states.into_iter().map(node).collect::<Result<Vec<_>, _>>()?;
         let targets = nodes.iter().flat_map(|node| &node.rules).flat_map(|(_, rules)| rules).filter_map(|it| it.target);
-        let back: Vec<Id> = targets.filter(|target| target.way != Entry::Initial).map(|target| target.id).collect();
+        let back: Vec<Id> =
+            targets.filter(|target| target.entry_kind != Entry::Initial).map(|target| target.id).collect();
         back.into_iter().for_each(|id| nodes[usize::from(id)].has_history = true);
         let has_functions = nodes.iter().any(|node| node.function.is_some());
         let mut chart = Chart { name: self.name, nodes: nodes.into(), start, is_region: false, has_functions };
@@ -182,7 +183,10 @@ fn resolve<D, P>(
     let State { name, parent, initial, enter, exit, regions, ends, rules: declared, function } = state;
     let mut rules: Vec<(&'static str, Vec<Rule<D, P>>)> = Vec::new();
     for rule in declared {
-        let target = rule.target.map(|(target, way)| find(target, name).map(|id| Target { id, way })).transpose()?;
+        let target = rule
+            .target
+            .map(|(target, entry_kind)| find(target, name).map(|id| Target { id, entry_kind }))
+            .transpose()?;
         let resolved = Rule { guard: rule.guard, reaction: rule.reaction, target };
         match rules.iter_mut().find(|(signal, _)| *signal == rule.signal) {
             Some((_, rules)) => rules.push(resolved),

@@ -60,7 +60,7 @@ impl<D, P> Cx<'_, D, P> {
     /// If the queue is full.
     pub fn post(&mut self, event: impl Into<Event<P>>) -> Result<(), Full> {
         let event = event.into();
-        self.spy.done("POST_FIFO", &event.signal);
+        self.spy.log_queue_operation("POST_FIFO", &event.signal);
         put(&mut self.queues.next, event)
     }
 
@@ -70,7 +70,7 @@ impl<D, P> Cx<'_, D, P> {
     /// If the queue is full.
     pub fn post_first(&mut self, event: impl Into<Event<P>>) -> Result<(), Full> {
         let event = event.into();
-        self.spy.done("POST_LIFO", &event.signal);
+        self.spy.log_queue_operation("POST_LIFO", &event.signal);
         put(&mut self.queues.next, event)?;
         self.queues.next.rotate_right(1);
         Ok(())
@@ -81,7 +81,7 @@ impl<D, P> Cx<'_, D, P> {
     /// # Errors
     /// If too many events are deferred.
     pub fn defer(&mut self, event: Event<P>) -> Result<(), Full> {
-        self.spy.done("POST_DEFERRED", &event.signal);
+        self.spy.log_queue_operation("POST_DEFERRED", &event.signal);
         put(&mut self.queues.deferred, event)
     }
 
@@ -94,7 +94,7 @@ impl<D, P> Cx<'_, D, P> {
             return Err(Full);
         }
         let Some(event) = self.queues.deferred.pop_front() else { return Ok(false) };
-        self.spy.done("RECALL", &event.signal);
+        self.spy.log_queue_operation("RECALL", &event.signal);
         self.post(event).map(|()| true)
     }
 
@@ -150,7 +150,7 @@ impl<D, P> Cx<'_, D, P> {
 
     /// Writes a custom line to the spy log.
     pub fn scribble(&mut self, line: impl Into<String>) {
-        self.spy.say(line.into());
+        self.spy.log_text(line.into());
     }
 }
 

@@ -29,7 +29,7 @@ impl<D, P> Chart<D, P> {
 
     fn draw_state(&self, id: Id, within: Option<&'static str>) -> chart::State {
         let node = self.node(id);
-        let begins = node.regions.iter().map(|region| region.node(region.start).name);
+        let initial_states = node.regions.iter().map(|region| region.node(region.start).name);
         let hooks = node.rules.iter().filter(|(_, rules)| rules.iter().any(|rule| rule.target.is_none()));
         chart::State {
             name: node.name.into(),
@@ -39,7 +39,7 @@ impl<D, P> Chart<D, P> {
                 .initial
                 .map(|initial| self.node(initial).name)
                 .into_iter()
-                .chain(begins)
+                .chain(initial_states)
                 .map(Into::into)
                 .collect(),
             is_final: node.ends.is_some(),
@@ -49,7 +49,7 @@ impl<D, P> Chart<D, P> {
 
     fn draw_transitions(&self, id: Id, drawing: &mut chart::Chart) {
         let node = self.node(id);
-        let way = |to: Id| chart::Transition {
+        let transition_to = |to: Id| chart::Transition {
             from: node.name.into(),
             to: self.node(to).name.into(),
             ..chart::Transition::default()
@@ -61,14 +61,14 @@ impl<D, P> Chart<D, P> {
                 drawing.transitions.push(chart::Transition {
                     trigger,
                     is_guarded,
-                    entry: target.way,
-                    ..way(target.id)
+                    entry: target.entry_kind,
+                    ..transition_to(target.id)
                 });
             }
         }
         // The triggers of a handler function's transitions are unknown.
         let functions = node.function.iter().flat_map(|function| &function.targets);
-        drawing.transitions.extend(functions.map(|&to| way(to)));
+        drawing.transitions.extend(functions.map(|&to| transition_to(to)));
     }
 }
 

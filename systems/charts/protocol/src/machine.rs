@@ -17,7 +17,7 @@ use crate::timers::Timers;
 /// A running instance of a chart.
 pub struct Machine<D, P = ()> {
     pub(crate) chart: Chart<D, P>,
-    pub(crate) place: Configuration,
+    pub(crate) configuration: Configuration,
     pub(crate) data: D,
     pub(crate) queues: Queues<P>,
     pub(crate) timers: Timers<P>,
@@ -42,11 +42,11 @@ impl<D, P> Machine<D, P> {
     pub fn named_at(chart: &Chart<D, P>, name: impl Into<Cow<'static, str>>, data: D, now: Instant) -> Self {
         let (mut data, mut queues, mut timers, mut spy) =
             (data, Queues::new(), Timers::new(now), Spy::new(name.into()));
-        spy.say("START");
+        spy.log_text("START");
         let mut cx = Cx { data: &mut data, queues: &mut queues, timers: &mut timers, spy: &mut spy };
-        let place = processor::start(chart, &mut cx);
-        spy.step(None, "top", chart.node(place.state).name);
-        let mut machine = Self { chart: chart.clone(), place, data, queues, timers, spy };
+        let configuration = processor::start(chart, &mut cx);
+        spy.step(None, "top", chart.node(configuration.state).name);
+        let mut machine = Self { chart: chart.clone(), configuration, data, queues, timers, spy };
         machine.end_step();
         machine
     }
@@ -54,19 +54,19 @@ impl<D, P> Machine<D, P> {
     /// Returns the innermost active state.
     #[must_use]
     pub fn state(&self) -> &'static str {
-        self.chart.node(self.place.state).name
+        self.chart.node(self.configuration.state).name
     }
 
     /// Returns whether this state is active, as the innermost state, as an ancestor or in a region.
     #[must_use]
     pub fn is_in(&self, state: &str) -> bool {
-        self.chart.is_at(&self.place, state)
+        self.chart.is_at(&self.configuration, state)
     }
 
     /// Returns whether the machine is in a top-level [final](crate::State::ends) state.
     #[must_use]
     pub fn has_ended(&self) -> bool {
-        self.chart.has_ended(&self.place)
+        self.chart.has_ended(&self.configuration)
     }
 
     /// Returns the machine's name.
@@ -102,8 +102,8 @@ impl<D, P> Machine<D, P> {
     }
 
     fn take(&mut self, event: &Event<P>) {
-        let Self { chart, place, data, queues, timers, spy } = self;
-        processor::dispatch(chart, place, event, &mut Cx { data, queues, timers, spy });
+        let Self { chart, configuration, data, queues, timers, spy } = self;
+        processor::dispatch(chart, configuration, event, &mut Cx { data, queues, timers, spy });
         self.end_step();
     }
 
@@ -129,7 +129,7 @@ impl<D, P> Machine<D, P> {
     }
 
     fn end_step(&mut self) {
-        self.spy.over(self.queues.waiting(), self.queues.deferred.len());
+        self.spy.log_step_end(self.queues.waiting(), self.queues.deferred.len());
     }
 
     /// Returns the spy log: one line per handler call, in miros's format.
@@ -177,7 +177,7 @@ impl<D: Clone, P: Clone> Clone for Machine<D, P> {
     fn clone(&self) -> Self {
         Self {
             chart: self.chart.clone(),
-            place: self.place.clone(),
+            configuration: self.configuration.clone(),
             data: self.data.clone(),
             queues: self.queues.clone(),
             timers: self.timers.clone(),
@@ -191,7 +191,7 @@ impl<D: Serialize, P: Serialize> Serialize for Machine<D, P> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Machine", 5)?;
         fields.serialize_field("state", self.state())?;
-        fields.serialize_field("place", &self.place)?;
+        fields.serialize_field("place", &self.configuration)?;
         fields.serialize_field("data", &self.data)?;
         fields.serialize_field("queues", &self.queues)?;
         fields.serialize_field("timers", &self.timers)?;

@@ -36,37 +36,37 @@ impl Configuration {
 
 impl<D, P> Chart<D, P> {
     /// Whether the named state is active in this configuration, including its regions.
-    pub(crate) fn is_at(&self, place: &Configuration, state: &str) -> bool {
-        self.ancestors(place.state).any(|id| {
-            let mut regions = self.node(id).regions.iter().zip(place.regions.get(&id).into_iter().flatten());
-            self.node(id).name == state || regions.any(|(region, place)| region.is_at(place, state))
+    pub(crate) fn is_at(&self, configuration: &Configuration, state: &str) -> bool {
+        self.ancestors(configuration.state).any(|id| {
+            let mut regions = self.node(id).regions.iter().zip(configuration.regions.get(&id).into_iter().flatten());
+            self.node(id).name == state || regions.any(|(region, configuration)| region.is_at(configuration, state))
         })
     }
 
     /// Whether this configuration is in a top-level final state.
-    pub(crate) fn has_ended(&self, place: &Configuration) -> bool {
-        let node = self.node(place.state);
+    pub(crate) fn has_ended(&self, configuration: &Configuration) -> bool {
+        let node = self.node(configuration.state);
         node.ends.is_some() && node.parent.is_none()
     }
 }
 
 /// Enters the chart's initial state, outermost ancestor first.
 pub(crate) fn start<D, P>(chart: &Chart<D, P>, cx: &mut Cx<'_, D, P>) -> Configuration {
-    let mut place = Configuration::new(chart.start);
-    Traversal { chart, cx, place: &mut place, restored: Restored::Nothing }.begin(chart.start);
-    place
+    let mut configuration = Configuration::new(chart.start);
+    Traversal { chart, cx, configuration: &mut configuration, restored: Restored::Nothing }.begin(chart.start);
+    configuration
 }
 
 /// Offers an event to the active state and then to its ancestors, until one handles it. Returns whether one did.
 pub(crate) fn dispatch<D, P>(
     chart: &Chart<D, P>,
-    place: &mut Configuration,
+    configuration: &mut Configuration,
     event: &Event<P>,
     cx: &mut Cx<'_, D, P>,
 ) -> bool {
-    let (from, mut asked) = (place.state, Some(place.state));
+    let (from, mut asked) = (configuration.state, Some(configuration.state));
     // With the spy log off, skip directly to the state that has a rule for the signal.
-    let can_skip = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
+    let can_skip = !cx.spy.is_on && configuration.regions.is_empty() && !chart.has_functions;
     while let Some(mut id) = asked {
         let mut nth = None;
         if can_skip {
@@ -77,21 +77,21 @@ pub(crate) fn dispatch<D, P>(
             (id, nth) = (handlers.1, Some(handlers.2));
         }
         let node = chart.node(id);
-        if !node.regions.is_empty() && offer(node, place.regions.get_mut(&id), event, cx) {
+        if !node.regions.is_empty() && offer(node, configuration.regions.get_mut(&id), event, cx) {
             return true;
         }
-        cx.spy.ask(&event.signal, node.name);
+        cx.spy.log_call(&event.signal, node.name);
         asked = node.parent;
         match react(node, nth, event, cx) {
             Reaction::Nothing => {}
-            Reaction::GuardFailed => cx.spy.ask(&EMPTY, node.name),
+            Reaction::GuardFailed => cx.spy.log_call(&EMPTY, node.name),
             Reaction::Internal => {
-                cx.spy.hook(&event.signal, node.name);
+                cx.spy.log_internal_transition(&event.signal, node.name);
                 return true;
             }
             Reaction::Transition(target) => {
-                Traversal { chart, cx, place, restored: Restored::Nothing }.follow(from, id, target);
-                cx.spy.step(Some(&event.signal), chart.node(from).name, chart.node(place.state).name);
+                Traversal { chart, cx, configuration, restored: Restored::Nothing }.follow(from, id, target);
+                cx.spy.step(Some(&event.signal), chart.node(from).name, chart.node(configuration.state).name);
                 return true;
             }
         }
@@ -103,29 +103,34 @@ pub(crate) fn dispatch<D, P>(
 #[cold]
 fn offer<D, P>(
     node: &Node<D, P>,
-    places: Option<&mut Vec<Configuration>>,
+    configurations: Option<&mut Vec<Configuration>>,
     event: &Event<P>,
     cx: &mut Cx<'_, D, P>,
 ) -> bool {
-    let Some(places) = places else { return false };
-    let had_ended = have_ended(node, places);
-    let each = node.regions.iter().zip(&mut *places);
-    let done = each.fold(false, |done, (chart, place)| dispatch(chart, place, event, cx) | done);
+    let Some(configurations) = configurations else { return false };
+    let had_ended = have_ended(node, configurations);
+    let each = node.regions.iter().zip(&mut *configurations);
+    let done = each.fold(false, |done, (chart, configuration)| dispatch(chart, configuration, event, cx) | done);
     if done && !had_ended {
-        raise_completion(node, places, cx);
+        raise_completion(node, configurations, cx);
     }
     done
 }
 
 /// Whether all of a state's regions are in final states.
-fn have_ended<D, P>(node: &Node<D, P>, places: &[Configuration]) -> bool {
-    node.regions.iter().zip(places).all(|(chart, place)| chart.has_ended(place))
+fn have_ended<D, P>(node: &Node<D, P>, configurations: &[Configuration]) -> bool {
+    node.regions.iter().zip(configurations).all(|(chart, configuration)| chart.has_ended(configuration))
 }
 
 /// Queues a state's completion event if all its regions have completed.
-pub(crate) fn raise_completion<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &mut Cx<'_, D, P>) {
-    let last = node.regions.iter().zip(places).next_back().and_then(|(chart, place)| chart.node(place.state).ends);
-    if let Some(ends) = last.filter(|_| have_ended(node, places)) {
+pub(crate) fn raise_completion<D, P>(node: &Node<D, P>, configurations: &[Configuration], cx: &mut Cx<'_, D, P>) {
+    let last = node
+        .regions
+        .iter()
+        .zip(configurations)
+        .next_back()
+        .and_then(|(chart, configuration)| chart.node(configuration.state).ends);
+    if let Some(ends) = last.filter(|_| have_ended(node, configurations)) {
         cx.raise_completion(ends(node.name));
     }
 }

@@ -91,7 +91,7 @@ impl<D: Clone, P: Clone> Machine<D, P> {
     #[must_use]
     pub fn snapshot(&self) -> Snapshot<D, P> {
         let (mut regions, mut left) = (BTreeMap::new(), BTreeMap::new());
-        note(&self.chart, &self.place, &mut regions, &mut left);
+        collect_names(&self.chart, &self.configuration, &mut regions, &mut left);
         let ahead = self.timers.ahead.iter().map(|(&(due, id), timer)| PendingTimer {
             id,
             due,
@@ -130,7 +130,7 @@ impl<D, P> Machine<D, P> {
         if let Some(name) = named.find(|name| !names.contains(name.as_str())) {
             return Err(SnapshotError::Missing(name.clone()));
         }
-        let place = place(chart, &snapshot.state, &snapshot.regions, &snapshot.left)?;
+        let configuration = restore_configuration(chart, &snapshot.state, &snapshot.regions, &snapshot.left)?;
         let Snapshot { machine, data, ends, next, deferred, sent, now, timers, last_timer, .. } = snapshot;
         let counts = [ends.len(), next.len(), deferred.len(), sent.len(), timers.len()];
         if counts.into_iter().any(|count| count > QUEUE_MAX) {
@@ -142,7 +142,7 @@ impl<D, P> Machine<D, P> {
         for PendingTimer { id, due, every, event } in timers {
             restored.ahead.insert((due, id), Timer::new(event, every));
         }
-        Ok(Self { chart: chart.clone(), place, data, queues, timers: restored, spy: Spy::new(machine.into()) })
+        Ok(Self { chart: chart.clone(), configuration, data, queues, timers: restored, spy: Spy::new(machine.into()) })
     }
 }
 
@@ -150,19 +150,19 @@ impl<D, P> Machine<D, P> {
 type Names = BTreeMap<String, String>;
 
 /// Collects the states of all regions, and the history, by name.
-fn note<D, P>(chart: &Chart<D, P>, place: &Configuration, regions: &mut Names, left: &mut Names) {
+fn collect_names<D, P>(chart: &Chart<D, P>, configuration: &Configuration, regions: &mut Names, left: &mut Names) {
     let name = |id: Id| chart.node(id).name.to_string();
-    left.extend(place.left.iter().map(|(&id, &inner)| (name(id), name(inner))));
-    for (&id, places) in &place.regions {
-        for (region, place) in chart.node(id).regions.iter().zip(places) {
-            regions.insert(region.name.into(), region.node(place.state).name.into());
-            note(region, place, regions, left);
+    left.extend(configuration.left.iter().map(|(&id, &inner)| (name(id), name(inner))));
+    for (&id, configurations) in &configuration.regions {
+        for (region, configuration) in chart.node(id).regions.iter().zip(configurations) {
+            regions.insert(region.name.into(), region.node(configuration.state).name.into());
+            collect_names(region, configuration, regions, left);
         }
     }
 }
 
 /// Rebuilds the configuration of a machine or a region from names.
-fn place<D, P>(
+fn restore_configuration<D, P>(
     chart: &Chart<D, P>,
     state: &str,
     regions: &Names,
@@ -172,8 +172,8 @@ fn place<D, P>(
         let found = chart.ids().find(|&id| chart.node(id).name == name);
         found.ok_or_else(|| SnapshotError::Missing(name.into()))
     };
-    let mut place = Configuration::new(find(state)?);
-    let innermost = chart.node(place.state);
+    let mut configuration = Configuration::new(find(state)?);
+    let innermost = chart.node(configuration.state);
     if let Some(initial) = innermost.initial {
         return Err(SnapshotError::Passed { state: innermost.name, initial: chart.node(initial).name });
     }
@@ -184,18 +184,19 @@ fn place<D, P>(
             if !chart.ancestors(inner).any(|around| around == id) {
                 return Err(SnapshotError::Missing(name.clone()));
             }
-            place.left.insert(id, inner);
+            configuration.left.insert(id, inner);
         }
         let known: Vec<_> =
             node.regions.iter().filter_map(|region| Some((region, regions.get(region.name)?))).collect();
-        let is_active = chart.ancestors(place.state).any(|around| around == id);
+        let is_active = chart.ancestors(configuration.state).any(|around| around == id);
         if known.len() != node.regions.len() && (is_active || !known.is_empty()) {
             return Err(SnapshotError::Regions(node.name));
         }
         if !known.is_empty() {
-            let places = known.into_iter().map(|(region, state)| self::place(region, state, regions, left));
-            place.regions.insert(id, places.collect::<Result<_, _>>()?);
+            let configurations =
+                known.into_iter().map(|(region, state)| self::restore_configuration(region, state, regions, left));
+            configuration.regions.insert(id, configurations.collect::<Result<_, _>>()?);
         }
     }
-    Ok(place)
+    Ok(configuration)
 }

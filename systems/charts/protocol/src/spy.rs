@@ -35,23 +35,23 @@ impl fmt::Display for Step {
 #[derive(Clone, Debug)]
 enum Line {
     /// A state's handler was called with a signal.
-    Asked(Cow<'static, str>, &'static str),
+    Call(Cow<'static, str>, &'static str),
     /// A state handled a signal with an internal transition.
-    Hooked(Cow<'static, str>, &'static str),
+    InternalTransition(Cow<'static, str>, &'static str),
     /// A queue operation on an event, such as deferring it.
-    Done(&'static str, Cow<'static, str>),
+    QueueOperation(&'static str, Cow<'static, str>),
     /// The end of a step, with the numbers of pending and deferred events.
-    Over(usize, usize),
+    StepEnd(usize, usize),
     Text(Cow<'static, str>),
 }
 
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Asked(signal, state) => write!(f, "{signal}:{state}"),
-            Self::Hooked(signal, state) => write!(f, "{signal}:{state}:HOOK"),
-            Self::Done(what, signal) => write!(f, "{what}:{signal}"),
-            Self::Over(queued, deferred) => write!(f, "<- Queued:({queued}) Deferred:({deferred})"),
+            Self::Call(signal, state) => write!(f, "{signal}:{state}"),
+            Self::InternalTransition(signal, state) => write!(f, "{signal}:{state}:HOOK"),
+            Self::QueueOperation(what, signal) => write!(f, "{what}:{signal}"),
+            Self::StepEnd(queued, deferred) => write!(f, "<- Queued:({queued}) Deferred:({deferred})"),
             Self::Text(text) => f.write_str(text),
         }
     }
@@ -77,37 +77,37 @@ impl Spy {
     /// Records a call of a state's handler.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
-    pub(crate) fn ask(&mut self, signal: &Cow<'static, str>, state: &'static str) {
+    pub(crate) fn log_call(&mut self, signal: &Cow<'static, str>, state: &'static str) {
         if self.is_on {
-            keep(&mut self.lines, Line::Asked(signal.clone(), state));
+            keep(&mut self.lines, Line::Call(signal.clone(), state));
         }
     }
 
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
-    pub(crate) fn hook(&mut self, signal: &Cow<'static, str>, state: &'static str) {
+    pub(crate) fn log_internal_transition(&mut self, signal: &Cow<'static, str>, state: &'static str) {
         if self.is_on {
-            keep(&mut self.lines, Line::Hooked(signal.clone(), state));
+            keep(&mut self.lines, Line::InternalTransition(signal.clone(), state));
         }
     }
 
     /// Records a queue operation.
     #[inline]
     #[expect(clippy::ptr_arg, reason = "a clone of a borrowed name costs nothing")]
-    pub(crate) fn done(&mut self, what: &'static str, signal: &Cow<'static, str>) {
+    pub(crate) fn log_queue_operation(&mut self, what: &'static str, signal: &Cow<'static, str>) {
         if self.is_on {
-            keep(&mut self.lines, Line::Done(what, signal.clone()));
+            keep(&mut self.lines, Line::QueueOperation(what, signal.clone()));
         }
     }
 
     #[inline]
-    pub(crate) fn over(&mut self, queued: usize, deferred: usize) {
+    pub(crate) fn log_step_end(&mut self, queued: usize, deferred: usize) {
         if self.is_on {
-            keep(&mut self.lines, Line::Over(queued, deferred));
+            keep(&mut self.lines, Line::StepEnd(queued, deferred));
         }
     }
 
-    pub(crate) fn say(&mut self, text: impl Into<Cow<'static, str>>) {
+    pub(crate) fn log_text(&mut self, text: impl Into<Cow<'static, str>>) {
         if self.is_on {
             keep(&mut self.lines, Line::Text(text.into()));
         }

@@ -182,8 +182,8 @@ impl<D, P> On<D, P> {
         self.to(target, Entry::DeepHistory)
     }
 
-    fn to(mut self, target: &'static str, way: Entry) -> State<D, P> {
-        self.rule.target = Some((target, way));
+    fn to(mut self, target: &'static str, entry_kind: Entry) -> State<D, P> {
+        self.rule.target = Some((target, entry_kind));
         self.end()
     }
 

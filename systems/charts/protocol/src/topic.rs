@@ -21,8 +21,8 @@ pub fn topic_matches(pattern: &str, key: &str) -> bool {
             ends[first..].fill(true);
             continue;
         }
-        for place in (1..ends.len()).rev() {
-            ends[place] = ends[place - 1] && (part == "*" || part == key[place - 1]);
+        for index in (1..ends.len()).rev() {
+            ends[index] = ends[index - 1] && (part == "*" || part == key[index - 1]);
         }
         ends[0] = false;
     }

@@ -27,7 +27,7 @@ pub(crate) enum Restored {
 pub(crate) struct Traversal<'a, 'b, 'c, D, P> {
     pub(crate) chart: &'a Chart<D, P>,
     pub(crate) cx: &'b mut Cx<'c, D, P>,
-    pub(crate) place: &'b mut Configuration,
+    pub(crate) configuration: &'b mut Configuration,
     pub(crate) restored: Restored,
 }
 
@@ -46,7 +46,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     pub(crate) fn follow(&mut self, from: Id, source: Id, target: Target) {
         // Exit before resolving the target, because this exit may record the history that the transition uses.
         self.exit_up_to(from, source);
-        if target.id == source && target.way != Entry::Initial {
+        if target.id == source && target.entry_kind != Entry::Initial {
             let around = self.exit_to_parent(source);
             let target = self.resolve(target);
             self.enter_within(around, target);
@@ -58,10 +58,10 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     }
 
     /// Returns the state to enter, which for a history transition comes from the target's history.
-    fn resolve(&mut self, Target { id, way }: Target) -> Id {
-        let left = self.place.left.get(&id).copied().filter(|_| way != Entry::Initial);
+    fn resolve(&mut self, Target { id, entry_kind }: Target) -> Id {
+        let left = self.configuration.left.get(&id).copied().filter(|_| entry_kind != Entry::Initial);
         let Some(left) = left else { return id };
-        if way == Entry::DeepHistory {
+        if entry_kind == Entry::DeepHistory {
             self.restored = Restored::Within(id);
             return left;
         }
@@ -70,7 +70,7 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
 
     fn enter(&mut self, id: Id) {
         let node = self.node(id);
-        self.cx.spy.ask(&ENTRY, node.name);
+        self.cx.spy.log_call(&ENTRY, node.name);
         self.cx.spy.moved(true, node.name);
         if let Some(action) = &node.enter {
             action(self.cx);
@@ -93,16 +93,16 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
             Restored::Within(outer) => self.chart.ancestors(id).any(|id| id == outer),
             Restored::All => true,
         };
-        let before = self.place.regions.remove(&id);
-        let mut places =
+        let before = self.configuration.regions.remove(&id);
+        let mut configurations =
             before.unwrap_or_else(|| regions.iter().map(|region| Configuration::new(region.start)).collect());
-        for (chart, place) in regions.iter().zip(&mut places) {
+        for (chart, configuration) in regions.iter().zip(&mut configurations) {
             let (target, restored) =
-                if is_restored { (place.state, Restored::All) } else { (chart.start, Restored::Nothing) };
-            Traversal { chart, cx: self.cx, place, restored }.begin(target);
+                if is_restored { (configuration.state, Restored::All) } else { (chart.start, Restored::Nothing) };
+            Traversal { chart, cx: self.cx, configuration, restored }.begin(target);
         }
-        raise_completion(self.node(id), &places, self.cx);
-        self.place.regions.insert(id, places);
+        raise_completion(self.node(id), &configurations, self.cx);
+        self.configuration.regions.insert(id, configurations);
     }
 
     /// Exits a state, and returns whether it has an exit action.
@@ -112,9 +112,9 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
             self.exit_regions(id);
         }
         if node.has_history {
-            self.place.left.insert(id, self.place.state);
+            self.configuration.left.insert(id, self.configuration.state);
         }
-        self.cx.spy.ask(&EXIT, node.name);
+        self.cx.spy.log_call(&EXIT, node.name);
         self.cx.spy.moved(false, node.name);
         if let Some(action) = &node.exit {
             action(self.cx);
@@ -125,21 +125,21 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     /// Exits a state's regions in reverse order, each from its innermost state outwards.
     #[cold]
     fn exit_regions(&mut self, id: Id) {
-        let mut places = self.place.regions.remove(&id).unwrap_or_default();
-        for (chart, place) in self.node(id).regions.iter().zip(&mut places).rev() {
-            let mut at = Some(place.state);
-            let mut walk = Traversal { chart, cx: self.cx, place, restored: Restored::Nothing };
+        let mut configurations = self.configuration.regions.remove(&id).unwrap_or_default();
+        for (chart, configuration) in self.node(id).regions.iter().zip(&mut configurations).rev() {
+            let mut at = Some(configuration.state);
+            let mut traversal = Traversal { chart, cx: self.cx, configuration, restored: Restored::Nothing };
             while let Some(id) = at {
-                at = walk.exit_to_parent(id);
+                at = traversal.exit_to_parent(id);
             }
         }
-        self.place.regions.insert(id, places);
+        self.configuration.regions.insert(id, configurations);
     }
 
     /// Returns a state's parent, and logs the probe that miros would send.
     fn search(&mut self, id: Id) -> Option<Id> {
         let node = self.node(id);
-        self.cx.spy.ask(&SEARCH, node.name);
+        self.cx.spy.log_call(&SEARCH, node.name);
         node.parent
     }
 
@@ -173,12 +173,12 @@ impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     fn follow_initial(&mut self, mut at: Id) {
         loop {
             let node = self.node(at);
-            self.cx.spy.ask(&INIT, node.name);
+            self.cx.spy.log_call(&INIT, node.name);
             let Some(initial) = node.initial else { break };
             self.enter_within(Some(at), initial);
             at = initial;
         }
-        self.place.state = at;
+        self.configuration.state = at;
     }
 
     /// Exits the source and enters the target, except for a state that contains the other.

@@ -65,7 +65,7 @@ fn note(cx: &mut Cx<'_, Log>, what: &str) {
 }
 
 /// An action that logs its event.
-fn heard(cx: &mut Cx<'_, Log>, event: &Event) {
+fn log_event(cx: &mut Cx<'_, Log>, event: &Event) {
     note(cx, &event.signal);
 }
 
@@ -97,20 +97,20 @@ fn run(chart: &Chart<Log>, events: &[&'static str]) -> (Log, &'static str) {
 #[test]
 fn w3c_144_raised_events_are_processed_in_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["foo", "bar"].into_iter().for_each(|signal| cx.post(signal).unwrap());
-    let s0 = State::new("s0").enter(raise).on("foo").hook(heard).on("bar").hook(heard);
+    let s0 = State::new("s0").enter(raise).on("foo").hook(log_event).on("bar").hook(log_event);
     assert_eq!(run(&chart("s0", [s0]), &[]).0, ["foo", "bar"]);
 }
 
 #[test]
 fn w3c_158_an_action_executes_sequentially() {
     let both = |cx: &mut Cx<'_, Log>, _: &Event| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
-    let s0 = State::new("s0").on("go").hook(both).on("1").hook(heard).on("2").hook(heard);
+    let s0 = State::new("s0").on("go").hook(both).on("1").hook(log_event).on("2").hook(log_event);
     assert_eq!(run(&chart("s0", [s0]), &["go"]).0, ["1", "2"]);
 }
 
 /// Starts a machine whose entry action sets timers, and returns the events that fire within a second.
 fn timed(set: impl Fn(&mut Cx<'_, Log>) + Send + Sync + 'static) -> Log {
-    let s0 = State::new("s0").enter(set).on("event1").hook(heard).on("event2").hook(heard);
+    let s0 = State::new("s0").enter(set).on("event1").hook(log_event).on("event2").hook(log_event);
     let mut machine = Machine::start(&chart("s0", [s0]), Log::new());
     machine.advance(Instant::ZERO + Duration::from_secs(1));
     machine.data().clone()
@@ -146,14 +146,14 @@ fn w3c_189_internal_events_precede_queued_events() {
         cx.post("external").unwrap();
         cx.post_first("internal").unwrap();
     };
-    let s0 = State::new("s0").on("go").hook(both).on("external").hook(heard).on("internal").hook(heard);
+    let s0 = State::new("s0").on("go").hook(both).on("external").hook(log_event).on("internal").hook(log_event);
     assert_eq!(run(&chart("s0", [s0]), &["go"]).0, ["internal", "external"]);
 }
 
 #[test]
 fn w3c_207_a_machine_cannot_cancel_the_timers_of_another() {
     let set = |cx: &mut Cx<'_, Log>| _ = cx.after(Duration::from_millis(1), "foo").unwrap();
-    let s0 = State::new("s0").enter(set).on("foo").hook(heard).on("cancel").hook(|cx, _| _ = cx.cancel_all("foo"));
+    let s0 = State::new("s0").enter(set).on("foo").hook(log_event).on("cancel").hook(|cx, _| _ = cx.cancel_all("foo"));
     let chart = chart("s0", [s0]);
     let [mut one, mut other] = [(); 2].map(|()| Machine::start(&chart, Log::new()));
     one.handle("cancel");
@@ -185,21 +185,21 @@ fn w3c_364_entering_a_state_enters_its_initial_substate() {
 #[test]
 fn w3c_372_the_completion_event_follows_the_final_states_entry_action() {
     let last = State::new("last").within("s0").enter(|cx| note(cx, "entered")).exit(|cx| note(cx, "left")).ends();
-    let s0 = State::new("s0").initial("last").on("done.state.s0").run(heard).go("over");
+    let s0 = State::new("s0").initial("last").on("done.state.s0").run(log_event).go("over");
     assert_eq!(run(&chart("s0", [s0, last, State::new("over")]), &[]).0, ["entered", "done.state.s0", "left"]);
 }
 
 #[test]
 fn w3c_375_events_raised_on_entry_keep_their_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
-    let s1 = State::new("s1").enter(raise).on("1").hook(heard).on("2").hook(heard);
+    let s1 = State::new("s1").enter(raise).on("1").hook(log_event).on("2").hook(log_event);
     assert_eq!(run(&chart("s0", [State::new("s0").on("go").go("s1"), s1]), &["go"]).0, ["1", "2"]);
 }
 
 #[test]
 fn w3c_377_events_raised_on_exit_keep_their_order() {
     let raise = |cx: &mut Cx<'_, Log>| ["1", "2"].into_iter().for_each(|signal| cx.post(signal).unwrap());
-    let s1 = State::new("s1").on("1").hook(heard).on("2").hook(heard);
+    let s1 = State::new("s1").on("1").hook(log_event).on("2").hook(log_event);
     assert_eq!(run(&chart("s0", [State::new("s0").exit(raise).on("go").go("s1"), s1]), &["go"]).0, ["1", "2"]);
 }
 
@@ -234,7 +234,7 @@ fn w3c_388_history_restores_the_last_active_state() {
 
 #[test]
 fn w3c_396_an_action_sees_the_name_of_its_event() {
-    assert_eq!(run(&chart("s0", [State::new("s0").on("foo").hook(heard)]), &["foo", "bar"]).0, ["foo"]);
+    assert_eq!(run(&chart("s0", [State::new("s0").on("foo").hook(log_event)]), &["foo", "bar"]).0, ["foo"]);
 }
 
 #[test]
@@ -247,7 +247,8 @@ fn w3c_403a_the_first_enabled_rule_of_the_innermost_state_wins() {
 
 #[test]
 fn w3c_403b_an_event_that_no_region_handles_reaches_their_state_once() {
-    let p0 = State::new("p0").within("s0").region(region("a", "A")).region(region("b", "B")).on("event1").hook(heard);
+    let p0 =
+        State::new("p0").within("s0").region(region("a", "A")).region(region("b", "B")).on("event1").hook(log_event);
     let s0 = State::new("s0").initial("p0").on("event1").hook(never);
     let (log, _) = run(&chart("s0", [s0, p0]), &["event1"]);
     assert_eq!(log, ["a1", "b1", "event1"]);
@@ -255,14 +256,14 @@ fn w3c_403b_an_event_that_no_region_handles_reaches_their_state_once() {
 
 #[test]
 fn w3c_404_states_are_exited_innermost_first_and_regions_in_reverse_order() {
-    let p = state("p").region(region("a", "A")).region(region("b", "B")).on("go").run(heard).go("s");
+    let p = state("p").region(region("a", "A")).region(region("b", "B")).on("go").run(log_event).go("s");
     assert_eq!(run(&chart("p", [p, state("s")]), &["go"]).0[3..], ["go", "-b1", "-a1", "-p", "s"]);
 }
 
 #[test]
 fn w3c_406_states_are_entered_outermost_first_and_regions_in_order() {
     let p = state("p").region(region("a", "A")).region(region("b", "B"));
-    let s = State::new("s").on("go").run(heard).go("p");
+    let s = State::new("s").on("go").run(log_event).go("p");
     assert_eq!(run(&chart("s", [s, p]), &["go"]).0, ["go", "p", "a1", "b1"]);
 }
 
@@ -304,7 +305,7 @@ fn w3c_421_internal_events_are_consumed_until_one_triggers_a_transition() {
         ["internal3", "internal2", "internal1"].into_iter().for_each(|signal| cx.post_first(signal).unwrap());
     };
     let s0 = State::new("s0").on("go").hook(raise).on("internal3").go("s1").on("external").hook(never);
-    assert_eq!(run(&chart("s0", [s0, State::new("s1").on("external").hook(heard)]), &["go"]).0, ["external"]);
+    assert_eq!(run(&chart("s0", [s0, State::new("s1").on("external").hook(log_event)]), &["go"]).0, ["external"]);
 }
 
 #[test]
@@ -314,7 +315,7 @@ fn w3c_423_unhandled_events_are_discarded() {
 
 #[test]
 fn w3c_503_an_internal_transition_does_not_exit_its_state() {
-    let s0 = state("s0").on("foo").hook(heard).on("bar").go("s1");
+    let s0 = state("s0").on("foo").hook(log_event).on("bar").go("s1");
     assert_eq!(run(&chart("s0", [s0, state("s1")]), &["foo", "bar"]).0, ["s0", "foo", "-s0", "s1"]);
 }
 
@@ -333,7 +334,8 @@ fn w3c_506_a_self_transition_exits_and_reenters_its_state() {
 #[test]
 fn w3c_570_completion_events_of_regions_precede_that_of_their_state() {
     let p0 = State::new("p0").region(region("a", "A")).region(region("b", "B"));
-    let p0 = p0.on("done.state.a").hook(heard).on("done.state.b").hook(heard).on("done.state.p0").hook(heard);
+    let p0 =
+        p0.on("done.state.a").hook(log_event).on("done.state.b").hook(log_event).on("done.state.p0").hook(log_event);
     let (log, _) = run(&chart("p0", [p0]), &["A", "B"]);
     let done: Vec<&String> = log.iter().filter(|line| line.starts_with("done")).collect();
     assert_eq!(done, ["done.state.a", "done.state.b", "done.state.p0"]);
@@ -349,7 +351,7 @@ fn deep_history_restores_regions() {
 }
 
 #[test]
-fn a_history_transition_sees_the_exit_that_it_causes() {
+fn a_history_transition_uses_the_history_recorded_by_its_own_exit() {
     let top = state("top").initial("work").on("again").go_back("work");
     let work = state("work").within("top").initial("a").on("self").go_back("work");
     let [a, b] = [("a", "b"), ("b", "a")].map(|(name, other)| state(name).within("work").on("other").go(other));

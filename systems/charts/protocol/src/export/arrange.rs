@@ -56,11 +56,11 @@ impl Group<'_, '_> {
     /// Returns this group's edges: those between different siblings, self-loops, and those from or to the parent.
     fn links<'a>(self, edges: &'a [(usize, usize, String)]) -> Vec<Link<'a>> {
         let end = |state: usize| self.outline.part(state, self.of, self.region).map(|part| (part, state));
-        let begins = match self.of {
-            Some(of) => self.outline.begins(of, self.region),
+        let initial_state = match self.of {
+            Some(of) => self.outline.initial_state(of, self.region),
             None => self.outline.find(&self.outline.chart.initial),
         };
-        let first = begins.map(|begins| Link { from: None, to: end(begins), label: "" });
+        let first = initial_state.map(|initial_state| Link { from: None, to: end(initial_state), label: "" });
         let mut links: Vec<Link<'_>> = first.into_iter().filter(|link| link.to.is_some()).collect();
         for (from, to, label) in edges {
             let link = Link { from: end(*from), to: end(*to), label };
@@ -86,11 +86,11 @@ fn name(end: End) -> String {
 /// Combines the states' drawings at their computed positions, and adds the edges.
 fn gather(graph: &LayoutGraph, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece {
     let mut all = Piece::default();
-    if let Some(area) = place(graph, &name(None)) {
+    if let Some(area) = area_of(graph, &name(None)) {
         all.frames.push(Frame { area, shape: Shape::Point, text: Vec::new(), state: None });
     }
     for (state, piece) in states {
-        if let Some(Area { x, y, width, height }) = place(graph, &name(Some((state, 0)))) {
+        if let Some(Area { x, y, width, height }) = area_of(graph, &name(Some((state, 0)))) {
             all.put(piece, x - width / 2.0, y - height / 2.0);
         }
     }
@@ -111,7 +111,7 @@ fn gather(graph: &LayoutGraph, links: &[Link<'_>], states: Vec<(usize, Piece)>) 
     fit(all)
 }
 
-fn place(graph: &LayoutGraph, node: &str) -> Option<Area> {
+fn area_of(graph: &LayoutGraph, node: &str) -> Option<Area> {
     let node = graph.node(node)?;
     Some(Area { x: node.x?, y: node.y?, width: node.width, height: node.height })
 }

@@ -37,7 +37,7 @@ fn write_part(f: &mut fmt::Formatter<'_>, outline: &Outline<'_>, part: Part<'_>,
             writeln!(f, "{}subgraph cluster_{number} {{", indent(*depth))?;
             *depth += 1;
             writeln!(f, "{}label=\"{}\"; style=rounded;", indent(*depth), label(outline.state(number)))?;
-            let style = if outline.begins(number, None).is_some() { "" } else { ", style=invis" };
+            let style = if outline.initial_state(number, None).is_some() { "" } else { ", style=invis" };
             writeln!(f, "{}s{number} [shape=point{style}];", indent(*depth))
         }
         Part::State(number) => {
@@ -54,7 +54,7 @@ fn write_part(f: &mut fmt::Formatter<'_>, outline: &Outline<'_>, part: Part<'_>,
                 point = format!("s{number}_{nth}");
                 writeln!(f, "{}{point} [shape=point];", indent(*depth))?;
             }
-            let Some(first) = outline.begins(number, region) else { return Ok(()) };
+            let Some(first) = outline.initial_state(number, region) else { return Ok(()) };
             let head = if outline.has_inner(first) { format!(" [lhead=cluster_{first}]") } else { String::new() };
             writeln!(f, "{}{point} -> s{first}{head};", indent(*depth))
         }

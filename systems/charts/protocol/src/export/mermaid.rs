@@ -54,7 +54,7 @@ impl Display for Mermaid<'_> {
                     depth += usize::from(has_inner);
                 }
                 Part::Region(number, region) => {
-                    if let Some(first) = outline.begins(number, region) {
+                    if let Some(first) = outline.initial_state(number, region) {
                         writeln!(f, "{indent}[*] --> {}", id(first))?;
                     }
                 }

@@ -86,7 +86,7 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns the initial state of one of a state's regions.
-    pub(super) fn begins(&self, number: usize, region: Option<&str>) -> Option<usize> {
+    pub(super) fn initial_state(&self, number: usize, region: Option<&str>) -> Option<usize> {
         let initial = self.state(number).initial.iter().filter_map(|name| self.find(name));
         initial.filter(|at| *at != number).find(|at| self.part(*at, Some(number), region).is_some())
     }

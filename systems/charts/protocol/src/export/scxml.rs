@@ -68,7 +68,7 @@ impl Writer<'_, '_> {
                     let initial = self.initial(number, region);
                     self.begin(f, format_args!("state id=\"{}\"{initial}", self.region(number, region)))?;
                 }
-                if region.is_none() && outline.begins(number, None).is_none() {
+                if region.is_none() && outline.initial_state(number, None).is_none() {
                     return self.line(f, format_args!("<state id=\"{}.itself\"/>", id(&outline.state(number).name)));
                 }
                 Ok(())
@@ -99,16 +99,16 @@ impl Writer<'_, '_> {
 
     /// Returns the ID of a region's initial state, or of a placeholder if it has none: SCXML requires an active
     /// substate.
-    fn begins(&self, number: usize, region: Option<&str>) -> String {
-        let begins = self.outline.begins(number, region);
+    fn initial_state(&self, number: usize, region: Option<&str>) -> String {
+        let initial_state = self.outline.initial_state(number, region);
         let itself = || format!("{}.itself", id(&self.outline.state(number).name));
-        begins.map_or_else(itself, |begins| id(&self.outline.state(begins).name))
+        initial_state.map_or_else(itself, |initial_state| id(&self.outline.state(initial_state).name))
     }
 
     fn initial(&self, number: usize, region: Option<&str>) -> String {
-        let is_there =
-            self.outline.has_inner(number) && (region.is_none() || self.outline.begins(number, region).is_some());
-        if is_there { format!(" initial=\"{}\"", self.begins(number, region)) } else { String::new() }
+        let is_there = self.outline.has_inner(number)
+            && (region.is_none() || self.outline.initial_state(number, region).is_some());
+        if is_there { format!(" initial=\"{}\"", self.initial_state(number, region)) } else { String::new() }
     }
 
     fn transitions(&mut self, f: &mut fmt::Formatter<'_>, number: usize) -> fmt::Result {
@@ -152,7 +152,7 @@ impl Writer<'_, '_> {
                     let all: Vec<String> = regions.into_iter().map(|region| self.region(number, region)).collect();
                     all.join(" ")
                 }
-                _ => self.begins(number, None),
+                _ => self.initial_state(number, None),
             };
             let name = self.target(number, transition);
             self.line(
