@@ -38,7 +38,6 @@ impl<P> Queues<P> {
         self.ends.pop_front().or_else(|| self.next.pop_front())
     }
 
-    /// Returns the number of pending events.
     pub(crate) fn waiting(&self) -> usize {
         self.ends.len() + self.next.len()
     }

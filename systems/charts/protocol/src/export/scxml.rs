@@ -38,7 +38,6 @@ impl Writer<'_, '_> {
         writeln!(f, "{}{line}", "  ".repeat(self.depth))
     }
 
-    /// Opens an element.
     fn begin(&mut self, f: &mut fmt::Formatter<'_>, tag: impl Display) -> fmt::Result {
         f.write_str(if self.is_open { ">\n" } else { "" })?;
         write!(f, "{}<{tag}", "  ".repeat(self.depth))?;

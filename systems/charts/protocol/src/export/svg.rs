@@ -6,7 +6,6 @@ use rumormill_core::escape;
 
 use super::layout::{Area, Frame, LINE, Piece, Shape};
 
-/// A chart's layout, displayed as SVG.
 pub(super) struct Svg(pub(super) Piece);
 
 /// The margin, in pixels.
