@@ -13,7 +13,6 @@ use crate::fixture;
 use crate::server::{Server, TIMEOUT};
 use crate::support::{eventually, folder, root, run};
 
-/// The state of one scenario.
 struct Scenario {
     servers: Vec<Server>,
     /// The JSON results of the steps so far.

@@ -230,7 +230,6 @@ async fn read(lab: &Lab, run: &str, kind: &str, least: usize) -> Vec<Value> {
     events(&lab.until(&format!("/api/runs/{run}/log?kind={kind}&limit=100"), |log| events(log).len() >= least).await)
 }
 
-/// Starts a lab with the hot-potato protocol and experiment.
 async fn potato_lab() -> Lab {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("experiments")).unwrap();

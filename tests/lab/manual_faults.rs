@@ -17,7 +17,6 @@ fn numbers(numbers: &[u32]) -> Value {
     json!({ "numbers": numbers })
 }
 
-/// Returns a fault of each kind.
 fn faults() -> Vec<Value> {
     let conditions = json!({ "loss": 0.25, "duplication": 0.1, "reordering": 0.1,
         "reordering_by": { "secs": 0, "nanos": 3_000_000 }, "delay": { "secs": 0, "nanos": 1_234_567 }, "bandwidth": null, "upload": null });

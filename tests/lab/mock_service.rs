@@ -45,7 +45,6 @@ impl Service {
         Self::with_response(http("200 OK", &body.to_string())).await
     }
 
-    /// Returns the requests received so far.
     pub fn requests(&self) -> Vec<String> {
         self.requests.lock().unwrap().clone()
     }

@@ -71,7 +71,6 @@ impl Page {
     }
 }
 
-/// Returns a fixed pseudo-random sequence.
 fn draws(count: usize, below: u64) -> impl Iterator<Item = u64> {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     (0..count).map(move |_| {

@@ -13,7 +13,6 @@ use crate::store::Store;
 use crate::support::processes::{alive, signal};
 use crate::support::{eventually, folder, within};
 
-/// The number of concurrent clients.
 const WRITERS: usize = 4;
 
 /// The number of kills per test, unless `RUMORMILL_KILLS` overrides it.

@@ -79,7 +79,6 @@ impl Writer {
         format!("promised:{number}")
     }
 
-    /// The number of completed rounds.
     pub fn rounds(&self) -> u64 {
         self.rounds
     }

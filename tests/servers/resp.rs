@@ -12,7 +12,6 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects, and panics on failure.
     pub fn to(address: &str) -> Self {
         Self::connect(address).unwrap()
     }

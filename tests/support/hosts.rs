@@ -121,7 +121,6 @@ impl Hosts {
         serde_json::from_str(&ready.unwrap_or_else(|| panic!("{line}: {}", self.read(log))).unwrap()).unwrap()
     }
 
-    /// Reads a file in the working directory.
     pub fn read(&self, name: &str) -> String {
         fs::read_to_string(self.folder().join(name)).unwrap_or_default()
     }

@@ -26,9 +26,7 @@ const LIMIT: Duration = Duration::from_secs(280);
 pub struct CommandOutput {
     /// The exit code, or `None` if a signal killed the process.
     pub code: Option<i32>,
-    /// Standard output.
     pub out: String,
-    /// Standard error.
     pub err: String,
 }
 
@@ -63,7 +61,6 @@ impl CommandOutput {
     }
 }
 
-/// The root of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
@@ -127,7 +124,6 @@ pub fn within(limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
     eventually(limit, || condition().then_some(())).is_some()
 }
 
-/// Creates a temporary directory that is removed on drop.
 pub fn folder() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()
 }

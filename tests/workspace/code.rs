@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The root of the checkout.
 pub fn root() -> &'static Path {
     // This file is built as part of crates/rumormill.
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()

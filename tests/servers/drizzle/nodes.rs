@@ -35,7 +35,6 @@ pub fn md5(value: &str) -> String {
     rumormill_dht_service::drizzle::Key::of(value).to_string()
 }
 
-/// A Rumormill node.
 pub struct Ours {
     child: Running,
     /// The JSON line that it printed when ready.
