@@ -16,7 +16,6 @@ use super::{InjectedBug, Raft};
 /// The prefix of an entry's disk key. The index follows as 8 big-endian bytes.
 const ENTRY: &[u8] = b"entry/";
 
-/// The disk key of the snapshot metadata.
 const SNAPSHOT_METADATA: &[u8] = b"mark";
 
 #[derive(Clone, Debug, Serialize)]

@@ -8,10 +8,8 @@ use super::Raft;
 use super::log::Log;
 use super::message::{Command, Member};
 
-/// The disk key of the identity.
 const ID: &[u8] = b"id";
 
-/// The disk key of the term and the vote.
 const VOTE: &[u8] = b"vote";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +51,6 @@ impl<C: Command> Stored<C> {
         Log::keys(cx).iter().map(Vec::as_slice).chain([VOTE, ID]).for_each(|key| cx.set_aside(key));
     }
 
-    /// Deletes all state.
     pub fn wipe(cx: &mut Context<'_, Raft<C>>) {
         Log::keys(cx).iter().for_each(|key| cx.forget(key));
         cx.forget(VOTE);

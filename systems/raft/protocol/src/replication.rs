@@ -30,7 +30,6 @@ impl<C: Command> Raft<C> {
         self.advance(cx);
     }
 
-    /// Appends an entry of the current term.
     pub(super) fn append(&mut self, cx: &mut Context<'_, Self>, payload: Payload<C>) {
         debug_assert!(matches!(self.state, State::Leader(_)), "only the leader creates entries");
         self.log.append(cx, Entry { term: self.vote.term, payload });
@@ -63,7 +62,6 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends every follower the entries that it lacks.
     pub(super) fn replicate_to_all(&mut self, cx: &mut Context<'_, Self>) {
         for member in self.followers() {
             self.replicate_to(cx, member);

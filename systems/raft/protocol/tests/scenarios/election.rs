@@ -13,7 +13,8 @@ use rumormill_sim::{Settings, Simulation};
 const SEEDS: u64 = 150;
 const NO_PEERS: Peers = Peers::Numbers(Vec::new());
 
-/// Runs with 15 s of crashes, pauses, clock faults and partitions. The peers in `lose_disks` may restart without a disk.
+/// Runs with 15 s of crashes, pauses, clock faults and partitions. The peers in `lose_disks` may restart without a
+/// disk.
 fn elect(seed: u64, lose_disks: Peers) -> (Outcome, Vec<Event>) {
     let mut rng = Rng::new(seed);
     let peers = 3 + rng.below(5) as u32;

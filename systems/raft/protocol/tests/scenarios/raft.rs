@@ -47,7 +47,8 @@ fn bootstrap() -> Plan {
 }
 
 /// A plan with 40 reads, and 18 s of faults from `nemeses` nemeses in turn. A nemesis's rate of faults is inversely
-/// proportional to its duration. Only a fixed minority of the `founders` ever loses its disk: a quorum must stay intact.
+/// proportional to its duration. Only a fixed minority of the `founders` ever loses its disk: a quorum must stay
+/// intact.
 fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
     let (mut plan, start, duration) = (bootstrap(), Duration::from_millis(300), Duration::from_secs(18) / nemeses);
     for read in 0..40 {
