@@ -10,7 +10,6 @@ use crate::{Chart, Cx, Event};
 /// An entry or exit action.
 pub(crate) type Action<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>) + Send + Sync>;
 
-/// The action of a transition.
 pub(crate) type Reaction<D, P> = Box<dyn Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync>;
 
 pub(crate) type Guard<D, P> = Box<dyn Fn(&D, &Event<P>) -> bool + Send + Sync>;
