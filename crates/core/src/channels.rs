@@ -98,7 +98,7 @@ impl<M: Wire> Channels<M> {
         cx.send(to, Packet { epoch, sequence, message: Some(message) });
     }
 
-    /// Takes a packet, and returns the messages that can now be delivered.
+    /// Handles a received packet, and returns the messages that can now be delivered.
     #[must_use]
     pub fn receive<P>(&mut self, cx: &mut Context<'_, P>, from: PeerId, packet: Packet<M>) -> Vec<M>
     where

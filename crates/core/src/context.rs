@@ -252,8 +252,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Marks a named point, at which a [fault can be aimed](crate::plan::Trigger::Reached) and which a search can be
-    /// [asked to reach](crate::coverage::Coverage::reachable).
+    /// Marks a named point in the code, for use as a [fault trigger](crate::plan::Trigger::Reached) or in a
+    /// [reachability assertion](crate::coverage::Coverage::reachable).
     #[inline]
     pub fn reach(&mut self, point: &'static str) {
         if self.effects.recording() {

@@ -25,9 +25,9 @@ pub struct Coverage<P: Protocol> {
 pub enum Probe<P: Protocol> {
     /// Whether a peer calls [`Context::reach`](crate::Context::reach) with the name.
     Reachable,
-    /// Whether this ever reports a value.
+    /// Whether the function ever reports a value.
     Sometimes(Arc<Abstraction<P>>),
-    /// The distinct values that this reports.
+    /// The distinct values that the function reports.
     States(Arc<Abstraction<P>>),
 }
 
@@ -60,8 +60,8 @@ impl<P: Protocol> Coverage<P> {
         Self { probe, ..Self::reachable(name) }
     }
 
-    /// An abstract state of two peers, computed for the activated peer and each other one, such as which has the longer
-    /// log. Unlike a state of all peers, it does not get more values in a larger run.
+    /// An abstract state of a pair of peers, such as which has the longer log, computed for the activated peer and each
+    /// other peer. Unlike with a global state, the number of values does not grow with the number of peers.
     #[must_use]
     pub fn pairs<S: Hash>(name: &'static str, relation: impl Fn(&P, &P) -> S + Send + Sync + 'static) -> Self {
         let probe = Probe::States(Arc::new(move |peer, world, report| {
@@ -71,7 +71,7 @@ impl<P: Protocol> Coverage<P> {
         Self { probe, ..Self::reachable(name) }
     }
 
-    /// Evaluates it only after activations that wrote to the disk or entered a state, which is faster.
+    /// Evaluates this item only after activations that wrote to the disk or entered a state, which is faster.
     #[must_use]
     pub fn after_changes(self) -> Self {
         Self { is_after_changes: true, ..self }

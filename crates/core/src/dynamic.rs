@@ -56,10 +56,10 @@ pub trait Hosted: Protocol {
     /// See [`Wire::MAX_BYTES`].
     fn max_message_bytes(config: &Self::Config) -> usize;
 
-    /// Whether the protocol wants to know activations ahead of time.
+    /// Returns whether the runtime should call [`Hosted::announce_next`].
     fn takes_announcements(config: &Self::Config) -> bool;
 
-    /// Tells a peer its next activation.
+    /// Notifies a peer of its next activation in advance.
     fn announce_next(&mut self, config: &Self::Config, next: Announcement<'_, Self>);
 }
 

@@ -141,7 +141,7 @@ pub trait Host {
     /// Calls `visit` with every key that starts with `prefix` and its value, in byte order.
     fn scan(&self, me: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]));
 
-    /// Returns whether the runtime found, when it started `me`, that the disk may be older than it once was.
+    /// Returns whether the runtime detected a possible disk rollback when it started `me`.
     fn is_rolled_back(&self, me: PeerId) -> bool {
         let _ = me;
         false

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Evidence {
-    /// The run had events that the property is about.
+    /// The run had events relevant to the property.
     Seen,
     /// The run had no such events, so the property holds vacuously.
     Absent,
@@ -23,8 +23,8 @@ impl Evidence {
         if is_seen { Self::Seen } else { Self::Absent }
     }
 
-    /// Returns the evidence in a history, given for each successful operation whether it observes the state and whether it
-    /// updates it. Without both, any history is consistent.
+    /// Classifies a history, given an (observes state, updates state) pair for each successful operation. A history
+    /// without both an observation and an update is vacuously consistent.
     pub fn of_history(successes: impl IntoIterator<Item = (bool, bool)>) -> Self {
         match successes.into_iter().fold((false, false), |any, it| (any.0 || it.0, any.1 || it.1)) {
             (true, true) => Self::Seen,
@@ -40,7 +40,7 @@ impl Evidence {
 pub enum Gap {
     /// A property checks the clients' history, but no client made a call.
     NoClients,
-    /// No operation succeeded, or not those that a property of the history needs.
+    /// No operation succeeded, or none of a kind that a history property needs.
     NoSuccess,
     /// The runs ended at time zero with timers or messages pending, or never got beyond the peers' starts.
     Idle,

@@ -123,7 +123,7 @@ pub struct Init {
 }
 
 impl Init {
-    /// Creates the value for a peer that has started `incarnation` times before in the run with this seed.
+    /// Creates the arguments for a peer. `incarnation` is the number of its earlier starts in the run.
     #[inline]
     #[must_use]
     pub const fn new(seat: Seat, me: PeerId, seed: u64, incarnation: u64) -> Self {
@@ -181,7 +181,7 @@ impl std::fmt::Display for Value {
     }
 }
 
-/// The reason why parameters do not give a configuration.
+/// An error in building a configuration from parameters.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParameterError {

@@ -22,7 +22,7 @@ const REPORTERS_MAX: usize = 64;
 pub struct Rules {
     /// A member that is silent for longer is suspected, and is declared dead if it fails a probe.
     pub silence: Duration,
-    /// The same timeout for a member that several others have reported.
+    /// Replaces `silence` for a member that several others have reported as failed.
     pub reported_silence: Duration,
     /// How long a departed member is remembered.
     pub remember: Duration,

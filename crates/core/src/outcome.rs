@@ -34,8 +34,8 @@ impl Outcome {
         }
     }
 
-    /// Explains a [`Outcome::TimeLimit`] that only missing calls of `done` have caused. `running` has the number of each
-    /// peer that is up, whether it has called `done`, and whether it meets its targets. Only runtimes call this.
+    /// Explains an [`Outcome::TimeLimit`] caused only by peers that never called `done`. `running` yields (peer number,
+    /// called `done`, meets its targets) for each live peer. Only runtimes call this.
     #[doc(hidden)]
     pub fn waiting_for_done(running: &mut dyn Iterator<Item = (u32, bool, bool)>) -> Option<String> {
         let (mut all, mut waiting) = (0, Vec::new());

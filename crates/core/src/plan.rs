@@ -294,13 +294,13 @@ pub enum Fault {
 pub enum NatKind {
     /// No NAT.
     Public,
-    /// Lets every peer in while the inner peer sends to any.
+    /// Accepts messages from any peer while the internal peer has an active mapping.
     FullCone,
-    /// Lets in the peers to which the inner peer has sent.
+    /// Accepts messages only from peers that the internal peer has sent to.
     Restricted,
-    /// Like [`NatKind::Restricted`], but only from the port to which it has sent, so never from a symmetric NAT.
+    /// Like [`NatKind::Restricted`], but the source port must match too, which excludes senders behind a symmetric NAT.
     PortRestricted,
-    /// Like [`NatKind::PortRestricted`], with another port for each destination. Only a message reveals that port.
+    /// Like [`NatKind::PortRestricted`], with a separate port per destination, learned only by receiving from it.
     Symmetric,
 }
 
@@ -324,7 +324,7 @@ impl NatKind {
 /// The maximum number of commits that [`DiskFault::LoseTail`] can lose.
 pub const LOST_COMMITS_MAX: u32 = 16;
 
-/// A fault of a disk. The three that lose data first crash a peer that is up.
+/// A disk fault. `RollBack`, `LoseTail` and `Corrupt` first crash the peer if it is up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]

@@ -22,8 +22,8 @@ const LABELS: [(&str, &str); 4] = [
     ("journals_differ", "state_machine_safety"),
 ];
 
-/// Returns what text for people calls the property `name`. It differs from `name` only for a few built-in properties.
-/// [`Property::name`], [`Violation::property`], JSON and stored files always have the name.
+/// Returns the display name of a property, which differs from `name` only for a few built-in properties.
+/// [`Property::name`], [`Violation::property`], JSON and stored files always use `name`.
 #[must_use]
 pub fn label(name: &str) -> &str {
     LABELS.iter().find(|entry| entry.0 == name).map_or(name, |entry| entry.1)
@@ -120,19 +120,19 @@ pub trait Monitor {
         Ok(())
     }
 
-    /// Returns whether it needs events of this kind. An unrecorded simulation builds only those that some monitor needs.
+    /// Returns whether the monitor needs events of this kind. Unrecorded runs skip kinds that no monitor needs.
     fn reads(&self, kind: Kind) -> bool {
         let _ = kind;
         true
     }
 
-    /// Returns an independent copy, if it can be copied. A search then branches from snapshots instead of by replay.
+    /// Returns an independent copy, if supported, which lets a search branch from snapshots instead of replaying.
     fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
         None
     }
 
-    /// Returns whether the events so far gave it anything to check. A monitor that got no event of a kind that it
-    /// [reads](Monitor::reads) never counts as having seen evidence.
+    /// Returns whether the events so far exercised the property. A monitor that has received no event of a kind that it
+    /// [reads](Monitor::reads) never counts as exercised.
     fn evidence(&self) -> Evidence {
         Evidence::Seen
     }
@@ -165,8 +165,8 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
-    /// An invariant of the global state whose check also gets the peer that was just activated, and a memory that
-    /// survives crashes. It can state facts about the whole run so far, and need not check again what has not changed.
+    /// A stateful global invariant. The check also receives the peer that was just activated, and its own state `S`,
+    /// which survives crashes. It can therefore refer to the run's history and skip unchanged peers.
     #[must_use]
     pub fn incremental<S: Clone + Default + Send + Sync + 'static, V: CheckResult>(
         name: &'static str,

@@ -36,7 +36,7 @@ pub const NOTES: [&str; 10] = [LABEL, ROLE, LOG, CELL, MATRIX, INVOKED, RETURNED
 /// Only the peers up to this number publish logs, tables, matrices and requests.
 pub const PEERS_MAX: u32 = 100;
 
-/// The maximum number of log entries in one note: the last ones.
+/// The maximum number of log entries in one note. Older entries are omitted.
 pub const ENTRIES_MAX: u64 = 128;
 
 /// The maximum number of characters of a name, role or cell, and of any other field.
@@ -60,7 +60,7 @@ pub enum View {
 }
 
 impl<P: Protocol> Context<'_, P> {
-    /// Names this peer, such as by its site. The page shows the name in place of its number.
+    /// Sets this peer's display name, such as its site. The page shows the name in place of the peer's number.
     pub fn show_name(&mut self, name: impl Display) {
         self.publish(LABEL, 0, format_args!("{}", Field(name, SHORT)));
     }
@@ -176,7 +176,7 @@ impl<P: Protocol> Context<'_, P> {
     }
 }
 
-/// A value as one field: at most this many characters, and no tab or other control character.
+/// Formats a value as a note field, with a maximum length and without tabs or other control characters.
 struct Field<T>(T, usize);
 
 impl<T: Display> Display for Field<T> {

@@ -20,7 +20,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         "message"
     }
 
-    /// Returns the kind that this one was split from after a release. Faults that name it still select the message.
+    /// Returns the message's kind in earlier releases, if that kind was split. Faults can select it by either name.
     #[doc(hidden)]
     fn former_kind(&self) -> &'static str {
         self.kind()

@@ -1,4 +1,4 @@
-//! The erased protocol forwards what only real peers use; the simulator's tests cover the rest.
+//! Tests the parts of type erasure that only real peers use. The simulator's tests cover the rest.
 
 use std::rc::Rc;
 use std::time::Duration;

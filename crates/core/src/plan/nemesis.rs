@@ -15,7 +15,7 @@ use super::Peers;
 pub struct Nemesis {
     /// How long the nemesis injects faults. Then it recovers from all of them.
     pub duration: Duration,
-    /// How long the run continues after that, at least, so that liveness can be checked.
+    /// The minimum length of the fault-free period that follows, in which liveness can be checked.
     pub settle: Duration,
     /// The kinds from which each seed chooses.
     pub kinds: Vec<FaultKind>,
@@ -25,12 +25,12 @@ pub struct Nemesis {
     pub down_max: Option<u32>,
     /// The peers that may restart with an empty disk.
     pub lose_disks: Peers,
-    /// [Requests](crate::Launch::request) that it sends to peers. `{peer}` stands for a random peer's number.
+    /// [Requests](crate::Launch::request) that the nemesis sends. `{peer}` is replaced with a random peer's number.
     pub requests: Vec<String>,
 }
 
 impl Nemesis {
-    /// A nemesis with the default kinds, under which no disk is lost, and which settles for as long as it was active.
+    /// Creates a nemesis with the default fault kinds, no disk loss, and a fault-free period of the same `duration`.
     #[must_use]
     pub fn new(duration: Duration) -> Self {
         Self {
@@ -95,11 +95,11 @@ impl FaultKind {
 pub struct Clients {
     /// The number of clients.
     pub count: u32,
-    /// How long they make calls.
+    /// How long the clients keep making calls.
     pub duration: Duration,
-    /// How long a client waits for a call, whose outcome is then unknown.
+    /// The timeout of a call. After a timeout, the call's outcome is unknown.
     pub timeout: Duration,
-    /// The peers that they call.
+    /// The peers that the clients call.
     pub peers: Peers,
 }
 

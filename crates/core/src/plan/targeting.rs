@@ -33,17 +33,17 @@ impl Messages {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Intercept {
-    /// Drops the next one.
+    /// Drops the next message.
     DropNext,
-    /// Delays the next one by this long.
+    /// Delays the next message by the given duration.
     DelayNext(Duration),
-    /// Delivers the next one, and a copy this much later.
+    /// Delivers the next message, and a duplicate after the given delay.
     DuplicateNext(Duration),
-    /// Drops all for this long.
+    /// Drops all selected messages for the given duration.
     DropFor(Duration),
-    /// Holds all for this long, then delivers them.
+    /// Holds all selected messages for the given duration, then delivers them.
     HoldFor(Duration),
-    /// Holds all until [`Intercept::Release`].
+    /// Holds all selected messages until [`Intercept::Release`].
     Hold,
     /// Ends the holds of the same selection, or all holds for [`Messages::ALL`], and delivers their messages.
     Release,
@@ -56,8 +56,8 @@ pub enum Intercept {
 pub enum Trigger {
     /// Just after a handler that wrote to the disk, before the write is durable.
     AfterWrite,
-    /// Just before a message of this kind, or of any, leaves. Earlier writes are durable. The message and those that
-    /// the peer sends after it at that instant are lost.
+    /// Just before a message of this kind (any kind for `None`) is sent. Earlier writes are durable. The message is
+    /// lost, as are the peer's subsequent messages at the same instant.
     BeforeSend(Option<String>),
     /// Just after a handler that called [`Context::reach`](crate::Context::reach) with this name.
     Reached(String),
@@ -82,7 +82,7 @@ impl Fault {
     }
 }
 
-/// Defines the list of a fault's selections of peers, by shared or by mutable reference.
+/// Defines an accessor for a fault's peer selections, by shared or by mutable reference.
 macro_rules! selections {
     ($(#[$doc:meta])* $name:ident $(, $mutable:tt)?) => {
         $(#[$doc])*
@@ -119,7 +119,7 @@ impl Fault {
         peers
     );
     selections!(
-        /// Like [`Fault::peers`], for changing them.
+        /// Like [`Fault::peers`], but returns mutable references.
         peers_mut,
         mut
     );
