@@ -71,7 +71,7 @@ pub enum Model {
 }
 
 impl Model {
-    /// The first nine models with their names.
+    /// The first nine entries of [`Model::NAMED`], which lists every model.
     #[deprecated(note = "use `Model::NAMED`, which has every model")]
     pub const ALL: [(&str, Self); 9] = *Self::NAMED.first_chunk().expect("there are more than nine models");
 
@@ -121,7 +121,7 @@ pub struct Analysis {
     pub undecided: Option<String>,
     /// Notes on ignored input, assumptions, and anomalies that the checker could not rule out.
     pub notes: Vec<String>,
-    /// For `set-full`: the nanoseconds until each element was in all later reads, in ascending order.
+    /// For `set-full`: the nanoseconds each element took to become visible to all later reads, in ascending order.
     #[serde(skip)]
     pub stable_latencies: Vec<u64>,
     /// Whether the check is undecided because it exceeded a search limit.
@@ -168,7 +168,7 @@ impl Analysis {
         (self.undecided, self.is_over_limit) = (Some(format!("{why}{RAISE_LIMIT}")), true);
     }
 
-    /// Adds a note, unless another key has added it.
+    /// Adds a note, unless it is a duplicate.
     fn note(&mut self, text: String) {
         if !self.notes.contains(&text) {
             self.notes.push(text);
@@ -214,7 +214,8 @@ impl<'a> Entry<'a> {
         self.operation.outcome == Outcome::Ok
     }
 
-    /// Returns an update's value: as in Knossos, that of its successful completion, unless that only acknowledges it.
+    /// Returns an update's value. As in Knossos, a successful completion's value overrides the invocation's, unless it
+    /// is a bare acknowledgement such as `:ok`.
     fn value(&self) -> &'a Datum {
         let is_acknowledgement = match self.result {
             Datum::Nil => true,
@@ -224,7 +225,7 @@ impl<'a> Entry<'a> {
         if self.is_ok() && (!is_acknowledgement || *self.argument == Datum::Nil) { self.result } else { self.argument }
     }
 
-    /// Returns a transaction's steps, given the names of a write. `[:r key]` is a read of nil.
+    /// Parses a transaction's micro-operations. `write` lists the names that denote a write. `[:r key]` reads nil.
     fn steps(&self, write: &[&str]) -> Result<impl Iterator<Item = Result<Step<'a>, BadInput>>, BadInput> {
         let malformed = move || self.expected(&format!("a list of [:r key value] and [:{} key value]", write[0]));
         let parse = move |step: &'a Datum| {

@@ -1,4 +1,4 @@
-//! Client operations and their histories, from a protocol's declaration to a consistency check.
+//! Client workloads: generates operations, records their history, and checks its consistency.
 //!
 //! A [`Workload`] is a set of operations with their sequential specification: [`Register`], [`KeyValue`], [`Set`],
 //! [`Counter`], or a model of your own. A protocol takes [`Call`]s as its requests, forwards
@@ -49,7 +49,7 @@ pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound = "")]
 pub struct Call<W: Workload> {
-    /// Unique in the run.
+    /// The call's id, unique in the run.
     pub id: u64,
     /// The operation.
     pub operation: W::Operation,
@@ -84,7 +84,7 @@ impl<W: Workload> Debug for Call<W> {
 /// One operation of a typed history.
 #[derive(Clone)]
 pub struct Record<W: Workload> {
-    /// The call's id as the number, and a session: calls that completed one after another at one peer.
+    /// `number` is the call's id. `session` groups calls that completed sequentially at one peer.
     pub id: OperationId,
     /// The operation.
     pub operation: W::Operation,
@@ -94,7 +94,7 @@ pub struct Record<W: Workload> {
     pub completed: Option<(Instant, W::Reply)>,
 }
 
-/// The property `linearizable`: a single copy of the state could have given all replies, each during its call.
+/// The property `linearizable`: every call appears to take effect atomically between its invocation and its reply.
 #[must_use]
 pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
     let about = "every operation appears to take effect at one instant between its call and its reply";
@@ -151,7 +151,7 @@ fn to_history<W: Workload>(records: &[Record<W>]) -> Option<SessionHistory> {
     })
 }
 
-/// A workload as a model, with its initial state.
+/// Adapts a workload to the linearizability checker. Holds the initial state.
 struct Sequential<W>(W);
 
 impl<W: Workload> Model for Sequential<W> {

@@ -22,7 +22,7 @@ use super::{Key, Kind, Label, Operation, OperationId, Order, Replica, SessionHis
 pub struct Builder {
     history: SessionHistory,
     next: BTreeMap<u64, u64>,
-    /// In seconds.
+    /// The current time in seconds.
     clock: u64,
 }
 

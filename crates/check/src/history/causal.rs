@@ -50,7 +50,7 @@ pub fn memory(history: &SessionHistory) -> Verdict {
     check(history, memory::find)
 }
 
-/// Searches for the bad patterns of causal consistency, and then for those of `further`.
+/// Searches for the bad patterns of causal consistency, then runs the additional check `further`.
 fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,

@@ -128,7 +128,7 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
     Ok(judged)
 }
 
-/// Checks that a counter's total is within bounds. Each update comes with whether the read must reflect it.
+/// Checks that a counter's total is within bounds. Each update's flag is set if the read must reflect it.
 fn counter<'a>(
     read: &'a Operation,
     total: i64,
@@ -156,8 +156,8 @@ fn counter<'a>(
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
-/// Checks that a read in quiescence returned the newest required write, or one that may be newer. Each update comes
-/// with whether the read must reflect it.
+/// Checks that a read in quiescence returned the newest required write, or one that may be newer. Each update's flag is
+/// set if the read must reflect it.
 fn newest<'a>(
     read: &'a Operation,
     (value, from): (Option<&Value>, Option<OperationId>),
@@ -196,7 +196,7 @@ impl Knowledge for TimeBounds {
         update.operation.invoked <= self.upto
     }
 
-    /// Uses only session order, which is the part of the causal order that two updates reveal by themselves.
+    /// Uses only session order, which can be determined without computing the causal order.
     fn is_before(&self, first: Update<'_>, second: Update<'_>) -> bool {
         let (first, second) = (first.operation, second.operation);
         first.is_answered() && first.id.session == second.id.session && first.id < second.id

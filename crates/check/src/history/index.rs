@@ -37,7 +37,6 @@ pub(super) struct Index<'a> {
     pub before: Vec<Option<Node>>,
     /// For each operation, the operation of another session that precedes it through a session token.
     pub after: Vec<Option<Node>>,
-    /// Each operation's source.
     pub source: Vec<Source>,
     /// Each operation's key, as an index.
     pub key: Vec<u32>,

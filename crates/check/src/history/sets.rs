@@ -159,10 +159,10 @@ impl<'a> Updates<'a> {
 
 /// The updates that are known to precede a read and that contradict its result.
 struct Contradicting<'a> {
-    /// The newest of those that have a version.
+    /// The contradicting update with the highest version.
     newest: Option<(Version, Update<'a>)>,
     all: Vec<Update<'a>>,
-    /// Whether all of them have a version.
+    /// Whether every contradicting update has a version.
     all_have_versions: bool,
 }
 

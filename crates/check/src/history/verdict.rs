@@ -60,8 +60,8 @@ impl Verdict {
         }
     }
 
-    /// Converts it to a property's result that names the witness's operations as `#ID`, by their ids in the trace.
-    /// The lab and the report then draw them.
+    /// Converts the verdict to a property result. The error lists the witness's operations as `#ID`, using their trace
+    /// ids, so that the lab and the report can draw them.
     ///
     /// # Errors
     /// Unless the guarantee holds.

@@ -12,16 +12,16 @@ use super::{
 pub struct Checker {
     /// The model.
     pub model: Model,
-    /// Transactions must satisfy all of these. The default is strict serializability.
+    /// The consistency models that transactions must satisfy. The default is strict serializability.
     pub consistency: Vec<Consistency>,
     /// Whether each key is checked independently. The key is in the field `key`, or else every value is a pair `[key
     /// value]`. For registers, pairs are detected automatically.
     pub is_independent: bool,
-    /// The sum of a bank's balances. The default is that of the first read.
+    /// The expected sum of a bank's balances. Defaults to the sum in the first read.
     pub total: Option<i64>,
     /// Whether a bank's balances may be negative.
     pub allows_negative_balances: bool,
-    /// The initial value of every register, string or counter. For transactions, a map gives that of each key.
+    /// The initial value of every register, string or counter. For transactions, it may be a map from key to value.
     pub initial: Datum,
     /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Strict models from
     /// repeatable read up imply it.
@@ -88,7 +88,7 @@ impl Checker {
         Ok(analysis)
     }
 
-    /// Refuses a history that lacks the values or the orders that the model needs.
+    /// Returns an error if the model needs values, real-time order or process order that the history does not record.
     fn accept(&self, history: &History) -> Result<(), BadInput> {
         if let Some(error) = history.source.missing_value.as_ref().filter(|_| self.model != Model::Mutex) {
             return Err(error.clone());
@@ -141,7 +141,7 @@ impl Checker {
         Ok(())
     }
 
-    /// Returns the orders of operations on which the verdict depends.
+    /// Returns whether the verdict depends on real-time order and on process order.
     fn orders(&self) -> Orders {
         let any = |has: fn(Consistency) -> bool| self.consistency.iter().copied().any(has);
         let is_register = self.model == Model::RwRegister;

@@ -1,4 +1,4 @@
-//! The counter and the bank: reads whose sums must be within bounds.
+//! Checkers for the counter and bank models.
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Outcome};
 
@@ -61,7 +61,7 @@ impl Sums {
     }
 }
 
-/// Transfers keep the total, so every read must see it.
+/// Checks that the balances in every read add up to the expected total, which transfers preserve.
 pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
     let mut expected = checker.total.map(|total| (i128::from(total), None));
     let mut reads = 0;

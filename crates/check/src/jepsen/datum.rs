@@ -39,19 +39,19 @@ impl Datum {
         Self::Map(entries)
     }
 
-    /// Returns the integer, if it is one.
+    /// Returns the value as an integer, or `None` for any other type.
     #[must_use]
     pub fn int(&self) -> Option<i64> {
         if let Self::Int(number) = self { Some(*number) } else { None }
     }
 
-    /// Returns the text, if it is one.
+    /// Returns the value as text, or `None` for any other type.
     #[must_use]
     pub fn text(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    /// Returns the items of a list. `nil` has none.
+    /// Returns the items of a list. `nil` counts as an empty list.
     #[must_use]
     pub fn items(&self) -> Option<&[Self]> {
         match self {
@@ -61,13 +61,13 @@ impl Datum {
         }
     }
 
-    /// Returns the items of a list of two.
+    /// Returns the items of a two-element list.
     #[must_use]
     pub fn pair(&self) -> Option<(&Self, &Self)> {
         if let [first, second] = self.items()? { Some((first, second)) } else { None }
     }
 
-    /// Returns the entries, if it is a map.
+    /// Returns the entries of a map, or `None` for any other type.
     #[must_use]
     pub fn entries(&self) -> Option<&[(Self, Self)]> {
         if let Self::Map(entries) = self { Some(entries) } else { None }

@@ -1,4 +1,4 @@
-//! Turns the events of a file into operations, and accounts for everything in the file that is not used.
+//! Pairs a file's events into operations, and reports any input that is ignored.
 
 use serde::Serialize;
 
@@ -31,11 +31,11 @@ pub(super) struct Source {
     /// The error to report if the model needs values and an event lacks one.
     pub(super) missing_value: Option<BadInput>,
     pub(super) lacks_processes: bool,
-    /// The order of the field `time`, where it differs.
+    /// The event order according to the `time` field, if it differs from the history's order.
     pub(super) by_time: Option<order::ByTime>,
 }
 
-/// The field `type`.
+/// The value of an event's `type` field.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Type {
     Invocation,
@@ -104,11 +104,11 @@ impl Tally {
     }
 }
 
-/// The events of a file in its order.
+/// The parsed events, in file order.
 #[derive(Default)]
 pub(super) struct Events {
     events: Vec<Event>,
-    /// The names of the unknown fields, by their bits.
+    /// The names of the unknown fields, indexed by bit position.
     unknown: Vec<String>,
     pub(super) other_lines: usize,
     /// The log lines with text after the value.
@@ -116,7 +116,6 @@ pub(super) struct Events {
 }
 
 impl Events {
-    /// Sets a field of an event.
     pub(super) fn set(&mut self, event: &mut Event, name: &str, value: Datum) -> Result<(), String> {
         if let Some(place) = KNOWN.iter().position(|known| *known == name) {
             if event.known >> place & 1 == 1 {

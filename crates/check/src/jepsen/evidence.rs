@@ -1,4 +1,4 @@
-//! Whether a history without an anomaly exercised its model.
+//! Detects histories that pass vacuously because they do not exercise the model.
 
 use super::{Analysis, Datum, History, Model, Operation, Outcome};
 

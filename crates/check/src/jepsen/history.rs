@@ -56,7 +56,7 @@ pub struct Operation {
     pub times: [u64; 2],
     /// The line of the invocation in its file, or 0.
     pub line: usize,
-    /// Whether it has the field `final?`.
+    /// Whether the operation is marked `final?`.
     #[serde(skip)]
     pub(super) is_final: bool,
 }
@@ -106,7 +106,7 @@ pub struct History {
     pub operations: Vec<Operation>,
     /// The number of events, including those of the nemesis.
     pub(super) events: usize,
-    /// The operation in flight of each process.
+    /// The index of each process's in-flight operation.
     pub(super) pending: BTreeMap<i64, usize>,
     /// Whether the file had completions only, so that the real-time order is unknown.
     pub(super) is_unordered: bool,
@@ -123,7 +123,7 @@ impl PartialEq for History {
 impl Eq for History {}
 
 impl History {
-    /// Returns how many events of its file were read, used and ignored.
+    /// Returns how many events in the source file were read, used and ignored.
     #[must_use]
     pub fn event_counts(&self) -> EventCounts {
         self.source.counts

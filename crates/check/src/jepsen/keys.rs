@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{BadInput, Checker, Datum, Entry, History, Model, Operation};
 
-/// Groups the operations by key. The field `key` splits only `kv`, unless keys are declared independent: elsewhere it
-/// may mean anything, and a wrong split hides anomalies.
+/// Groups the operations by key. The `key` field is used only for `kv` or if keys are declared independent. In other
+/// histories its meaning is unknown, and a wrong split would hide anomalies.
 pub(super) fn partition<'a>(
     checker: &Checker,
     history: &'a History,

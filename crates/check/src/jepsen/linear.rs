@@ -1,4 +1,4 @@
-//! Linearizability, by cheap necessary conditions and then by the search of [`crate::history::linear`].
+//! Checks linearizability with cheap necessary conditions and the search in [`crate::history::linear`].
 
 mod cell;
 mod multi;
@@ -27,7 +27,7 @@ trait Specification<'a> {
 
     fn reads(access: &Self::Access) -> bool;
 
-    /// Returns the parts of the state that are only read and overwritten.
+    /// Returns the parts of the state that behave as read/write registers.
     fn cells<'c>(&'c self, calls: &[Call<'c, Self::Access>]) -> Vec<Cell<'c>>;
 
     /// Returns the index of an operation that observed an unreachable state. This check may be slower than the search.
@@ -35,11 +35,11 @@ trait Specification<'a> {
         None
     }
 
-    /// Searches for a linearization, from the initial state or from any.
+    /// Searches for a linearization from the initial state if `is_from_start`, or else from an arbitrary state.
     fn decide(&self, calls: &[Call<'_, Self::Access>], is_from_start: bool, limit: usize) -> Found;
 }
 
-/// An operation of the history. It is optional unless it has the index of its completion.
+/// An operation to linearize. If `completed` is `None`, it is optional: a linearization may omit it.
 struct Call<'a, A> {
     entry: &'a Entry<'a>,
     access: &'a A,
@@ -129,8 +129,8 @@ fn search<'c, A: 'c, M: linear::Model<Operation: 'c>>(
     search_within(model, &timed.collect::<Vec<_>>(), limit)
 }
 
-/// Returns a contradictory part of the history with a minimal set of required operations, and whether it depends on the
-/// initial state. Every step only weakens the history, so the witness is a proof.
+/// Shrinks a non-linearizable history to a witness, and returns whether the witness depends on the initial state. Each
+/// step only removes constraints, so a non-linearizable witness proves that the history is non-linearizable.
 fn witness<'a, 'c, S: Specification<'a>>(
     model: &S,
     mut calls: Vec<Call<'c, S::Access>>,
@@ -152,7 +152,7 @@ fn witness<'a, 'c, S: Specification<'a>>(
     let is_from_start = suffix.is_none();
     calls = suffix.unwrap_or(calls);
 
-    // Reads first: without them, most updates are unobserved and cost the search nothing.
+    // Relax reads first: most updates are then unobserved, which makes the remaining searches cheap.
     let mut candidates: Vec<usize> = required(&calls).collect();
     candidates.drain(..candidates.len().saturating_sub(WITNESS_OPERATIONS_MAX));
     candidates.sort_by_key(|&index| !S::reads(calls[index].access));
@@ -169,7 +169,7 @@ fn required<A>(calls: &[Call<'_, A>]) -> impl Iterator<Item = usize> {
     (0..calls.len()).filter(|&index| calls[index].completed.is_some())
 }
 
-/// Returns the operations that overlap a span of events. Those that do not lie within it become optional.
+/// Returns the operations that overlap events `from..=to`. Operations that extend beyond that range become optional.
 fn window<'a, A>(calls: &[Call<'a, A>], from: usize, to: usize) -> Vec<Call<'a, A>> {
     let overlapping = calls.iter().filter_map(|call| {
         let invoked = call.entry.operation.invoked;

@@ -11,7 +11,7 @@ const FUNCTIONS: [&str; 12] =
 const DAMAGED: &str = "this looks like an event, but is not one `process :type :f value` with an integer process; \
                        correct or remove the line";
 
-/// Reads the events of a log. Other lines are counted, and refused if they resemble an event.
+/// Parses the events in a log. A line that resembles an event but is malformed is an error; other lines are counted.
 pub(super) fn read(text: &str, events: &mut Events) -> Result<(), BadInput> {
     for (text, line) in text.lines().flat_map(|line| line.split('\r')).zip(1..) {
         let wrong = |text: &str| BadInput { line, text: text.into() };

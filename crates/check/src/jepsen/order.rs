@@ -1,7 +1,7 @@
-//! The order of a file's events, which their fields `index` and `time` may contradict.
+//! Orders a file's events by position, `index` or `time`, which may disagree.
 //!
-//! In Jepsen's own files `time` often goes back by microseconds, because threads read the clock before they append to the
-//! history. So such a file is not refused, but checked in both orders where that can change the verdict.
+//! In Jepsen's own files `time` often decreases by microseconds, because threads read the clock before they append to
+//! the history. Such a file is accepted, and is checked in both orders if the verdict could differ.
 
 use std::collections::BTreeMap;
 
@@ -25,21 +25,21 @@ impl Order {
     pub const NAMED: &[(&str, Self)] = &[("file", Self::File), ("index", Self::Index), ("time", Self::Time)];
 }
 
-/// The order of the field `time`, where it contradicts that of a history.
+/// The event order according to the `time` field, for a history whose own order differs.
 #[derive(Clone, Debug)]
 pub(super) struct ByTime {
-    /// The position of each event.
+    /// Each event's position when sorted by time.
     positions: Vec<usize>,
     /// Whether `time` orders a successful operation before an invocation and the file does not, so that a valid history
     /// may become invalid.
     pub(super) may_invalidate: bool,
-    /// Whether only the file orders such a pair, and no `index` confirms it, so that an invalid history may become
-    /// valid.
+    /// Whether the file orders a successful operation before an invocation, `time` does not, and no `index` confirms
+    /// the file's order, so that an invalid history may become valid.
     pub(super) may_validate: bool,
 }
 
 impl ByTime {
-    /// Returns an operation at its positions in this order, without its values.
+    /// Copies an operation with its event indices mapped to time order. The key and values are omitted.
     pub(super) fn place(&self, operation: &Operation) -> Operation {
         Operation {
             invoked: self.positions[operation.invoked],
@@ -53,7 +53,8 @@ impl ByTime {
     }
 }
 
-/// Sorts the events. If no order is given and `time` gives a different one, returns that order.
+/// Sorts the events by `order`. The default is `index`, falling back to file order. With the default, also returns the
+/// order by `time` if it differs, so that the caller can check both.
 pub(super) fn arrange(
     events: &mut Vec<Event>,
     order: Option<Order>,
@@ -84,7 +85,7 @@ pub(super) fn arrange(
     Ok(None)
 }
 
-/// A field that orders events, with its name.
+/// The name and accessor of a field by which events can be sorted.
 struct Field(&'static str, fn(&Event) -> &Datum);
 
 impl Field {
@@ -102,7 +103,7 @@ impl Field {
         backwards.note(&format!("events whose `{}` goes backwards", self.0))
     }
 
-    /// Returns each event's value, or else that of the event before it.
+    /// Returns each event's timestamp. An event without one inherits its predecessor's.
     fn stamps(&self, events: &[Event]) -> Vec<i128> {
         let stamps = events.iter().scan(i128::MIN, |latest, event| {
             *latest = stamp(self.1(event)).unwrap_or(*latest);
@@ -131,7 +132,7 @@ fn clients(events: &[Event]) -> impl Iterator<Item = &Event> {
     events.iter().filter(|event| !event.is_nemesis)
 }
 
-/// Returns a number, or the digits of a date such as `2020-01-31T12:00:00.5Z`, in billionths.
+/// Converts a number, or the digits of a date such as `2020-01-31T12:00:00.5Z`, to a sort key scaled by 10^9.
 fn stamp(value: &Datum) -> Option<i128> {
     const ONE: i128 = 1_000_000_000;
     let text = match value {
@@ -148,7 +149,7 @@ fn stamp(value: &Datum) -> Option<i128> {
     })
 }
 
-/// Returns each event's position by time. Operations that meet at an instant overlap, and each process keeps its order.
+/// Returns each event's position in time order. Invocations sort first on ties, and process order is preserved.
 fn positions(events: &[Event], times: &[i128]) -> Vec<usize> {
     let mut latest = BTreeMap::new();
     let keys = events.iter().zip(times).zip(0..).map(|((event, &time), place)| {

@@ -12,8 +12,8 @@ pub const BYTES_MAX: u64 = 1 << 30;
 impl History {
     /// Parses a history, and detects its format and encoding. Events of the nemesis are skipped.
     ///
-    /// Events are ordered by their field `index`, or else as in the file. If their field `time` contradicts that order,
-    /// the verdict must be the same in both.
+    /// Events are ordered by their `index` field, or else by file position. If ordering them by `time` would change the
+    /// verdict, the check is undecided.
     ///
     /// # Errors
     /// When the text is malformed, an event has no counterpart, or there is no operation.
@@ -21,7 +21,7 @@ impl History {
         Self::read_in_order(bytes, None)
     }
 
-    /// Like [`History::read`], but takes the events in the given order and disregards the others.
+    /// Like [`History::read`], but if `order` is given, it alone determines the order of events.
     ///
     /// # Errors
     /// Also when an event lacks the field of that order.
@@ -60,7 +60,7 @@ impl History {
                 (event_start, largest) = (values, largest.max(values - event_start));
             }
         }
-        // A completion without an invocation is stored as both.
+        // Without invocations, each completion is stored twice: once as its own invocation.
         let copies = if bytes.windows(6).any(|word| word == b"invoke") { 1 } else { 2 };
         copies * (values + containers + bytes.len() as u64 + 3 * largest.max(values - event_start))
     }
@@ -103,7 +103,7 @@ fn newlines(bytes: &[u8]) -> usize {
     bytes.iter().filter(|&&byte| byte == b'\n').count()
 }
 
-/// Reads maps, in lists or one after another.
+/// Parses event maps, which may be enclosed in lists or appear at the top level.
 fn maps(text: &str, is_json: bool, events: &mut Events) -> Result<(), BadInput> {
     let mut reader = Reader::new(text, is_json);
     let (mut close, mut counted, mut line) = (None, 0, 1);

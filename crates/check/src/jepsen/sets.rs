@@ -1,4 +1,4 @@
-//! Sets that only grow: no acknowledged element may be lost, and none may appear that was not added.
+//! Checks grow-only sets: every acknowledged element must be present, and every present element must have been added.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use super::{Analysis, BadInput, Datum, Entry, Model, Outcome};
 /// The observations of one set element.
 struct Element<'a> {
     add: &'a Entry<'a>,
-    /// The first operation to complete that proves its presence: its `add`, or a read.
+    /// The earliest-completing operation that proves the element is present: its `add`, or a read.
     known: Option<&'a Entry<'a>>,
     /// The last-invoked read that returned the element, and the last one that did not.
     present: Option<&'a Entry<'a>>,
     absent: Option<&'a Entry<'a>>,
-    /// The latest final read that did not have it.
+    /// The latest final read that missed the element.
     finally_absent: Option<&'a Entry<'a>>,
 }
 
@@ -90,9 +90,9 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
     Ok(())
 }
 
-/// Returns the reads that must have every element, by index: those that begin after the last addition has settled.
+/// Returns the final reads by index. They start after the last `add` and must contain every acknowledged element.
 ///
-/// `set-full` lets elements be late. So only the last such read of each process is final, or those that the history marks.
+/// `set-full` tolerates stale reads, so only reads marked `final?` count or, if none is, each process's last read.
 fn final_reads<'a>(model: Model, entries: &'a [Entry<'a>]) -> BTreeMap<usize, &'a Entry<'a>> {
     let additions = entries.iter().map(|entry| entry.operation).filter(|operation| !operation.is_read());
     let settled = additions.map(|add| add.acknowledged().unwrap_or(add.invoked)).max();

@@ -1,7 +1,7 @@
 //! A reader of EDN (<https://github.com/edn-format/edn>) as Clojure prints it, and of JSON. Tags and metadata are ignored.
 //!
-//! JSON is read as EDN with other delimiters and atoms. Unlike `serde_json::Value`, that keeps large integers exact, shows
-//! repeated fields, and needs no second copy of a value.
+//! JSON is parsed as EDN with different delimiters and atoms. Unlike `serde_json::Value`, this keeps large integers
+//! exact, exposes duplicate fields, and avoids copying values.
 
 use std::borrow::Cow;
 
@@ -36,7 +36,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Skips discarded values (`#_`) and metadata too.
+    /// Like `peek`, but also skips discarded values (`#_`) and metadata.
     pub(super) fn peek_kept(&mut self, depth: usize) -> Result<Option<u8>, String> {
         loop {
             match self.peek() {
@@ -56,7 +56,7 @@ impl<'a> Reader<'a> {
         self.rest().split(['\n', '\r']).next().unwrap_or_default()
     }
 
-    /// Reads a map or a record, and passes on each field.
+    /// Parses a map or a record, calling `field` for each entry.
     pub(super) fn fields(&mut self, mut field: impl FnMut(&str, Datum) -> Result<(), String>) -> Result<(), String> {
         let start = self.at;
         if self.peek() == Some(b'#') && !self.rest().starts_with("#{") {
@@ -88,7 +88,6 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reads the next value.
     pub(super) fn value(&mut self, depth: usize) -> Result<Datum, String> {
         let depth_max = DEPTH_MAX << usize::from(self.is_json);
         if depth > depth_max {
@@ -119,7 +118,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads what begins with `#`: a set, a regular expression, an object, a var, a symbolic number or a tagged value.
+    /// Parses a `#` form: a set, a regular expression, an object, a var, a symbolic number or a tagged value.
     fn dispatch(&mut self, depth: usize) -> Result<Datum, String> {
         let start = self.at;
         self.at += 1;
@@ -186,7 +185,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Resolves the escapes of JSON and Java. Others stay as they are.
+/// Decodes JSON and Java escape sequences. Unknown sequences are left unchanged.
 fn unescape(mut rest: &str) -> String {
     let mut units = Vec::new();
     while let Some((plain, escape)) = rest.split_once('\\') {

@@ -1,4 +1,4 @@
-//! Parsing, each anomaly by example, and agreement with brute force.
+//! Tests of history parsing and anomaly detection.
 
 mod brute_force;
 mod corruption;
@@ -16,13 +16,13 @@ fn events(text: &str) -> History {
     read(&text.split('|').map(line).collect::<String>()).unwrap()
 }
 
-/// Operations `f value` that succeed one after another.
+/// Builds a history of sequential, successful operations, each written as `f value`.
 fn sequential(text: &str) -> History {
     let both = |operation: &str| format!("0 invoke {0}|0 ok {0}", operation.trim());
     events(&text.split('|').map(both).collect::<Vec<_>>().join("|"))
 }
 
-/// Transactions that all overlap.
+/// Builds a history in which all transactions are concurrent.
 fn concurrent(txns: &[&str]) -> History {
     let all = |kind| txns.iter().zip(0..).map(move |(txn, process)| format!("{process} {kind} txn [{txn}]"));
     events(&all("invoke").chain(all("ok")).collect::<Vec<_>>().join("|"))

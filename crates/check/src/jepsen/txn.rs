@@ -26,18 +26,18 @@ struct Step<'a> {
 #[derive(Clone, Copy)]
 struct Writer {
     txn: u32,
-    /// The number of its earlier writes to the key.
+    /// The number of earlier writes to the key in the same transaction.
     rank: u32,
-    /// Whether this is its last write to the key.
+    /// Whether this is the transaction's last write to the key.
     is_final: bool,
-    /// The number of the write among all.
+    /// The write's index in `Txns::versions`.
     version: u32,
 }
 
-/// Transactions, numbered like `entries`, and what is inferred about them.
+/// The transactions, indexed like `entries`, and their inferred dependencies.
 struct Txns<'a> {
     entries: &'a [Entry<'a>],
-    /// The steps of each transaction. Only one that succeeded has reads.
+    /// Each transaction's micro-operations. Reads are kept only for successful transactions.
     steps: Vec<Vec<Step<'a>>>,
     keys: Vec<&'a Datum>,
     /// For each key, the writer of each value.
@@ -104,7 +104,7 @@ impl<'a> Txns<'a> {
                 });
                 steps.extend((is_write || entry.is_ok()).then_some(Step { key, is_write, value }));
             }
-            // By key, and in their order within each.
+            // The stable sort preserves program order within each key.
             steps.sort_by_key(|step| step.key);
             for of_key in steps.chunk_by(|one, next| one.key == next.key) {
                 let writes = of_key.iter().filter(|step| step.is_write);
@@ -128,7 +128,7 @@ impl<'a> Txns<'a> {
         Ok(Self { entries, steps: all, keys, writers, versions, is_committed, graph, found, unknown: None })
     }
 
-    /// Removes the steps, so that they can be read while the rest changes.
+    /// Moves the steps out, so that the caller can iterate over them while mutating `self`.
     fn take_steps(&mut self) -> Vec<Vec<Step<'a>>> {
         std::mem::take(&mut self.steps)
     }
@@ -138,7 +138,7 @@ impl<'a> Txns<'a> {
         self.found.report(name, witness, || format!("key {}: {}", self.keys[key as usize].brief(), text()));
     }
 
-    /// Notes that `reader` saw a value, and returns its writer unless there is none or it aborted.
+    /// Records that `reader` read a value. Returns the value's writer, or `None` if there is none or it aborted.
     fn observe(&mut self, reader: u32, key: u32, value: &Datum) -> Option<Writer> {
         let writer = *self.writers[key as usize].get(value)?;
         if self.entries[writer.txn as usize].operation.outcome == Outcome::Fail {
@@ -150,7 +150,7 @@ impl<'a> Txns<'a> {
         Some(writer)
     }
 
-    /// Adds the dependency of a read on the write of the version that it saw.
+    /// Adds the write-read (`wr`) dependency from `writer` to `reader`.
     fn read_from(&mut self, reader: u32, key: u32, value: &Datum, writer: Writer) {
         if writer.txn == reader {
             self.report("future-read", key, &[reader], || format!("{} was read before it was written", value.brief()));

@@ -106,7 +106,7 @@ impl Workload {
     }
 }
 
-/// Builds a history from the trace. Each call is a process of its own, numbered by its id.
+/// Builds a history from the trace. Each call is treated as a separate process, identified by the call's id.
 #[derive(Clone)]
 struct Recorder {
     checker: Checker,

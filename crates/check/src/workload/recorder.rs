@@ -16,7 +16,7 @@ type Check<W> = dyn Fn(&[Record<W>]) -> Result<(), String> + Send + Sync;
 #[derive(Clone)]
 pub(super) struct Recorder<W: Workload> {
     check: Arc<Check<W>>,
-    /// By the call's id.
+    /// The operations, keyed by call id.
     records: BTreeMap<u64, Record<W>>,
     /// The last operation that each peer completed, and when.
     sessions: BTreeMap<u64, (OperationId, Instant)>,

@@ -20,7 +20,7 @@ impl Protocol for Nothing {
     fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
 }
 
-/// A model that no checker knows: each call takes the next ticket.
+/// A custom workload: each call returns the next ticket number.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Tickets(u32);
 

@@ -130,7 +130,6 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         known
     }
 
-    /// Describes the contradiction.
     fn explain_contradiction(&self) -> Verdict {
         let edges: Vec<Edge> = self.order.further().chain(self.edges.iter().map(|(edge, _)| *edge)).collect();
         let index = self.order.index;

@@ -1,4 +1,4 @@
-//! Released models that `Keys` subsumes.
+//! Deprecated models, superseded by `Keys`.
 
 #![allow(deprecated)]
 

@@ -14,7 +14,6 @@ pub const REMEMBERED_MAX: usize = 1 << 23;
 /// The size of a memoized configuration in words, without its lists.
 const CONFIGURATION_WORDS: usize = 12;
 
-/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
     /// A linearization, as indices into the list of operations.
@@ -25,7 +24,6 @@ pub(crate) enum Found {
     LimitExceeded,
 }
 
-/// An invocation or a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
     Invoked(usize),
@@ -149,7 +147,7 @@ impl<'s, M: Model> Search<'s, M> {
         self.mark(operation, true);
         let configuration = self.configuration(next.clone());
         let explain = CONFIGURATION_WORDS + configuration.further.len() + self.pending.len();
-        // The same configuration with a subset of these pending operations had every choice that this one has.
+        // Prune if this configuration was reached with a subset of these pending operations, which allows more.
         let earlier = self.tried.entry(configuration).or_default();
         if earlier.iter().any(|pending| pending.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);

@@ -1,4 +1,4 @@
-//! The paper's litmus histories, each bad pattern in isolation, and differential tests on many small histories.
+//! Causal consistency: litmus histories, each bad pattern in isolation, and differential tests.
 
 use proptest::prelude::*;
 
@@ -25,7 +25,7 @@ fn text(verdict: &Verdict) -> &str {
     verdict.witness().map_or("", |witness| &witness.text)
 }
 
-/// Figure 3 of the paper.
+/// Figure 3 of Bouajjani et al., "On Verifying Causal Consistency" (POPL 2017).
 #[test]
 fn the_litmus_histories_have_their_published_verdicts() {
     let a = history(|build| {

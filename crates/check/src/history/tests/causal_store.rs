@@ -102,7 +102,6 @@ impl Node {
 }
 
 impl Store {
-    /// Generates a history.
     pub fn history(bug: Bug, recording: Recording, seed: u64, operations: usize, sessions: usize) -> SessionHistory {
         const REPLICAS: usize = 3;
         let node = || Node { label: vec![0; REPLICAS], ..Node::default() };

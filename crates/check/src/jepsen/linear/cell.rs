@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 
 use super::Entry;
 
-/// A register, with the operations that may have taken effect on it in the order of their invocations.
+/// A register and the operations that may have taken effect on it, in invocation order.
 pub(super) struct Cell<'a> {
     pub(super) initial: &'a str,
-    /// Each operation, the value that it saw if it succeeded, and the value that it left.
+    /// (operation, value read, value written). The value read counts only if the operation succeeded.
     pub(super) accesses: Vec<(&'a Entry<'a>, Option<&'a str>, Option<&'a str>)>,
 }
 
 impl<'a> Cell<'a> {
-    /// Returns each successful operation that saw a value, with that value and its completion.
+    /// Returns (operation, value read, completion index) for each successful read.
     fn reads(&self) -> impl Iterator<Item = (&'a Entry<'a>, &'a str, usize)> {
         self.accesses.iter().filter_map(|&(entry, seen, _)| Some((entry, seen?, entry.operation.acknowledged()?)))
     }
 
-    /// Returns an operation that saw a value before any write of it began.
+    /// Finds a read that completed before any write of its value was invoked.
     pub(super) fn never_written(&self) -> Option<usize> {
         let mut first = BTreeMap::from([(self.initial, 0)]);
         for (entry, _, written) in &self.accesses {
@@ -27,10 +27,10 @@ impl<'a> Cell<'a> {
         read.map(|(entry, ..)| entry.index)
     }
 
-    /// Finds a stale read: an operation that left a different value after all writes of some value, and a later
-    /// operation that still observed that value.
+    /// Finds a stale read. Returns `[other, read]`, where `other` wrote or read a different value after all possible
+    /// sources of `read` had completed, and before `read` was invoked.
     pub(super) fn overwritten(&self) -> Option<[usize; 2]> {
-        // For each value: the invocation of each write, and the last completion up to that write.
+        // For each value: each write's invocation index, and the running maximum of the completion indices.
         let mut writes = BTreeMap::<&str, Vec<(usize, usize)>>::new();
         let mut ends = Vec::new();
         for &(entry, seen, written) in &self.accesses {

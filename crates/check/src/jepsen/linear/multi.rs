@@ -53,7 +53,7 @@ impl<'a> Specification<'a> for Registers<'a> {
             }
             steps.extend((is_write || entry.is_ok()).then(|| Step { is_write, key, value: self.number(value) }));
         }
-        // By key, and in their order within each.
+        // The stable sort preserves program order within each key.
         steps.sort_by_key(|step| step.key);
         Ok(steps)
     }

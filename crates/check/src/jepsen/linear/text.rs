@@ -1,7 +1,7 @@
 //! Registers, strings and locks.
 //!
-//! All three are one model whose state is a text: a lock is a register that is acquired by compare-and-set. States that
-//! no operation of the history can observe are merged into one, which spares the search most orders of blind updates.
+//! All three share one model whose state is a string; a lock is a register acquired by compare-and-set. States that no
+//! operation observes are merged, so the search skips most orderings of blind updates.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{BadInput, Call, Cell, Checker, Datum, Entry, Model, Specification, search};
 use crate::history::linear::{self, Found};
 
-/// An operation: the state that it requires, if any, and what it does to the state.
+/// An operation's optional precondition and its effect on the state.
 #[derive(Clone, PartialEq)]
 pub(super) struct Access<'a, T> {
     requires: Option<T>,
@@ -146,14 +146,14 @@ enum State {
     Prefix(u32, u32),
     /// Any other text.
     Unobserved,
-    /// Unknown: it satisfies every requirement.
+    /// An unknown state, which satisfies every precondition.
     Any,
 }
 
 const EMPTY: State = State::Prefix(0, 0);
 
 struct Text<'a> {
-    /// The texts that operations require, in order.
+    /// The strings that appear in preconditions, sorted.
     observed: Vec<&'a str>,
     start: State,
 }
@@ -198,7 +198,7 @@ impl<'a> linear::Model for Text<'a> {
         }
         let appended = access.appends.map(|suffix| self.append(state, suffix));
         let next = appended.or(access.sets).or(access.requires)?;
-        // An optional operation is tried only where it can help.
+        // Apply an optional operation only if it changes a known state to an observable one.
         (answered || next != state && next != State::Unobserved && state != State::Any).then_some((next, !answered))
     }
 

@@ -1,4 +1,4 @@
-//! The checkers against a search through all orders, on small random histories.
+//! Compares the checkers with a brute-force search on small random histories.
 
 use std::collections::BTreeMap;
 
@@ -40,7 +40,7 @@ fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option
     Some(argument.clone())
 }
 
-/// Three clients of a store that sometimes works on an old state, loses a reply, or reports a failure wrongly.
+/// Simulates three clients of a store that sometimes uses stale state, loses a reply, or reports a false failure.
 pub(super) fn random_history(name: &str, seed: u64) -> History {
     let model: Model = name.parse().unwrap();
     let (mut rng, mut history, mut states) = (Rng::new(seed), History::default(), vec![State::new()]);
@@ -66,7 +66,7 @@ pub(super) fn random_history(name: &str, seed: u64) -> History {
     history
 }
 
-/// Whether some order of the operations that succeeded, and of any with an unknown outcome, explains all results.
+/// Returns whether the successful operations, plus any subset of the indeterminate ones, have a legal serial order.
 fn has_order(model: Model, state: &State, rest: &[&Operation], is_real_time: bool) -> bool {
     let can_be_next = |index: usize| {
         let (next, mut state, mut rest) = (rest[index], state.clone(), rest.to_vec());

@@ -1,4 +1,4 @@
-//! A damaged copy of an invalid history is never valid without a message.
+//! Tests that corrupting the file of an invalid history never makes it pass without a warning.
 
 use rumormill_core::Rng;
 
@@ -19,7 +19,7 @@ fn lines(history: &History, format: u64) -> Vec<String> {
     history.to_edn().lines().map(convert).collect()
 }
 
-/// Renames a field or damages a line. It changes no value, because that would be another history.
+/// Renames a field or damages a line. Values are left intact, because changing one could make the history valid.
 fn corrupt(lines: &mut [String], rng: &mut Rng) {
     let name = *rng.choose(&["process", "type", "value", "index", "time", "f", "invoke", "ok", "fail"]).unwrap();
     let other = *rng.choose(&["val", "key", "x", "Value", "time", "index", "error"]).unwrap();

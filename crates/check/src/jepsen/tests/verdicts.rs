@@ -1,4 +1,4 @@
-//! A history that is not understood or exercises nothing is never valid, and well-formed files load.
+//! Tests that well-formed files load, and that ambiguous or vacuous histories are never reported as valid.
 
 use super::super::*;
 use super::{checker, events, read, sequential};

@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cycles::{RW, WW};
 use super::{Datum, Txns, Writer};
 
-/// A read of a list.
 struct Read<'a> {
     txn: u32,
     list: &'a [Datum],
     /// The length without the transaction's own appends.
     external: usize,
-    /// Whether the transaction appends to the key afterwards, and has not before.
+    /// Whether the transaction's first append to the key follows this read.
     precedes_write: bool,
 }
 
@@ -85,7 +84,7 @@ fn version_order<'a>(txns: &mut Txns<'a>, key: u32, reads: &[Read<'a>]) -> (&'a 
         });
     }
     let (mut seen, mut writers) = (BTreeSet::new(), Vec::new());
-    // How many appends of each transaction the list has so far.
+    // The number of elements seen so far from each transaction.
     let mut counts = BTreeMap::<u32, u32>::new();
     for value in longest.list {
         let wrong = match txns.writers[key as usize].get(value) {

@@ -6,7 +6,7 @@ use super::cycles::{PROCESS, REALTIME, Shape};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Consistency {
     isolation: Isolation,
-    /// The kinds of edges that count besides the data dependencies.
+    /// A bit set of the edge kinds (`PROCESS`, `REALTIME`) that are checked in addition to data dependencies.
     pub(super) orders: u8,
 }
 
@@ -44,7 +44,7 @@ impl Consistency {
         self.orders & PROCESS != 0
     }
 
-    /// The orders of transactions that the versions of each key must follow, because stale reads are forbidden.
+    /// Returns the edge kinds that each key's version order must respect, because the model forbids stale reads.
     pub(super) fn version_orders(self) -> u8 {
         if self.isolation >= Isolation::RepeatableRead { self.orders } else { 0 }
     }
@@ -60,7 +60,7 @@ impl Consistency {
             }
     }
 
-    /// The cycles that it forbids, the most specific first.
+    /// Returns the cycle classes that the model forbids, most specific first.
     pub(super) fn cycles(self) -> &'static [Shape] {
         let all = &[Shape::G0, Shape::G1c, Shape::Single, Shape::Nonadjacent, Shape::G2];
         match self.isolation {

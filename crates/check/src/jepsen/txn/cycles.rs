@@ -11,10 +11,10 @@ pub(super) const RW: u8 = 4;
 pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
-/// The maximum number of edges from a read to all later writes. Beyond it, a history without a cycle is undecided.
+/// The edge count at which `Graph::add_all` stops adding edges. A truncated graph without a cycle is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
-/// The search for a shortest cycle tries a few starting edges, and more until it has visited this many states.
+/// The cycle search tries at most `max(CANDIDATES_MIN, VISITS_MAX / states)` starting edges.
 const VISITS_MAX: usize = 1 << 22;
 const CANDIDATES_MIN: usize = 16;
 
@@ -43,13 +43,14 @@ struct Edge {
     key: u32,
 }
 
-/// The first nodes are the transactions. The others form a chain of completions, so that real time needs O(n) edges.
+/// The dependency graph. Nodes below `txns` are transactions. The rest chain the completions in time order, which
+/// encodes real-time order in O(n) edges.
 pub(super) struct Graph {
     txns: u32,
     edges: Vec<Edge>,
     /// The offset of each node's edges, once they are sorted.
     starts: Vec<usize>,
-    /// The maximum number of edges, and whether some were left out because of it.
+    /// The edge count at which `add_all` drops further edges and sets `is_incomplete`.
     pub(super) limit: usize,
     pub(super) is_incomplete: bool,
 }
@@ -70,7 +71,7 @@ impl Graph {
         }
     }
 
-    /// Adds the order of each process and of real time, and completes the graph.
+    /// Adds process-order and real-time edges, then builds the adjacency index.
     pub(super) fn add_client_orders(&mut self, entries: &[Entry<'_>]) {
         let ends = entries.iter().zip(0..).filter_map(|(entry, txn)| Some((entry.operation.acknowledged()?, txn)));
         let mut ends: Vec<(usize, u32)> = ends.collect();
@@ -91,7 +92,7 @@ impl Graph {
         self.index(ends.len() as u32 + 1);
     }
 
-    /// Completes a graph that has this many nodes besides the transactions.
+    /// Sorts the edges and builds the adjacency index. `others` is the number of non-transaction nodes.
     pub(super) fn index(&mut self, others: u32) {
         self.edges.sort_unstable_by_key(|edge| (edge.from, edge.kind, edge.to, edge.key));
         let starts = (0..=self.txns + others).scan(0, |start, node| {
@@ -134,7 +135,7 @@ impl Graph {
         }
     }
 
-    /// Finds a cycle of this shape or a more specific one, with one edge for each run of client-order edges.
+    /// Finds a cycle of this shape or a more specific one. Consecutive process or real-time edges are merged.
     fn cycle(&self, shape: Shape, orders: u8) -> Option<Vec<Edge>> {
         let (kinds, through) = match shape {
             Shape::G0 => (WW, WW),
@@ -177,8 +178,8 @@ fn describe(edge: &Edge, entries: &[Entry<'_>], keys: &[&Datum]) -> String {
     }
 }
 
-/// The graph with some kinds of edges. Its states are twice a node, plus 1 after an anti-dependency that must not be
-/// followed by another.
+/// The graph restricted to the edge kinds in `kinds`. A search state is `2 * node`, plus 1 if `separates_rw` is set and
+/// the node was reached by an anti-dependency, which forbids taking another one next.
 struct View<'a> {
     graph: &'a Graph,
     kinds: u8,
@@ -190,7 +191,7 @@ impl View<'_> {
         2 * (self.graph.starts.len() - 1)
     }
 
-    /// The edges that leave a state, each with the state that it leads to.
+    /// Returns a state's outgoing edges and their target states.
     fn steps(&self, state: usize) -> impl Iterator<Item = (Edge, usize)> {
         let edges = &self.graph.edges[self.graph.starts[state / 2]..self.graph.starts[state / 2 + 1]];
         let kinds = if state % 2 == 1 { self.kinds & !RW } else { self.kinds };

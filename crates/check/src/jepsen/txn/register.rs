@@ -1,12 +1,12 @@
-//! Dependencies between transactions on registers. Only part of the version order is known: the initial value is first,
-//! a write may follow what its transaction read, and a key's versions may follow real time or each process.
+//! Infers dependencies between transactions on registers. The version order is partial: the initial value is first and,
+//! depending on the options, writes follow their transaction's reads, real-time order or process order.
 
 use std::collections::BTreeMap;
 
 use super::cycles::{Graph, PROCESS, REALTIME, RW, WW};
 use super::{Checker, Datum, Txns};
 
-/// A transaction's access to one key, as numbers of versions. The initial versions come after the written ones.
+/// The versions of one key that a transaction accessed. Initial versions are numbered after all written ones.
 #[derive(Clone, Copy)]
 struct Access {
     txn: u32,
@@ -21,7 +21,7 @@ impl Access {
     }
 }
 
-/// An order of two versions, inferred from the order of two transactions.
+/// A version-order edge, and the transactions that imply it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Precedence {
     versions: [u32; 2],
@@ -120,7 +120,7 @@ fn accesses(txns: &mut Txns<'_>, checker: &Checker) -> Vec<Vec<Access>> {
                     None
                 };
                 if let Some(version) = version.filter(|&version| index < external && read != Some(version)) {
-                    // Each version of a non-repeatable read has its dependencies.
+                    // A non-repeatable read observes several versions, so record an access for each.
                     accesses[key as usize].extend(read.is_some().then_some(Access { txn, read, written }));
                     read = Some(version);
                 }
@@ -139,7 +139,7 @@ fn garbage(txns: &mut Txns<'_>, txn: u32, key: u32, value: &Datum) {
     }
 }
 
-/// Orders the versions of a key like the transactions that access them, in real time or within each process.
+/// Infers a key's version order from the real-time or process order of the transactions that access it.
 fn follow(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut Vec<Precedence>) {
     let operation = |access: &Access| txns.entries[access.txn as usize].operation;
     let mut chains = BTreeMap::<i64, Vec<Access>>::new();
@@ -172,7 +172,7 @@ fn follow(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut
     }
 }
 
-/// Reports versions that precede each other, and returns the components of the version graph.
+/// Reports cyclic version orders, and returns the strongly connected components of the version graph.
 fn contradictions(txns: &mut Txns<'_>, precedences: &[Precedence], order: u8) -> Vec<u32> {
     let written = txns.versions.len() as u32;
     let mut graph = Graph::new(txns.versions.len() + txns.keys.len(), usize::MAX);
