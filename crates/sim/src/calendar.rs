@@ -26,7 +26,6 @@ const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
 /// The number of epochs that have a list in `far`.
 const FAR: usize = 1024;
 
-/// An entry of the queue.
 pub(crate) trait Entry {
     /// Returns the source, below 2^24, which breaks ties between entries of equal time.
     fn source(&self) -> u32;

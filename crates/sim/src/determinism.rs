@@ -3,7 +3,7 @@
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant};
 
-/// A search runs its first seed twice, then one in this many, and every seed that fails.
+/// The interval, in seeds, between determinism checks. The first seed and every failing seed are also rerun.
 pub const RERUN_EVERY: u64 = 16;
 
 /// The maximum number of run pairs to compare. Two runs of a nondeterministic protocol can be equal by chance.

@@ -34,7 +34,7 @@ pub(crate) enum Signal<'a> {
     Reached(&'a str),
 }
 
-/// A message's current kind, and its former kind from before that was split.
+/// A message's current kind, and its kind in earlier releases.
 #[derive(Clone, Copy)]
 pub(crate) struct Kinds {
     pub(crate) current: &'static str,
@@ -48,7 +48,6 @@ impl std::hash::Hash for Kinds {
     }
 }
 
-/// A message in flight.
 #[derive(Clone, Copy)]
 pub(crate) struct InFlight<'a> {
     pub(crate) from: u32,
@@ -65,7 +64,6 @@ impl InFlight<'_> {
     }
 }
 
-/// Selects a single peer.
 pub(crate) fn one(peer: u32) -> Peers {
     Peers::Numbers(vec![peer])
 }
@@ -87,7 +85,7 @@ pub(crate) struct Director {
     roles: BTreeMap<u32, Vec<String>>,
     /// The peer whose sends at this time are lost, after [`Trigger::BeforeSend`].
     muted: (u32, u64),
-    /// Aimed faults that found no peer in their role.
+    /// The number of role-targeted faults that matched no peer.
     missed: u64,
     /// Faults that have not been added to the timeline yet.
     pub(crate) decided: Decided,
@@ -212,7 +210,6 @@ impl Director {
         }
     }
 
-    /// Records that a client operation has completed.
     pub(crate) fn completed(&mut self, time: u64, id: u64) {
         self.clients.iter_mut().for_each(|clients| clients.completed(time, id));
     }
@@ -270,7 +267,7 @@ impl Director {
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault })
     }
 
-    /// The number of aimed faults that have not happened.
+    /// Returns the number of role-targeted and triggered faults that have not been applied.
     pub(crate) fn unapplied(&self) -> u64 {
         self.missed + (self.aimed.len() + self.triggers.len()) as u64
     }

@@ -184,7 +184,8 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     }
 }
 
-/// A director sees all peers, and the order of an intercepted message among simultaneous ones would depend on shards.
+/// Returns whether a fault requires a single shard. The director needs access to all peers, and the order of an
+/// intercepted message among simultaneous ones would depend on the sharding.
 pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
     fault.is_adaptive() || matches!(fault, Fault::Intercept { .. })
 }

@@ -96,12 +96,9 @@ pub(crate) struct Event<M, T, C> {
 pub(crate) type EventOf<P, F> =
     Event<<F as Layout<P>>::Message, <F as Layout<P>>::Timer, <<F as Layout<P>>::Recorder as Recording>::Cause>;
 
-/// The payload of an event.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Input<M, T> {
-    /// A message arrives.
     Message(M),
-    /// A timer expires.
     Timer(T),
     /// The oldest writes of the peer's disk become durable.
     Flush,

@@ -54,7 +54,7 @@ pub(crate) trait Control: Send {
 
 /// The faults of a run so far.
 pub(crate) struct FaultCounts {
-    /// Timeline entries, plus aimed faults that never entered the timeline.
+    /// Timeline entries, plus targeted faults that never entered the timeline.
     pub(crate) planned: u64,
     /// Entries of the timeline that were applied.
     pub(crate) applied: u64,
@@ -103,8 +103,8 @@ pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn M
 /// The erased engine that can record and check.
 pub(crate) type CheckedEngine = Engine<Dynamic, ErasedLayout<Tracing>>;
 
-/// An erased engine that checks properties. It builds all trace events if `record` is set, or else those that they read.
-/// The settings must be valid.
+/// Creates an erased engine that checks properties. Unless `record` is set, it builds only the trace events that the
+/// properties read. The settings must be valid.
 #[inline(never)]
 pub(crate) fn checked(
     config: dynamic::Config,

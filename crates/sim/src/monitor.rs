@@ -128,7 +128,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         })
     }
 
-    /// The kinds of events that its trace monitors read.
+    /// Returns the event kinds that the trace monitors read.
     pub(crate) fn kinds(&self) -> Kinds {
         Kinds::matching(|kind| self.trace_monitors.iter().any(|(_, monitor)| monitor.reads(kind)))
     }
@@ -170,7 +170,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at.is_some()
     }
 
-    /// Queues a violation as a trace event with the time and id of the event that exposed it, so it sorts after that.
+    /// Queues a violation as a trace event. It takes the time and id of the event that exposed it, for sorting.
     pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);
@@ -182,7 +182,6 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at = Some(time);
     }
 
-    /// Takes the queued violations.
     pub(crate) fn take(&mut self) -> Vec<TraceEvent> {
         std::mem::take(&mut self.found)
     }

@@ -11,7 +11,6 @@ use crate::limits::TRACE_TEXT;
 /// The capacity up to which the vector of events is kept between windows.
 const REUSED_MAX: usize = 1 << 16;
 
-/// A set of event kinds.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Kinds(u32);
 
@@ -31,7 +30,6 @@ impl Kinds {
 
 /// A shard's trace recorder.
 pub(crate) trait Recording: Clone + Send + 'static {
-    /// Whether recording is enabled.
     const ON: bool;
 
     /// A queued event's reference to the trace event that caused it.

@@ -67,7 +67,7 @@ pub struct Search<'a> {
     folder: Option<PathBuf>,
 }
 
-/// A step of a search.
+/// A progress notification from a search.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Progress<'a> {
@@ -80,11 +80,11 @@ pub enum Progress<'a> {
     },
     /// The search has ended with a failure, which is being shrunk.
     Shrinking {
-        /// The number of runs tried so far, first 0.
+        /// The number of shrinking attempts so far, starting at 0.
         tries: u32,
         /// The smallest failing run so far.
         settings: &'a Settings,
-        /// Its report.
+        /// The report of the smallest failing run.
         report: &'a Report,
     },
 }
@@ -130,11 +130,11 @@ pub enum Finding {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Counterexample {
-    /// The settings that reproduce it.
+    /// The settings that reproduce the failure.
     pub settings: Settings,
-    /// Its report.
+    /// The report of the failing run.
     pub report: Report,
-    /// Why it fails.
+    /// A description of the failure.
     pub reason: String,
     /// The faults and the events that led to the failure, one on each line.
     pub explanation: Vec<String>,
@@ -142,9 +142,9 @@ pub struct Counterexample {
     pub json: String,
     /// The number of runs that shrinking tried.
     pub tries: u32,
-    /// Whether it is a local minimum: no single shrinking step keeps the failure.
+    /// Whether the run is a local minimum: no single shrinking step preserves the failure.
     pub is_minimal: bool,
-    /// If it was found in a branch: the time from which its faults differed from those of its seed, which passed.
+    /// For a failure found by branching, the time at which the run diverged from its seed's passing run.
     pub branched_at: Option<Duration>,
 }
 
@@ -171,7 +171,7 @@ impl<'a> Search<'a> {
         Self::of(Subject::new::<P>(P::properties()).with_snapshots::<P>(), seeds, settings)
     }
 
-    /// Like [`Search::new`], for a choice of properties or a protocol that is not `Clone`.
+    /// Like [`Search::new`], but allows selecting the properties, and protocols that are not `Clone`.
     pub fn of(subject: Subject, seeds: RangeInclusive<u64>, settings: impl Fn(u64) -> Settings + Sync + 'a) -> Self {
         Self {
             subject,
@@ -189,8 +189,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Sets whether the search also branches from points of rare coverage, with other faults from there on. That is the
-    /// default, takes about four times as long for each seed, and needs a nemesis and abstract
+    /// Sets whether the search is coverage-guided (the default): it also branches from rarely reached states and
+    /// injects different faults. Guidance takes about four times as long per seed, and needs a nemesis and abstract
     /// [states](rumormill_core::coverage::Coverage::states).
     #[must_use]
     pub fn guided(self, is_guided: bool) -> Self {
@@ -209,7 +209,7 @@ impl<'a> Search<'a> {
         Self { threads: threads.max(1), ..self }
     }
 
-    /// Sets whether the seeds after a failing one are tried too. Such a search does not branch.
+    /// Sets whether the search continues after a failing seed. Enabling this disables branching.
     #[must_use]
     pub fn all_seeds(self, tries_all_seeds: bool) -> Self {
         Self { tries_all_seeds, ..self }
@@ -228,8 +228,8 @@ impl<'a> Search<'a> {
         Self { folder: Some(folder.into()), ..self }
     }
 
-    /// Replaces the way in which shrinking derives settings with fewer peers or operations, smallest first. By default
-    /// it removes the last peers and halves per-peer parameters.
+    /// Sets the function that proposes settings with fewer peers or operations during shrinking, smallest first. The
+    /// default removes the highest-numbered peers and halves per-peer parameters.
     #[must_use]
     pub fn smaller(self, smaller: impl Fn(&Settings) -> Vec<Settings> + Sync + 'a) -> Self {
         Self { smaller: Box::new(smaller), ..self }
@@ -255,8 +255,8 @@ impl<'a> Search<'a> {
         rounds::run(self, seeds)
     }
 
-    /// Merges parts that are in the order of their seeds, and shrinks the first failure. If the search does not branch,
-    /// the result is that of [`Search::run`]. Otherwise each part was guided only by its own coverage.
+    /// Merges partial results, which must be in seed order, and shrinks the first failure. Without branching, the
+    /// result equals that of [`Search::run`]. With branching it may differ, because parts do not share coverage.
     #[must_use]
     #[inline(never)]
     pub fn merge(&self, parts: Vec<Part>) -> Findings {

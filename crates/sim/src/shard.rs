@@ -91,7 +91,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     effects: Vec<Effect<P>>,
     /// A buffer for checking the codec.
     encoded: Vec<u8>,
-    /// The text of the message that was recorded last, and its activation: a broadcast is formatted once.
+    /// Caches the text of the last recorded message, so that a broadcast is formatted only once.
     last_sent: (Option<(u64, rumormill_core::Measure)>, String),
     pub(crate) disks: Sparse<Disk<HeldEffect<P, F>>>,
     pub(crate) backlogs: Sparse<Backlog<EventOf<P, F>>>,
@@ -113,7 +113,7 @@ pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     /// The number of [`Fault::Wait`]s still to come.
     pub(crate) waits: u32,
     pub(crate) director: Option<Box<Director>>,
-    /// The time of the director's next turn.
+    /// The time of the director's next wake-up.
     director_due: Option<u64>,
     pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
     pub(crate) activity: Option<Box<activity::ActivityRecorder>>,

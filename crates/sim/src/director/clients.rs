@@ -11,7 +11,7 @@ pub(super) struct ActiveClients {
     until: u64,
     timeout: u64,
     peers: Vec<u32>,
-    /// The longest pause between two calls. Each seed has its own.
+    /// The maximum think time between two calls, drawn once per seed.
     pause: u64,
     /// For each client, the time of its next call and the operation that it awaits until then.
     clients: Vec<(u64, Option<u64>)>,

@@ -71,7 +71,6 @@ pub(super) struct Reaction {
 
 #[derive(Clone, Default)]
 pub(super) struct SwarmConfig {
-    /// The enabled actions.
     injections: Vec<Injection>,
     /// The mean time between spontaneous faults, which no signal triggers.
     pub(super) gap: u64,

@@ -64,7 +64,6 @@ fn status(meta: crate::peers::PeerMeta, backlog: Option<bool>) -> PeerStatus {
     }
 }
 
-/// Describes a scheduled or queued input.
 fn pending<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
     let at = time.map(Instant::from_nanos);
     match &event.input {

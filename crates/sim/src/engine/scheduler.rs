@@ -30,12 +30,17 @@ pub(crate) struct Scheduler {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Process the buckets before `end`, up to `time_max`.
-    Window { end: u64, time_max: u64 },
+    Window {
+        end: u64,
+        time_max: u64,
+    },
     /// Like `Window`, then pause: the rest of the window is after the requested time.
-    Part { end: u64, time_max: u64 },
+    Part {
+        end: u64,
+        time_max: u64,
+    },
     /// Pause: the next event is after the requested time.
     Pause,
-    /// The run is over.
     End,
 }
 

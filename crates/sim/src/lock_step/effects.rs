@@ -30,7 +30,7 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
         let description = Some(Description { text: text_of(&message), bytes, hash });
         self.effects.push(Effect::Send {
             to: vec![to.0],
-            // The protocol carries one kind, and the nemesis must choose as it does for a linked protocol.
+            // The wire format has one kind field. Use the former kind, as the nemesis does in-process.
             kind: message.former_kind().into(),
             body: raw(&Octets(encoded)),
             description,

@@ -21,7 +21,7 @@ pub const LINE_BYTES_MAX: u64 = 16 << 20;
 /// a counterexample.
 pub const REFUSED: &str = "invalid program: ";
 
-/// Names an object in the child: a configuration, a peer, or a property's memory. The host chooses it.
+/// A host-assigned id of an object in the child: a configuration, a peer, or a property's state.
 pub type Handle = u64;
 
 /// The child's first line.
@@ -47,7 +47,7 @@ pub struct Hello {
     pub workload: Option<String>,
     /// Whether the child draws operations itself.
     pub draws_operations: bool,
-    /// Whether the child takes its disk at the start, never queries, and so can be sent many activations at once.
+    /// Whether activations can be batched: the child receives its disk at startup and never queries the host.
     pub batches: bool,
     /// The source line that replays a counterexample as a test, with `{file}` for its path without the extension.
     pub test: String,

@@ -49,7 +49,6 @@ impl Model {
         }
     }
 
-    /// Returns the minimum latency.
     pub(crate) fn minimum(&self) -> u64 {
         match self {
             Self::Constant(latency) => *latency,
@@ -59,7 +58,6 @@ impl Model {
         }
     }
 
-    /// Samples the latency of one message.
     #[inline]
     pub(crate) fn latency(&self, draw: &mut Rng, from: u32, to: u32) -> u64 {
         match self {

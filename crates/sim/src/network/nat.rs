@@ -1,8 +1,8 @@
 //! Network address translation: the mappings of each peer's NAT, and the messages that they let through.
 //!
-//! Peers have no ports, so the model keeps only what ports decide: a symmetric NAT is reached only by a peer that has
-//! received a message through it. As in RFC 4787, only outbound messages refresh a mapping. An entry is written and read
-//! only at the peer that owns it, so shards need not share any.
+//! Ports are not modelled, only their effect: a peer behind a symmetric NAT is reachable only by peers that have
+//! received a message from it. As in RFC 4787, only outbound messages refresh a mapping. Each entry is accessed only at
+//! the peer that owns it, so shards share no NAT state.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use rumormill_core::time::nanos;
 use crate::faults::ScheduledFault;
 use crate::peers::Sparse;
 
-/// Flags in the keys of entries, above the 24 bits of a peer number. A snapshot stores these keys among those of links.
+/// Key flags, above the 24 bits of a peer number. Snapshots store NAT entries and link queues in one list.
 const SENT: u64 = 1 << 31;
 const RECEIVED: u64 = 1 << 30;
 
@@ -32,14 +32,14 @@ const fn key(owner: u32, flag: u64, other: u32) -> u64 {
     (owner as u64) << 32 | flag | other as u64
 }
 
-/// Whether a stored key is that of an entry and not of a link.
+/// Returns whether a snapshot key belongs to a NAT entry rather than a link queue.
 pub(super) const fn is_entry(key: u64) -> bool {
     key & (SENT | RECEIVED) != 0
 }
 
 impl Nats {
     pub(super) fn apply(&mut self, scheduled: &Arc<ScheduledFault>) {
-        // Remove the mappings of these peers, and the ports of theirs that others have learned.
+        // Remove these peers' mappings, and make other peers forget their ports.
         self.entries.retain(|&key, _| {
             !scheduled.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
         });

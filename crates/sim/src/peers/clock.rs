@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// A peer's clock, which had the offset `offset_ns` at time `since` and drifts from then on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Clock {
-    /// In the run's time.
+    /// When the skew began, on the run's clock.
     pub(crate) since: u64,
     pub(crate) offset_ns: i64,
     pub(crate) drift_ppm: i32,

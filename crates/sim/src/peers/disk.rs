@@ -33,7 +33,7 @@ pub(crate) struct FaultState {
     /// For each of the last commits, oldest first, the values that it replaced.
     undo: VecDeque<Vec<Write>>,
     pub(crate) is_full: bool,
-    /// Whether the next start is told of a rollback.
+    /// Whether to report a rollback at the peer's next start.
     pub(crate) is_rolled_back: bool,
 }
 
@@ -135,7 +135,6 @@ impl<W> Disk<W> {
         if self.behind.len() > HELD_PER_PEER { Err(OutOfMemory) } else { Ok(()) }
     }
 
-    /// Appends an entry to the outbox.
     pub(crate) fn hold(&mut self, held: Held<W>) -> Result<(), OutOfMemory> {
         if self.outbox.len() == HELD_PER_PEER {
             return Err(OutOfMemory);

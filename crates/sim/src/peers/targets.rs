@@ -33,7 +33,6 @@ pub(crate) enum TargetState {
     Past,
     /// Reported and not met.
     Unmet,
-    /// Met.
     Met,
 }
 

@@ -18,7 +18,7 @@ pub struct Activity {
     pub virtual_time: Duration,
     /// The calls of each handler.
     pub handlers: Handlers,
-    /// Operations by kind: the clients' calls, or in a run without any, those that peers
+    /// Operation counts by kind. Counts client calls or, in a run without any, the operations that peers
     /// [began](rumormill_core::Context::begin_operation).
     pub operations: BTreeMap<String, Operations>,
     /// The faults that were applied, by [name](rumormill_core::plan::Fault::name).
@@ -43,7 +43,7 @@ pub struct Handlers {
     pub stop: u64,
 }
 
-/// The operations of one kind. The outcome of those that neither succeeded nor failed is unknown.
+/// Counts for one kind of operation. Operations that neither succeeded nor failed have an unknown outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Operations {

@@ -20,7 +20,7 @@ const GUARDS: [&str; 3] = ["no_panic", "no_livelock", "no_storm"];
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Case {
     format: u32,
-    /// Why the run failed, for readers.
+    /// A human-readable description of the failure.
     failure: String,
     /// The property that was violated.
     property: Option<String>,
@@ -75,7 +75,7 @@ impl Case {
         }
     }
 
-    /// `P` with the properties that the search checked, and any that were added since.
+    /// Builds a subject with the properties that the original search checked, plus any added to `P` since.
     pub(crate) fn subject<P: Simulate>(&self) -> Result<Subject, String> {
         let mut properties = P::properties();
         properties.retain(|property| !self.unchecked.iter().any(|name| name == property.name));

@@ -1,7 +1,7 @@
 //! The coverage of a search, and the points from which it branches.
 //!
-//! As in Go-Explore (Ecoffet et al., Nature 590, 2021), each coverage value keeps a few paths to it, and the search
-//! returns to those that few runs have reached.
+//! As in Go-Explore (Ecoffet et al., Nature 590, 2021), the corpus stores a few paths to each coverage value, and the
+//! search revisits the values that few runs have reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -21,7 +21,7 @@ const PATHS_MAX: usize = 16;
 /// The maximum number of sampled values among which the rarest is chosen.
 const CANDIDATES_MAX: u64 = 12;
 
-/// Each time a value is chosen counts as this many runs that reached it.
+/// When ranking values by rarity, each selection as a branch point counts as this many runs.
 const CHOICE_WEIGHT: u64 = 16;
 
 /// A way to reproduce a run: its seed, and the points at which its director was reseeded.
@@ -44,7 +44,7 @@ pub(super) struct Reseeding {
 struct Cell {
     /// The number of runs that reached the value.
     runs: u64,
-    /// The number of times that it was chosen.
+    /// The number of times that the value was chosen as a branch point.
     chosen: u64,
     /// Paths that reach the value while faults are still possible, each from a different seed.
     paths: Vec<(Arc<Path>, Hit)>,
@@ -56,7 +56,7 @@ struct Item {
     index: Sparse<usize>,
 }
 
-/// For each number of peers and each item, the values in the order of their discovery, with their numbers of runs.
+/// (value, run count) pairs in discovery order, indexed by cluster size and then by coverage item.
 pub(super) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
 
 impl Item {
@@ -78,7 +78,7 @@ impl Item {
 
 #[derive(Default)]
 pub(super) struct Corpus {
-    /// For each number of peers, the items by [`Hit::item`]. A state that is common among many peers can be rare among few.
+    /// Coverage by cluster size, then by [`Hit::item`]. A state common in large clusters can be rare in small ones.
     sizes: BTreeMap<u32, Vec<Item>>,
 }
 
@@ -105,7 +105,7 @@ impl Corpus {
         }
     }
 
-    /// Chooses a branch point among the runs with this many peers: the rarest of some sampled values of a random item.
+    /// Chooses a branch point for this cluster size: picks a random item, samples its values and takes the rarest.
     pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
         // Weight items by size. Message orders (item 0) are less informative than the protocol's own states.

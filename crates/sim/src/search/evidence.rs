@@ -29,7 +29,7 @@ impl fmt::Display for Inconclusive {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Witnessed(BTreeMap<String, Best>);
 
-/// An owned [`Evidence`], worst first.
+/// An owned [`Evidence`], ordered from weakest to strongest.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum Best {
     Absent,
@@ -64,7 +64,7 @@ impl Witnessed {
     }
 }
 
-/// Returns the first gap in a search whose runs all passed, apart from those that it allows.
+/// Returns why a search without failures is inconclusive, if it is. Explicitly allowed gaps are ignored.
 pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
     let Operations { invoked, succeeded, failed } = summary.activity.all_operations();
     let Handlers { message, timer, request, .. } = summary.activity.handlers;

@@ -16,7 +16,7 @@ use crate::{Digest, Settings};
 /// The maximum number of seeds that a [`Cause`] lists.
 const SEEDS_MAX: usize = 10;
 
-/// The result of [`Search::run_part`]. Its encoding is meant only for the same build.
+/// The result of [`Search::run_part`]. Its serialized form is not portable between builds.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
     pub(super) totals: [u64; 8],
@@ -35,7 +35,7 @@ impl Part {
     }
 }
 
-/// The failures that have one cause.
+/// A group of failures with the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Cause {
@@ -43,7 +43,7 @@ pub struct Cause {
     pub cause: String,
     /// The number of failing seeds.
     pub count: u64,
-    /// The first ten of them.
+    /// The first ten failing seeds.
     pub seeds: Vec<u64>,
 }
 

@@ -1,5 +1,5 @@
-//! Finds the faults that a plan never recovers from. Shrinking must not add any, because they break liveness for every
-//! protocol.
+//! Finds the faults that a plan never recovers from. Shrinking must not make a temporary fault permanent, because that
+//! would break liveness even for a correct protocol.
 
 use std::collections::BTreeSet;
 
@@ -7,17 +7,16 @@ use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, Na
 
 use crate::Settings;
 
-/// A fault that is in effect.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ActiveFault {
     /// The name of a fault, and its peer.
     Peer(&'static str, u32),
     /// A partition or a cut.
     Partition,
-    /// Conditions on the links with this description.
+    /// Overridden link conditions, identified by the `Debug` text of the senders and receivers.
     Link(String),
     Conditions,
-    /// A hold of the messages with this description.
+    /// Held messages, identified by the `Debug` text of their selection.
     Hold(String),
 }
 

@@ -1,4 +1,4 @@
-//! The search loop: rounds of new seeds and of branches, whose jobs run in parallel and are merged in order.
+//! The search loop. Rounds alternate between new seeds and branches; jobs run in parallel and are merged in order.
 
 use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::AtomicBool;
@@ -25,7 +25,7 @@ use crate::{SeedResult, Settings, explore};
 const SEEDS_PER_ROUND: u64 = 8;
 const POINTS_PER_ROUND: usize = 24;
 
-/// The seeds in one round of an unguided search, for each thread.
+/// The number of seeds per thread in one round of an unguided search.
 const SEEDS_PER_THREAD: u64 = 64;
 
 /// The maximum number of branches in one job.
@@ -42,7 +42,6 @@ enum Job {
     },
 }
 
-/// The result of a job.
 #[derive(Default)]
 struct JobOutput {
     totals: Summary,
@@ -69,7 +68,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         && !search.tries_all_seeds
         && search.subject.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
         && guarded(|| Ok(has_nemesis(search.settings_of(*search.seeds.start())))) == Ok(true);
-    // The numbers of peers of the last round's seeds, among which its branches are shared.
+    // `sizes` holds the cluster sizes of the last round's seeds. Branch jobs cycle through them.
     let (mut corpus, mut sizes) = (Corpus::default(), Vec::new());
     let (mut summary, mut witnessed, mut causes) = (Summary::default(), Witnessed::default(), Vec::new());
     let (mut failure, mut seed_events, mut branches_are_next) = (None, 0, false);
@@ -104,7 +103,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
     Part { totals, activity: summary.activity, witnessed, covered: corpus.covered(), failure, causes }
 }
 
-/// Returns the results of the jobs in order, up to the first failure unless all seeds are wanted.
+/// Runs jobs in parallel and returns their results in order. Stops at the first failure unless `tries_all_seeds`.
 fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Sync)) -> Vec<JobOutput> {
     let Some(last) = (jobs.len() as u64).checked_sub(1) else { return Vec::new() };
     let results = Mutex::new(Vec::new());

@@ -1,7 +1,7 @@
 //! The shrinker: reduces a failing run to a local minimum of peers, operations, faults, message faults and time.
 //!
-//! A smaller run counts only if it fails in the same way, recovers from every fault that the original recovers from, and
-//! would still be live without faults. So the failure is the protocol's fault, and disappears once that is fixed.
+//! A candidate is accepted only if it fails in the same way, recovers from every fault that the original recovers from,
+//! and is still live without faults. This ensures that the shrunk run passes once the protocol is fixed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -32,7 +32,8 @@ const ITEMIZED_MAX: (usize, usize) = (2_000, 20);
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 
-/// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` were needed to find it.
+/// Checks that a failure replays from its concrete plan, then shrinks and explains it. `events` is the cost of the
+/// search so far, which sets the budget for retrying with fewer peers.
 pub(super) fn confirm(
     search: &Search<'_>,
     settings: Settings,
@@ -96,7 +97,7 @@ pub(super) fn smaller(settings: &Settings) -> Vec<Settings> {
         }
         _ => Vec::new(),
     });
-    // The peers that lose their disks stay a minority.
+    // Keep enough peers that only a minority can lose their disks.
     let least = (2 * may_lose_disk.collect::<BTreeSet<u32>>().len() as u32 + 1).max(2);
     let fewer = BTreeSet::from([least, 3, settings.peers / 2, settings.peers - 1]);
     let fewer = fewer.into_iter().filter(|peers| (least..settings.peers).contains(peers)).map(|peers| with(peers, 1));
@@ -129,7 +130,7 @@ impl Shrinker<'_> {
         }
         self.needs_liveness = self.is_live_without_faults(&original);
         self.retry_smaller(search_events.clamp(RETRY_EVENTS.0, RETRY_EVENTS.1));
-        // Reduce the peers first: the failure is most likely to survive that while all faults are present.
+        // Remove peers first: the failure is most likely to persist while all faults are still present.
         self.reduce_size();
         self.repeat_steps();
         self.itemize(None);
@@ -148,7 +149,7 @@ impl Shrinker<'_> {
         self.tries >= SHRINK_TRIES_MAX || self.events >= EVENTS_MAX || (self.is_cancelled)()
     }
 
-    /// Runs settings to their end, unless they are invalid or the budget is spent.
+    /// Runs a simulation to its end, unless the settings are invalid or the budget is spent.
     fn run(&mut self, settings: &Settings, prepare: impl FnOnce(&mut CheckedEngine)) -> Option<Box<CheckedEngine>> {
         if self.is_exhausted() {
             return None;
@@ -159,7 +160,7 @@ impl Shrinker<'_> {
             prepare(&mut run);
             Ok(advance(&mut run, Instant::MAX, &mut |_| {}, self.is_cancelled).map(|()| run))
         });
-        // A message storm sends far more than it delivers.
+        // Charge sends to the budget too, because a message storm sends far more than it delivers.
         run.ok().flatten().inspect(|run| self.events += run.events().max(run.report().messages.sent))
     }
 
@@ -200,7 +201,7 @@ impl Shrinker<'_> {
         self.attempt(candidate)
     }
 
-    /// Faults that fit one run rarely fit another with fewer peers, so this draws new ones for smaller settings.
+    /// Searches for the failure with fewer peers and new random faults, since the original faults rarely reproduce it.
     fn retry_smaller(&mut self, events: u64) {
         'smaller: while self.adaptive.plan.is_adaptive() && self.events < EVENTS_MAX / 4 {
             let peers = self.adaptive.peers;
@@ -224,7 +225,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Replaces random peers and shares with the actual numbers.
+    /// Replaces random and fractional peer selections with explicit peer numbers.
     fn name_peers(&mut self) {
         let (seed, count) = (self.best.seed, self.best.peers);
         self.attempt_plan(|plan| {
@@ -299,8 +300,8 @@ impl Shrinker<'_> {
         has_shrunk
     }
 
-    /// Shortens the gaps between faults, except for the settling time before a wait. No fault moves before the first one
-    /// of the original plan, so a run keeps the time that it was given to set itself up.
+    /// Shortens the gaps between faults, except for the settling time before a wait. No fault moves before the original
+    /// plan's first fault, which preserves the protocol's startup time.
     fn shorten_gaps(&mut self) -> bool {
         let planned = self.adaptive.plan.faults.iter().filter(|timed| !is_input(&timed.fault));
         let earliest = planned.map(|timed| timed.at).min().unwrap_or_default();
@@ -327,8 +328,8 @@ impl Shrinker<'_> {
         has_shrunk
     }
 
-    /// Replaces random losses, delays and duplicates with faults that each affect one message, and shrinks those. With
-    /// a constant `latency`, random latencies become such delays too, which no longer change when other messages are removed.
+    /// Replaces random losses, delays and duplicates with per-message faults, then shrinks them. If `latency` is given,
+    /// random latencies also become per-message delays, so they stay fixed when other messages are removed.
     fn itemize(&mut self, latency: Option<Duration>) {
         let (best, report) = (self.best.clone(), self.report.clone());
         let run = self.run(&best, |run| run.shards[0].itemized = Some((Vec::new(), latency)));
@@ -362,7 +363,7 @@ fn is_input(fault: &Fault) -> bool {
     matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
 }
 
-/// Removes the peers that do not exist from a plan, and the faults that then name none.
+/// Removes nonexistent peers from the plan, and drops faults that are left without a target.
 fn restrict(settings: &mut Settings) {
     settings.plan.faults.retain_mut(|timed| {
         let is_nemesis = matches!(timed.fault, Fault::Nemesis(_));

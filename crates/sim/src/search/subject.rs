@@ -1,4 +1,4 @@
-//! The protocol under search with its type erased, and single runs of it.
+//! The type-erased protocol under test, and helpers for running it once.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ pub struct Subject {
     configure: Box<Configure>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
     checks: Checks<Dynamic>,
-    /// The checks of a repeated run.
+    /// The checks for audit runs, which include the sampled properties.
     audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
     pub(super) unchecked: Vec<&'static str>,
@@ -34,7 +34,7 @@ type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + 
 pub(crate) enum Purpose {
     /// A search run, which records coverage.
     Search,
-    /// A run of which only the result matters.
+    /// A run that only checks properties.
     Check,
     /// Like `Check`, with the sampled properties too.
     Audit,
@@ -43,7 +43,7 @@ pub(crate) enum Purpose {
 }
 
 impl Subject {
-    /// `P` with these properties. A search branches by replaying a run from its start.
+    /// Creates a subject that checks these properties of `P`. Branching replays a run from its start.
     #[must_use]
     pub fn new<P: Simulate>(properties: Vec<Property<P>>) -> Self {
         let checks = Checks::new(properties).erase();
@@ -115,7 +115,7 @@ impl Subject {
             || eventual.any(|property| report.violations.iter().any(|violation| violation.property == property.name))
     }
 
-    /// Creates a run, or says why its settings are invalid.
+    /// Creates a run. Returns an error if the settings are invalid.
     pub(crate) fn start(&self, settings: &Settings, purpose: Purpose) -> Result<Box<CheckedEngine>, String> {
         let mut settings = Settings { threads: 1, check_codec: !self.audit.properties.is_empty(), ..settings.clone() };
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
@@ -128,7 +128,7 @@ impl Subject {
         if purpose == Purpose::Search {
             shard.coverage = Some(Box::new(CoverageRecorder::new(Arc::clone(&self.coverage), shard.shared.peers)));
         }
-        // As in any unchecked run, a panic or a timer loop then fails the run and violates nothing.
+        // Without a monitor, a panic or a timer loop is reported as a failed run rather than a violation.
         shard.monitor.take_if(|_| self.audit.properties.is_empty());
         Ok(engine)
     }

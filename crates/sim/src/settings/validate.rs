@@ -157,7 +157,7 @@ impl Settings {
         }
     }
 
-    /// A run that ends before its nemesis has healed and settled would fail for no fault of the protocol.
+    /// Rejects a time limit that expires before the nemesis has settled, which would fail even a correct protocol.
     fn fits_time_limit(&self, field: &str, Timed { at, fault }: &Timed) -> Result<(), SettingsError> {
         let end = match fault {
             Fault::Nemesis(nemesis) => *at + nemesis.duration + nemesis.settle,

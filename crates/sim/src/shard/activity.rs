@@ -26,7 +26,7 @@ pub(crate) struct ActivityRecorder {
     begun: Table,
 }
 
-/// Operations by kind, and the kinds of those in flight by peer and id. A client's call has the peer 0.
+/// Operation counts by kind, and each in-flight operation's kind by (peer, id). Client calls use peer 0.
 #[derive(Default)]
 struct Table {
     activity: Activity,
@@ -61,7 +61,7 @@ impl ActivityRecorder {
         } += 1;
     }
 
-    /// Counts a request if it is a call: a client drew it with this id, or its text begins with `#ID`.
+    /// Counts a request as a client call if it has an `id` or its text begins with `#ID`.
     pub(super) fn requested(&mut self, id: Option<u64>, text: &str) {
         let named = text.trim_start().strip_prefix('#').and_then(|rest| rest.split_once(' '));
         let named = named.and_then(|(id, operation)| Some((id.parse().ok()?, operation)));
@@ -89,7 +89,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Returns the activity of a run that has ended at `end`.
     pub(crate) fn take_activity(&mut self, end: Duration) -> Activity {
         let ActivityRecorder { handlers, calls, begun } = *self.activity.take().unwrap_or_default();
-        // If there are clients, count their calls: the operations that peers begin are only steps of those.
+        // Prefer client calls if there are any, because peer operations are then only steps of those calls.
         let table = if calls.activity.operations.is_empty() { begun } else { calls };
         let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
         for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {
@@ -128,7 +128,7 @@ fn kind_of(text: &str) -> String {
     Some(word.take(KIND_CHARS_MAX).collect::<String>()).filter(|word| !word.is_empty()).unwrap_or("other".into())
 }
 
-/// Whether a call's result is a success. Jepsen's `fail` and a serialized `Err` are not, and its `info` is unknown.
+/// Returns whether a call succeeded: false for Jepsen's `fail` or a serialized `Err`, and `None` for `info`.
 fn success_of(result: &str) -> Option<bool> {
     let may_differ =
         result.starts_with('{') && ["\"fail\"", "\"info\"", "\"Err\""].iter().any(|it| result.contains(it));

@@ -1,4 +1,4 @@
-//! Announces activations ahead of time to a protocol in another process, which then needs one round trip for many.
+//! Announces activations in advance, so that an out-of-process protocol can handle a batch in one round trip.
 //!
 //! No message arrives in the bucket in which it was sent. So until the next fault, only a peer's own events can affect
 //! it, and its first event in the rest of the bucket is certain.

@@ -35,7 +35,7 @@ pub(crate) enum Effect<P: Protocol> {
     Done,
     /// An observation for the trace. Only [`Kind::Crashed`] also has an effect: it halts the peer.
     Observe(Box<Observed>),
-    /// An observation that is not needed, and only takes its event id.
+    /// An unrecorded observation, which still consumes an event id.
     Skipped(Kind),
 }
 
@@ -140,7 +140,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn observe(&mut self, observation: Observation<'_>) {
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
-            // A search counts operations.
+            // Keep these notes, because a search uses them to count operations.
             Observation::Published { name: INVOKED | RETURNED | FAILED, .. } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),

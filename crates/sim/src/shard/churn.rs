@@ -12,7 +12,6 @@ use crate::machine::Simulable;
 use crate::peers::{AWAY, UP};
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Schedules the initial churn events.
     pub(super) fn plan_churn(&mut self) {
         let shared = std::sync::Arc::clone(&self.shared);
         let own = self.first..self.first + self.cells.len() as u32;

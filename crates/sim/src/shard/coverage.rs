@@ -28,7 +28,7 @@ pub(crate) struct Hit {
     pub(crate) time: u64,
     /// The peer that was activated.
     pub(crate) peer: u32,
-    /// How complex the run was until then: its events times its faults.
+    /// The complexity of the run up to this hit: its event count times its fault count.
     pub(crate) cost: u64,
 }
 

@@ -27,7 +27,7 @@ impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
 }
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {
-    /// Calls the director, if there is one, and schedules what it has decided and its next turn.
+    /// Calls the director, if there is one, then schedules its new faults and its next wake-up.
     pub(crate) fn direct(&mut self, call: impl FnOnce(&mut Director, &Self)) {
         let Some(mut director) = self.director.take() else { return };
         call(&mut director, self);

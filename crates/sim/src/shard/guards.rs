@@ -9,7 +9,7 @@ use crate::limits::{PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MI
 use crate::machine::Simulable;
 use crate::recording::{Recording, text_of};
 
-/// A timer of fewer nanoseconds is short.
+/// Timers shorter than this many nanoseconds count towards the livelock limit.
 pub(super) const SHORT_TIMER: u64 = 1_000;
 
 impl<P: Simulable, F: Layout<P>> Shard<P, F> {

@@ -65,7 +65,6 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
         self.crash(time, index, "shut down by the plan");
     }
 
-    /// Applies a fault to a peer's disk.
     pub(super) fn disk_fault(&mut self, time: u64, index: usize, fault: DiskFault) {
         if !matches!(fault, DiskFault::Copy | DiskFault::Fill | DiskFault::Free) {
             self.crash(time, index, "crashed by a fault of its disk");

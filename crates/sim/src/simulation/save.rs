@@ -29,7 +29,7 @@ pub(super) const WITHOUT_DISK_FAULTS: u8 = 2;
 /// The last version that does not end with [`Pending`].
 pub(super) const WITHOUT_PENDING: u8 = 3;
 
-/// The time under which a message that waits for a release is stored among the events.
+/// The sentinel time that marks a held message in the saved event list.
 pub(super) const HELD_UNTIL_RELEASE: u64 = u64::MAX;
 
 /// A run could not be saved.
@@ -87,13 +87,13 @@ pub(crate) struct Head {
     /// The timeline indices of the active network faults, in order.
     pub(super) network: Vec<u32>,
     pub(super) conditions: Conditions,
-    /// Includes the NAT mappings.
+    /// The drain times of link queues, and the expiry times of NAT mappings.
     pub(super) link_queues: Vec<(u64, u64)>,
     pub(super) books: Vec<PeerMeta>,
     pub(super) clocks: BTreeMap<u32, Clock>,
     pub(super) targets: BTreeMap<String, Vec<(u32, TargetState)>>,
     pub(super) failure: Option<String>,
-    /// By peer. Encoded after the body.
+    /// Each peer's disk fault state. Encoded after the body.
     #[serde(skip)]
     pub(super) disk_faults: BTreeMap<u32, FaultState>,
     /// Encoded last.
@@ -148,7 +148,6 @@ pub(super) enum StoredEffect<M> {
 pub(crate) type Durable = BTreeMap<Vec<u8>, Vec<u8>>;
 /// A body that borrows from a run.
 pub(crate) type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P as Protocol>::Timer, &'a Durable>;
-/// A deserialized body.
 pub(super) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>::Timer, Durable>;
 
 impl Head {

@@ -1,4 +1,4 @@
-//! `check_seeds` passes a correct protocol and explains every way of not passing.
+//! Tests that `check_seeds` accepts a correct protocol and explains each kind of failure.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
