@@ -484,7 +484,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_selects_its_property_unless_another_has_that_name() {
+    fn an_exact_property_name_takes_precedence_over_a_label() {
         let known = ["journals_differ", "down_is_silent", "inactive_while_down"];
         assert_eq!(labels(&["journals_differ", "agreement"]), "state_machine_safety, agreement");
         assert_eq!(select("state_machine_safety", &known), Some("journals_differ"));

@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_peers_publish_tables() {
+    fn peers_above_the_limit_do_not_publish_tables() {
         let publish = |cx: &mut Context<'_, Publisher>| {
             cx.show_matrix("m", PeerId(101), "x");
             cx.show_matrix("m", PeerId(2), "y");
