@@ -56,7 +56,7 @@ fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result
         Ok(index) => index,
         Err(malformed) => return malformed.into(),
     };
-    let judged = index.len();
+    let checked = index.len();
     // Check the unambiguous reads first, so that a reported violation never depends on a guessed source.
     let found = patterns(&index).and_then(|()| further(&order(&index)?));
     let found = found.and_then(|()| {
@@ -67,7 +67,7 @@ fn check(history: &SessionHistory, further: impl Fn(&Relation<'_, '_>) -> Result
         let fits = patterns(&resolved.index).and_then(|()| further(&order(&resolved.index)?));
         fits.map_err(|_| ambiguous::undecided(resolved.guessed))
     });
-    found.err().unwrap_or(Verdict::Holds { judged })
+    found.err().unwrap_or(Verdict::Holds { judged: checked })
 }
 
 /// Computes the causal order. Set reads imply further edges, which are added until a fixpoint is reached.

@@ -28,12 +28,12 @@ pub fn causal_delivery(history: &SessionHistory) -> Verdict {
         Err(malformed) => return malformed.into(),
     };
     let executed = |step: &Step| matches!(step, Step::Executed(_));
-    let judged = history.replicas.iter().flat_map(|replica| &replica.steps).filter(|step| executed(step)).count();
-    if judged == 0 && history.operations.iter().any(super::Operation::is_update) {
+    let checked = history.replicas.iter().flat_map(|replica| &replica.steps).filter(|step| executed(step)).count();
+    if checked == 0 && history.operations.iter().any(super::Operation::is_update) {
         let why = "no replica's executed calls are known; record the calls that replicas execute".into();
         return Verdict::Undecided { why };
     }
-    check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged })
+    check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged: checked })
 }
 
 /// Searches for an update that a replica executed before one of its dependencies.

@@ -26,9 +26,9 @@ pub fn exactly_once(history: &SessionHistory) -> Verdict {
     let calls = operations.iter().filter(|operation| operation.is_update());
     let calls: BTreeMap<OperationId, &Operation> = calls.map(|&operation| (operation.id, operation)).collect();
     let replicas = history.replicas.iter().try_fold(0, |sum, replica| Ok(sum + executed_once(replica, &calls)?));
-    let found = replicas.and_then(|judged| Ok(judged + check_reads(&operations, history.quiet)?));
+    let found = replicas.and_then(|checked| Ok(checked + check_reads(&operations, history.quiet)?));
     match found {
-        Ok(judged) => Verdict::Holds { judged },
+        Ok(checked) => Verdict::Holds { judged: checked },
         Err(violated) => violated,
     }
 }
@@ -75,7 +75,7 @@ impl Replica {
 
 /// Checks that a replica executed each call at most once, and returns the number of executions.
 fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -> Result<usize, Verdict> {
-    let (mut has, mut judged) = (BTreeSet::new(), 0);
+    let (mut has, mut checked) = (BTreeSet::new(), 0);
     for step in &replica.steps {
         let call = match step {
             Step::Executed(call) => *call,
@@ -84,7 +84,7 @@ fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -
                 continue;
             }
         };
-        judged += 1;
+        checked += 1;
         let Some(operation) = calls.get(&call) else {
             let text =
                 format!("replica {} executed the call {call}, an update that no client invoked", replica.replica);
@@ -95,7 +95,7 @@ fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -
             return Err(Verdict::violated("Twice", text, &[operation]));
         }
     }
-    Ok(judged)
+    Ok(checked)
 }
 
 /// Checks that reads of counters, sets and registers returned possible values, and returns the number checked.
@@ -105,7 +105,7 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
         updates.entry(operation.key()).or_default().push(operation);
     }
     let sets = Sets::new(operations);
-    let mut judged = 0;
+    let mut checked = 0;
     for read in operations {
         let Some(returned) = read.returned else { continue };
         let is_final = quiet.is_some_and(|quiet| read.invoked >= quiet);
@@ -123,9 +123,9 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
             }
             _ => continue,
         }
-        judged += 1;
+        checked += 1;
     }
-    Ok(judged)
+    Ok(checked)
 }
 
 /// Checks that a counter's total is within bounds. Each update's flag is set if the read must reflect it.

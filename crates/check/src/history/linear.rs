@@ -95,8 +95,8 @@ pub fn immediate_linearizability(history: &SessionHistory) -> Verdict {
     let mixed = operations.iter().filter(|operation| operation.is_update() && operation.order != Order::Immediate);
     let mixed: BTreeSet<&str> = mixed.map(|operation| operation.key()).collect();
     let immediate = operations.iter().filter(|operation| operation.order == Order::Immediate);
-    let judged: Vec<&Operation> = immediate.filter(|operation| !mixed.contains(operation.key())).copied().collect();
-    of_keys(&judged)
+    let checked: Vec<&Operation> = immediate.filter(|operation| !mixed.contains(operation.key())).copied().collect();
+    of_keys(&checked)
 }
 
 fn of_keys(operations: &[&Operation]) -> Verdict {
@@ -117,16 +117,16 @@ fn of_keys(operations: &[&Operation]) -> Verdict {
     for operation in operations.iter().filter(counts) {
         keys.entry(operation.key()).or_default().push(operation);
     }
-    let (mut judged, mut hard) = (0, Vec::new());
+    let (mut checked, mut hard) = (0, Vec::new());
     for (_, part) in keys {
         match zones::check(&part) {
-            Some(Ok(())) => judged += part.len(),
+            Some(Ok(())) => checked += part.len(),
             Some(Err(violated)) => return violated,
             None => hard.extend(part.into_iter().map(timed)),
         }
     }
     match linearizability_of(&Keys, &hard) {
-        Verdict::Holds { judged: searched } => Verdict::Holds { judged: judged + searched },
+        Verdict::Holds { judged: searched } => Verdict::Holds { judged: checked + searched },
         other => other,
     }
 }

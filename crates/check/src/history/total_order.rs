@@ -23,16 +23,16 @@ pub fn one_order(history: &SessionHistory) -> Verdict {
         .map(|operation| (operation.id, operation))
         .collect();
     let mut sequence = Sequence { calls, order: Vec::new(), place: BTreeMap::new(), names: Vec::new() };
-    let judged = match sequence.read_all(&history.replicas) {
-        Ok(judged) => judged,
+    let checked = match sequence.read_all(&history.replicas) {
+        Ok(checked) => checked,
         Err(verdict) => return verdict,
     };
-    if judged == 0 && sequence.calls.values().any(|call| call.is_answered()) {
+    if checked == 0 && sequence.calls.values().any(|call| call.is_answered()) {
         let why = "no replica is known to have executed a forced update; record the calls that replicas execute";
         return Verdict::Undecided { why: why.into() };
     }
     let found = sequence.is_causal(&index).and_then(|()| sequence.is_by_version());
-    found.err().unwrap_or(Verdict::Holds { judged })
+    found.err().unwrap_or(Verdict::Holds { judged: checked })
 }
 
 /// The known prefix of the forced order.
@@ -48,13 +48,13 @@ struct Sequence<'a> {
 impl<'a> Sequence<'a> {
     /// Merges the replicas' executions. A replica with a state transfer is deferred until its updates have positions.
     fn read_all(&mut self, replicas: &[Replica]) -> Result<usize, Verdict> {
-        let mut judged = 0;
+        let mut checked = 0;
         let mut open: Vec<&Replica> = replicas.iter().collect();
         while !open.is_empty() {
             let mut later = Vec::new();
             for &replica in &open {
                 match self.read(replica)? {
-                    Some(count) => judged += count,
+                    Some(count) => checked += count,
                     None => later.push(replica),
                 }
             }
@@ -68,18 +68,18 @@ impl<'a> Sequence<'a> {
             }
             open = later;
         }
-        Ok(judged)
+        Ok(checked)
     }
 
     /// Merges one replica's execution. Returns `None` if it received a state with updates beyond the known prefix.
     fn read(&mut self, replica: &Replica) -> Result<Option<usize>, Verdict> {
-        let (mut at, mut judged) = (0, 0);
+        let (mut at, mut checked) = (0, 0);
         for step in &replica.steps {
             match step {
                 Step::Executed(call) if self.calls.contains_key(call) => {
                     self.execute(replica, at, *call)?;
                     at += 1;
-                    judged += 1;
+                    checked += 1;
                 }
                 Step::Executed(_) => {}
                 Step::Received(calls) => {
@@ -92,7 +92,7 @@ impl<'a> Sequence<'a> {
                 }
             }
         }
-        Ok(Some(judged))
+        Ok(Some(checked))
     }
 
     fn execute(&mut self, replica: &Replica, at: usize, call: OperationId) -> Result<(), Verdict> {

@@ -70,7 +70,7 @@ impl Checker {
     /// # Errors
     /// When an operation does not belong to the model, or the history lacks something that the model needs.
     pub fn check(&self, history: &History) -> Result<Analysis, BadInput> {
-        self.accept(history)?;
+        self.validate_input(history)?;
         let mut analysis = Analysis { notes: history.source.notes.clone(), ..Analysis::default() };
         let parts = keys::partition(self, history, &mut analysis.notes)?;
         parts.iter().try_for_each(|entries| self.check_key(entries, true, &mut analysis))?;
@@ -80,16 +80,16 @@ impl Checker {
             let note = |first| format!("updates have the values of their completions, which differ, as in {first}");
             analysis.notes.extend(changed.map(note));
         }
-        evidence::weigh(self.model, history, &mut analysis);
+        evidence::check_vacuity(self.model, history, &mut analysis);
         if let Some(by_time) = history.source.by_time.as_ref().filter(|_| self.orders().is_real_time) {
-            self.confirm(by_time, &parts, &mut analysis)?;
+            self.recheck_by_time(by_time, &parts, &mut analysis)?;
         }
         analysis.stable_latencies.sort_unstable();
         Ok(analysis)
     }
 
     /// Returns an error if the model needs values, real-time order or process order that the history does not record.
-    fn accept(&self, history: &History) -> Result<(), BadInput> {
+    fn validate_input(&self, history: &History) -> Result<(), BadInput> {
         if let Some(error) = history.source.missing_value.as_ref().filter(|_| self.model != Model::Mutex) {
             return Err(error.clone());
         }
@@ -118,7 +118,12 @@ impl Checker {
     }
 
     /// Makes the verdict undecided if it changes when the events are ordered by their `time` field.
-    fn confirm(&self, by_time: &ByTime, parts: &[Vec<Entry<'_>>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    fn recheck_by_time(
+        &self,
+        by_time: &ByTime,
+        parts: &[Vec<Entry<'_>>],
+        analysis: &mut Analysis,
+    ) -> Result<(), BadInput> {
         let may_change = |&is_valid: &bool| if is_valid { by_time.may_invalidate } else { by_time.may_validate };
         let Some(is_valid) = analysis.is_valid().filter(may_change) else { return Ok(()) };
         let mut other = Analysis::default();

@@ -164,7 +164,7 @@ impl Events {
     pub(super) fn into_history(self, order: Option<Order>) -> Result<History, BadInput> {
         let Self { mut events, unknown, other_lines, trailing } = self;
         let mut source = Source::default();
-        let time_order = order::arrange(&mut events, order, &mut source.notes)?;
+        let time_order = order::sort_events(&mut events, order, &mut source.notes)?;
         let clients = || events.iter().filter(|event| !event.is_nemesis);
         let Some(first) = clients().next() else {
             let text = "there is no client operation; expected events such as \

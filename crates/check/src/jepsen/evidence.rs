@@ -3,7 +3,7 @@
 use super::{Analysis, Datum, History, Model, Operation, Outcome};
 
 /// Marks a vacuous history as undecided, and adds a note if its successful operations exercise only part of the model.
-pub(super) fn weigh(model: Model, history: &History, analysis: &mut Analysis) {
+pub(super) fn check_vacuity(model: Model, history: &History, analysis: &mut Analysis) {
     let all = || history.operations.iter();
     let succeeded = || all().filter(|operation| operation.outcome == Outcome::Ok);
     let has_step = |operation: &Operation, is_read: bool| {

@@ -55,7 +55,7 @@ impl ByTime {
 
 /// Sorts the events by `order`. The default is `index`, falling back to file order. With the default, also returns the
 /// order by `time` if it differs, so that the caller can check both.
-pub(super) fn arrange(
+pub(super) fn sort_events(
     events: &mut Vec<Event>,
     order: Option<Order>,
     notes: &mut Vec<String>,
@@ -66,7 +66,7 @@ pub(super) fn arrange(
         Some(Order::Index) => index.sort(events)?,
         Some(Order::Time) => {
             time.sort(events)?;
-            let positions = positions(events, &time.stamps(events));
+            let positions = positions(events, &time.timestamps(events));
             let mut placed: Vec<_> = positions.into_iter().zip(events.drain(..)).collect();
             placed.sort_by_key(|(position, _)| *position);
             events.extend(placed.into_iter().map(|(_, event)| event));
@@ -78,7 +78,7 @@ pub(super) fn arrange(
             }
             if let Some(note) = time.inspect(events, notes) {
                 notes.push(note + "; the verdict must be the same in its order");
-                return Ok(Some(by_time(events, &time.stamps(events))));
+                return Ok(Some(by_time(events, &time.timestamps(events))));
             }
         }
     }
@@ -93,8 +93,8 @@ impl Field {
     fn inspect(&self, events: &[Event], notes: &mut Vec<String>) -> Option<String> {
         let (mut unreadable, mut backwards, mut latest) = (Tally::default(), Tally::default(), i128::MIN);
         for event in clients(events).filter(|event| *self.1(event) != Datum::Nil) {
-            match stamp(self.1(event)) {
-                Some(stamp) if std::mem::replace(&mut latest, stamp) > stamp => backwards.add(event.line),
+            match timestamp(self.1(event)) {
+                Some(timestamp) if std::mem::replace(&mut latest, timestamp) > timestamp => backwards.add(event.line),
                 Some(_) => {}
                 None => unreadable.add(event.line),
             }
@@ -104,22 +104,22 @@ impl Field {
     }
 
     /// Returns each event's timestamp. An event without one inherits its predecessor's.
-    fn stamps(&self, events: &[Event]) -> Vec<i128> {
-        let stamps = events.iter().scan(i128::MIN, |latest, event| {
-            *latest = stamp(self.1(event)).unwrap_or(*latest);
+    fn timestamps(&self, events: &[Event]) -> Vec<i128> {
+        let timestamps = events.iter().scan(i128::MIN, |latest, event| {
+            *latest = timestamp(self.1(event)).unwrap_or(*latest);
             Some(*latest)
         });
-        stamps.collect()
+        timestamps.collect()
     }
 
     fn sort(&self, events: &mut [Event]) -> Result<(), BadInput> {
         let refuse = |event: &Event, why| {
             event.refuse(format!("cannot order the events by `{}`: {why}; choose another --order", self.0))
         };
-        if let Some(event) = clients(events).find(|event| stamp(self.1(event)).is_none()) {
+        if let Some(event) = clients(events).find(|event| timestamp(self.1(event)).is_none()) {
             return Err(refuse(event, "this one has none".into()));
         }
-        events.sort_by_cached_key(|event| stamp(self.1(event)));
+        events.sort_by_cached_key(|event| timestamp(self.1(event)));
         let mut pairs = clients(events).zip(clients(events).skip(1));
         match pairs.find(|(one, next)| self.0 == "index" && one.index == next.index) {
             Some((one, next)) => Err(refuse(next, format!("line {} has the same", one.line))),
@@ -133,7 +133,7 @@ fn clients(events: &[Event]) -> impl Iterator<Item = &Event> {
 }
 
 /// Converts a number, or the digits of a date such as `2020-01-31T12:00:00.5Z`, to a sort key scaled by 10^9.
-fn stamp(value: &Datum) -> Option<i128> {
+fn timestamp(value: &Datum) -> Option<i128> {
     const ONE: i128 = 1_000_000_000;
     let text = match value {
         Datum::Int(number) => return Some(i128::from(*number) * ONE),

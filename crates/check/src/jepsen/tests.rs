@@ -65,7 +65,7 @@ fn all_formats_and_encodings_give_the_same_history() {
 }
 
 #[test]
-fn bad_input_names_its_line() {
+fn input_errors_report_the_line_number() {
     let first = "{:process 0 :type :invoke :f :read}\n";
     for (second, error) in [
         ("{:process 0 :type :ok :f :read", "was the file cut off"),
@@ -90,7 +90,7 @@ fn bad_input_names_its_line() {
 }
 
 #[test]
-fn completions_alone_have_no_real_time_order() {
+fn a_history_without_invocations_has_no_real_time_order() {
     let history = events("0 ok txn [[:append :x 1]] | 1 ok txn [[:r :x []]]");
     assert_eq!(anomalies("list-append serializable", &history), VALID);
     assert!(Checker::new(Model::ListAppend).check(&history).is_err());
@@ -142,7 +142,7 @@ fn counter_set_and_bank_anomalies_are_detected() {
 }
 
 #[test]
-fn each_anomaly_is_forbidden_from_its_level_on() {
+fn each_anomaly_is_forbidden_at_its_isolation_level_and_above() {
     let long_fork = ["[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y []]", "[:r :x []] [:r :y [1]]"];
     let aborted = events("0 invoke txn [[:append :x 1]] | 0 fail txn nil | 1 invoke txn [] | 1 ok txn [[:r :x [1]]]");
     let stale = events("0 invoke txn [] | 0 ok txn [[:append :x 1]] | 1 invoke txn [] | 1 ok txn [[:r :x []]]");

@@ -67,7 +67,7 @@ fn only_forgetting_violates<W: Workload>(property: fn() -> Property<Nothing>) {
 }
 
 #[test]
-fn lost_state_is_not_linearizable() {
+fn losing_state_violates_linearizability() {
     only_forgetting_violates::<Register>(linearizable::<_, Register>);
     only_forgetting_violates::<KeyValue>(linearizable::<_, KeyValue>);
     only_forgetting_violates::<Set>(linearizable::<_, Set>);

@@ -74,7 +74,7 @@ impl<'i, 'a> Relation<'i, 'a> {
     }
 
     /// Returns the updates that a set read is inferred to have observed.
-    pub fn shown_by(&self, read: Node) -> impl Iterator<Item = Node> {
+    pub fn observed_by(&self, read: Node) -> impl Iterator<Item = Node> {
         self.further[read as usize].iter().filter(|edge| edge.why == Why::Reads).map(|edge| edge.from)
     }
 
@@ -216,7 +216,7 @@ impl<'i, 'a> Relation<'i, 'a> {
             }
             onward[node as usize] = edge;
             if node == first {
-                return Some(self.walk(first, second, &onward));
+                return Some(self.reconstruct_path(first, second, &onward));
             }
             for edge in self.edges_into(node).filter(|edge| !seen[edge.from as usize]) {
                 match edge.why {
@@ -229,7 +229,7 @@ impl<'i, 'a> Relation<'i, 'a> {
     }
 
     /// Reconstructs the path that a search found, merging consecutive edges within a session.
-    fn walk(&self, first: Node, second: Node, onward: &[Option<Edge>]) -> Vec<Edge> {
+    fn reconstruct_path(&self, first: Node, second: Node, onward: &[Option<Edge>]) -> Vec<Edge> {
         let mut path: Vec<Edge> = Vec::new();
         let mut at = first;
         while at != second {

@@ -73,9 +73,9 @@ struct Search<'s, M: Model> {
 
 impl<'s, M: Model> Search<'s, M> {
     fn new(model: &'s M, given: &'s [Timed<&'s M::Operation>]) -> Self {
-        let mut places: Vec<usize> = (0..given.len()).collect();
-        places.sort_by_key(|&place| (given[place].returned.is_none(), given[place].invoked, given[place].id));
-        let operations: Vec<&Timed<&M::Operation>> = places.iter().map(|&place| &given[place]).collect();
+        let mut indices: Vec<usize> = (0..given.len()).collect();
+        indices.sort_by_key(|&place| (given[place].returned.is_none(), given[place].invoked, given[place].id));
+        let operations: Vec<&Timed<&M::Operation>> = indices.iter().map(|&place| &given[place]).collect();
         let completed = operations.partition_point(|operation| operation.returned.is_some());
         let overlap = operations[..completed].iter().map(|operation| {
             operations[..completed].partition_point(|other| Some(other.invoked) <= operation.returned)
@@ -91,7 +91,7 @@ impl<'s, M: Model> Search<'s, M> {
             pending: Vec::new(),
             tried: BTreeMap::new(),
             memory_used: 0,
-            given: places,
+            given: indices,
             operations,
         }
     }

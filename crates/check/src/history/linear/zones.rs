@@ -63,7 +63,7 @@ pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
     }
     match conflict(clusters.values().collect()) {
         Some((one, two)) => Some(Err(explain(one, two))),
-        None if touch(operations) => None,
+        None if has_session_tie(operations) => None,
         None => Some(Ok(())),
     }
 }
@@ -104,7 +104,7 @@ fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, 
 }
 
 /// Returns whether an operation is invoked at the instant at which its session's previous one returns.
-fn touch(operations: &[&Operation]) -> bool {
+fn has_session_tie(operations: &[&Operation]) -> bool {
     operations
         .windows(2)
         .any(|pair| pair[0].id.session == pair[1].id.session && pair[0].returned == Some(pair[1].invoked))

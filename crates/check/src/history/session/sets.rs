@@ -54,7 +54,7 @@ fn session(guarantee: Guarantee, order: &Relation<'_, '_>, chain: &[Node]) -> Re
                 }
                 drop(reasons);
                 if guarantee == Guarantee::MonotonicReads {
-                    memory.known.extend(order.shown_by(node));
+                    memory.known.extend(order.observed_by(node));
                 }
             }
             _ => {}

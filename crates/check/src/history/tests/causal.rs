@@ -165,12 +165,12 @@ fn the_source_of_an_ambiguous_read_is_inferred() {
         build.session(3).read("x", 2).read("x", 1);
     });
     assert_eq!(found(&same_value), [""; 3], "session 2 wrote it, too");
-    let told = history(|build| {
+    let attributed = history(|build| {
         build.session(1).write("x", 1).write("x", 2);
         build.session(2).write("x", 1);
         build.session(3).read("x", 2).read("x", 1).from(1, 0);
     });
-    assert_eq!(found(&told), ["WriteCORead"; 3], "the store attributes the write to session 1");
+    assert_eq!(found(&attributed), ["WriteCORead"; 3], "the store attributes the write to session 1");
 }
 
 #[test]

@@ -400,7 +400,7 @@ proptest! {
 /// Without reported sources, a read of a deleted key is ambiguous.
 #[test]
 fn missing_optional_data_causes_no_false_violation() {
-    let (mut decided, mut judged) = (0, 0);
+    let (mut decided, mut checked) = (0, 0);
     for seed in 0..200 {
         let recording = Recording { labels: seed % 3 == 1, versions: seed % 3 == 2, ..NOTHING };
         let history = Store::history(Bug::None, recording, seed, 100, 1 + (seed % 7) as usize);
@@ -408,11 +408,11 @@ fn missing_optional_data_causes_no_false_violation() {
         for promise in promised().filter(|promise| !needs_replicas.contains(promise)) {
             let verdict = promise.check(&history);
             assert!(!verdict.is_violated(), "{seed}: {promise}: {verdict}");
-            judged += 1;
+            checked += 1;
             decided += usize::from(verdict.holds());
         }
     }
-    assert!(decided * 10 >= judged * 9, "{decided} of {judged}");
+    assert!(decided * 10 >= checked * 9, "{decided} of {checked}");
 }
 
 /// The largest supported history, 10,000 operations, should take well under five seconds.

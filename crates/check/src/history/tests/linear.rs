@@ -292,6 +292,6 @@ fn the_register_and_counter_models_are_checked() {
     assert!(!holds(&Register, vec![Write(value()), Read(None)]));
     assert!(holds(&Counter, vec![Total(0), Add(2), Add(-3), Total(-1)]));
     assert!(!holds(&Counter, vec![Add(2), Total(1)]));
-    let told = linearizability_of(&Counter, &timed(vec![Add(2), Total(1)]));
-    assert!(told.witness().unwrap().text.contains("session 1 read 1 in total"), "{told}");
+    let counter_verdict = linearizability_of(&Counter, &timed(vec![Add(2), Total(1)]));
+    assert!(counter_verdict.witness().unwrap().text.contains("session 1 read 1 in total"), "{counter_verdict}");
 }

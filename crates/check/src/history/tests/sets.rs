@@ -73,10 +73,10 @@ fn member_of(kind: &Kind) -> &str {
 fn is_explained(history: &SessionHistory) -> bool {
     let mut operations = history.operations.clone();
     operations.sort_by_key(|operation| operation.id);
-    let places = |is_update: bool| {
+    let indices = |is_update: bool| {
         (0..operations.len()).filter(|&place| operations[place].is_update() == is_update).collect::<Vec<_>>()
     };
-    let (updates, reads) = (places(true), places(false));
+    let (updates, reads) = (indices(true), indices(false));
     (0_u32..1 << (updates.len() * reads.len())).any(|choice| {
         let shows = |read: usize, update: usize| {
             let (read, update) = (reads.iter().position(|&at| at == read), updates.iter().position(|&at| at == update));

@@ -72,8 +72,8 @@ fn corruption_never_silently_makes_an_invalid_history_valid() {
                 corrupt(&mut lines, &mut rng);
                 tried += 1;
                 let Ok((analysis, other_counts)) = check(&lines).inspect_err(|_| refused += 1) else { continue };
-                let is_news = |note: &String| !expected.notes.contains(note) && !note.starts_with("not ruled out");
-                let has_message = analysis.notes.iter().any(is_news) || other_counts.other_lines > counts.other_lines;
+                let is_new = |note: &String| !expected.notes.contains(note) && !note.starts_with("not ruled out");
+                let has_message = analysis.notes.iter().any(is_new) || other_counts.other_lines > counts.other_lines;
                 assert!(analysis.is_valid() != Some(true) || has_message, "{name}, seed {seed}:\n{}", lines.join("\n"));
             }
         }

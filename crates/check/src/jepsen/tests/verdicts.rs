@@ -63,7 +63,7 @@ fn values_and_keys_in_other_fields_are_not_guessed() {
 }
 
 #[test]
-fn log_lines_that_resemble_events_are_refused() {
+fn malformed_events_in_a_log_are_rejected() {
     let log = |line: &str| read(&format!("0 :invoke :write 1\n0 :ok :write 1\n{line}\n"));
     for line in [
         "c1 :invoke :read nil",
@@ -116,7 +116,7 @@ fn index_and_time_fields_that_contradict_the_file_order_affect_the_verdict() {
 }
 
 #[test]
-fn a_history_that_exercised_nothing_is_not_valid() {
+fn a_vacuous_history_is_not_reported_as_valid() {
     for (model, history, expected) in [
         ("register", "0 invoke write 1 | 0 fail write 1", "undecided: no operation succeeded"),
         ("register", "0 invoke write 1 | 0 ok write 1 | 0 invoke read nil | 0 info read nil", "undecided: no read"),
@@ -154,7 +154,7 @@ fn all_forms_that_clojure_prints_are_parsed() {
 }
 
 #[test]
-fn transactions_may_lack_processes_and_the_values_of_reads() {
+fn transactions_may_omit_process_ids_and_read_values() {
     let skew =
         "{:process 0 :type :ok :value [[:r :a] [:append :b 1]]} {:process 1 :type :ok :value [[:r :b] [:append :a 1]]}";
     assert_verdict(&checker("list-append serializable"), read(skew), "invalid: G2-item");
@@ -190,7 +190,7 @@ fn initial_values_can_be_set_and_are_suggested() {
 }
 
 #[test]
-fn an_update_has_the_value_of_its_completion() {
+fn a_completion_value_overrides_the_invocation_value() {
     for (completion, read, expected) in [
         ("{:v 1}", "{:v 1}", "valid: values of their completions"),
         ("2", "1", "invalid:"),
@@ -204,7 +204,7 @@ fn an_update_has_the_value_of_its_completion() {
 }
 
 #[test]
-fn necessary_conditions_need_no_search() {
+fn simple_linearizability_violations_are_found_without_a_search() {
     for (model, history, expected) in [
         ("register", "write 1 | read 7", "invalid: nothing had written"),
         ("register", "write 1 | read 7 | write 7", "invalid: nothing had written"),

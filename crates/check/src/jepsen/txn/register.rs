@@ -64,7 +64,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
             }));
         }
         if order != 0 {
-            follow(txns, &accesses, order, &mut precedences);
+            infer_version_order(txns, &accesses, order, &mut precedences);
         }
     }
     precedences.sort_unstable();
@@ -140,7 +140,7 @@ fn garbage(txns: &mut Txns<'_>, txn: u32, key: u32, value: &Datum) {
 }
 
 /// Infers a key's version order from the real-time or process order of the transactions that access it.
-fn follow(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut Vec<Precedence>) {
+fn infer_version_order(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut Vec<Precedence>) {
     let operation = |access: &Access| txns.entries[access.txn as usize].operation;
     let mut chains = BTreeMap::<i64, Vec<Access>>::new();
     for access in accesses.iter().filter(|access| access.last().is_some()) {
