@@ -76,7 +76,7 @@ pub(crate) struct Director {
     seed: u64,
     peers: u32,
     /// Faults that name a role, with their times.
-    aimed: Vec<(u64, Fault)>,
+    role_faults: Vec<(u64, Fault)>,
     triggers: Vec<Armed>,
     nemeses: Vec<ActiveNemesis>,
     clients: Vec<ActiveClients>,
@@ -111,7 +111,7 @@ impl Director {
         let mut director = Self {
             seed,
             peers,
-            aimed: Vec::new(),
+            role_faults: Vec::new(),
             triggers: Vec::new(),
             nemeses: Vec::new(),
             clients: Vec::new(),
@@ -136,7 +136,7 @@ impl Director {
                 Fault::When { trigger, peers, nth, faults } => {
                     director.triggers.push(Armed { from: nanos(*at), trigger, peers, remaining: nth, faults });
                 }
-                fault => director.aimed.push((from, fault)),
+                fault => director.role_faults.push((from, fault)),
             }
         }
         director.reseed(seed, 1, None);
@@ -168,12 +168,12 @@ impl Director {
     /// Returns the next time at which [`Director::wake`] has work to do.
     pub(crate) fn due(&self) -> Option<u64> {
         let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
-        generators.flatten().chain(self.aimed.iter().map(|(at, _)| *at)).min()
+        generators.flatten().chain(self.role_faults.iter().map(|(at, _)| *at)).min()
     }
 
     /// Generates all faults and client calls that are due.
     pub(crate) fn wake(&mut self, time: u64, run_view: &dyn RunView) {
-        for (_, mut fault) in self.aimed.extract_if(.., |(at, _)| *at <= time) {
+        for (_, mut fault) in self.role_faults.extract_if(.., |(at, _)| *at <= time) {
             let mut is_hit = true;
             for peers in fault.peers_mut() {
                 if let Peers::Role(role) = peers {
@@ -255,7 +255,7 @@ impl Director {
             for Timed { at, mut fault } in armed.faults {
                 let triggering = fault.peers_mut().into_iter().filter(|peers| **peers == Peers::Triggering);
                 triggering.for_each(|peers| *peers = one(peer));
-                let list = if fault.is_adaptive() { &mut self.aimed } else { &mut self.decided };
+                let list = if fault.is_adaptive() { &mut self.role_faults } else { &mut self.decided };
                 list.push((time + 1 + nanos(at), fault));
             }
         }
@@ -269,7 +269,7 @@ impl Director {
 
     /// Returns the number of role-targeted and triggered faults that have not been applied.
     pub(crate) fn unapplied(&self) -> u64 {
-        self.missed + (self.aimed.len() + self.triggers.len()) as u64
+        self.missed + (self.role_faults.len() + self.triggers.len()) as u64
     }
 }
 

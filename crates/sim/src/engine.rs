@@ -320,7 +320,7 @@ impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
             digest: tally.digest,
             faults: self.shards[0].faults,
             violations: self.violations(),
-            well_at: self.shards[0].monitor.as_ref().and_then(|monitor| monitor.well_at()),
+            well_at: self.shards[0].monitor.as_ref().and_then(|monitor| monitor.last_held_at()),
         }
     }
 

@@ -48,7 +48,7 @@ impl ScheduledFault {
     }
 
     /// Returns whether the fault affects peers rather than links.
-    pub(crate) fn happens_to_peers(&self) -> bool {
+    pub(crate) fn affects_peers(&self) -> bool {
         !matches!(
             self.fault,
             Fault::Partition { .. }
@@ -81,7 +81,7 @@ impl Sets {
     }
 
     /// Returns whether the partition separates these peers.
-    pub(crate) fn apart(&self, one: u32, other: u32) -> bool {
+    pub(crate) fn separates(&self, one: u32, other: u32) -> bool {
         self.group[one as usize] != self.group[other as usize]
     }
 }

@@ -76,7 +76,7 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     every: u64,
     from: u64,
     /// The activation count at which the global invariants last held.
-    well_at: u64,
+    last_held_at: u64,
     /// Unread violations from this window. All have the same time, because later ones do not matter.
     found: Vec<TraceEvent>,
     found_at: Option<u64>,
@@ -106,7 +106,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             kinds_read: 0,
             every: if checks.exactly_from.is_some() { 1 } else { every },
             from: checks.exactly_from.unwrap_or(0),
-            well_at: 0,
+            last_held_at: 0,
             found: Vec::new(),
             found_at: None,
             violations: Vec::new(),
@@ -158,12 +158,12 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 
     /// If a periodically checked global invariant was violated, returns the activation count at which it last held.
-    pub(crate) fn well_at(&self) -> Option<u64> {
+    pub(crate) fn last_held_at(&self) -> Option<u64> {
         let over_all = |violation: &Violation| {
             let rule = self.properties.iter().find(|property| property.name == violation.property);
             rule.is_some_and(|property| matches!(property.rule, Rule::Always(_)))
         };
-        (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.well_at)
+        (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.last_held_at)
     }
 
     pub(crate) fn has_found(&self) -> bool {
@@ -279,7 +279,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
         }
         if is_due {
-            monitor.well_at = activations;
+            monitor.last_held_at = activations;
         }
         None
     }

@@ -235,7 +235,7 @@ impl Network {
 
     /// Returns whether a partition or cut blocks messages from `from` to `to`.
     pub(crate) fn is_cut(&self, from: u32, to: u32) -> bool {
-        if self.partition.as_ref().is_some_and(|scheduled| scheduled.sets().apart(from, to)) {
+        if self.partition.as_ref().is_some_and(|scheduled| scheduled.sets().separates(from, to)) {
             return true;
         }
         self.cuts.iter().any(|scheduled| {

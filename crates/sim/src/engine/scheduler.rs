@@ -23,24 +23,20 @@ pub(crate) struct Scheduler {
     pub(crate) ended: Option<Outcome>,
     pub(crate) ended_at: Option<u64>,
     /// Whether all peers are permanently down.
-    deserted: bool,
+    #[serde(rename = "deserted")]
+    all_down: bool,
 }
 
 /// The next step of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// Process the buckets before `end`, up to `time_max`.
-    Window {
-        end: u64,
-        time_max: u64,
-    },
+    Window { end: u64, time_max: u64 },
     /// Like `Window`, then pause: the rest of the window is after the requested time.
-    Part {
-        end: u64,
-        time_max: u64,
-    },
+    Part { end: u64, time_max: u64 },
     /// Pause: the next event is after the requested time.
     Pause,
+    /// The run is over.
     End,
 }
 
@@ -54,7 +50,7 @@ impl Scheduler {
             window: None,
             ended: None,
             ended_at: None,
-            deserted: false,
+            all_down: false,
         }
     }
 
@@ -76,7 +72,7 @@ impl Scheduler {
 
     /// Returns the reason if the scheduler itself failed the run.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.deserted.then(|| "all peers are permanently down".into())
+        self.all_down.then(|| "all peers are permanently down".into())
     }
 
     /// Decides the next step from the statuses of all shards, without passing `until`.
@@ -98,10 +94,10 @@ impl Scheduler {
         let expected: u32 = shards.iter().map(|shard| shard.expected).sum();
         let done: u32 = shards.iter().map(|shard| shard.done).sum();
         if self.stop == StopRule::TargetsMet && done == expected && !shards[0].waits {
-            self.deserted = expected == 0;
-            let outcome = if self.deserted { Outcome::Failed } else { Outcome::Completed };
+            self.all_down = expected == 0;
+            let outcome = if self.all_down { Outcome::Failed } else { Outcome::Completed };
             let done_at = shards.iter().map(|shard| shard.done_at).max().unwrap_or(0);
-            return self.end(outcome, if self.deserted { over } else { done_at });
+            return self.end(outcome, if self.all_down { over } else { done_at });
         }
         let next = shards.iter().filter_map(|shard| shard.next_bucket).min();
         match next.filter(|next| next << BUCKET_BITS <= self.time_limit) {

@@ -44,7 +44,7 @@ impl<E> Backlog<E> {
     }
 
     /// Returns whether the backlog can be removed: it is empty, and the peer is neither paused nor slow.
-    pub(crate) fn is_open(&self) -> bool {
+    pub(crate) fn is_removable(&self) -> bool {
         !self.paused && self.by == 0 && self.waiting.is_empty()
     }
 
@@ -74,6 +74,6 @@ mod tests {
         assert_eq!(backlog.pop(|_| true), Some(0));
         assert_eq!(backlog.push(9, true), None);
         assert_eq!(backlog.crash().len(), WAITING_PER_PEER + 1);
-        assert!(backlog.is_open());
+        assert!(backlog.is_removable());
     }
 }

@@ -66,12 +66,12 @@ impl Item {
             self.index.insert(key, self.cells.len());
             self.cells.push(Cell { runs: 0, chosen: 0, paths: Vec::new() });
         }
-        self.index.get(&key).map(|&place| &mut self.cells[place])
+        self.index.get(&key).map(|&position| &mut self.cells[position])
     }
 
     fn covered(&self) -> Vec<(u64, u64)> {
         let mut values = vec![(0, 0); self.cells.len()];
-        self.index.iter().for_each(|(&key, &place)| values[place] = (key, self.cells[place].runs));
+        self.index.iter().for_each(|(&key, &position)| values[position] = (key, self.cells[position].runs));
         values
     }
 }
@@ -93,11 +93,11 @@ impl Corpus {
             if !window.contains(&hit.time) {
                 continue;
             }
-            let mut place = cell.paths.iter().position(|(known, _)| known.seed == path.seed);
-            if place.is_none() && cell.paths.len() == PATHS_MAX {
-                place = Some(rng.below(PATHS_MAX as u64) as usize);
+            let mut position = cell.paths.iter().position(|(known, _)| known.seed == path.seed);
+            if position.is_none() && cell.paths.len() == PATHS_MAX {
+                position = Some(rng.below(PATHS_MAX as u64) as usize);
             }
-            match place.map(|place| &mut cell.paths[place]) {
+            match position.map(|position| &mut cell.paths[position]) {
                 None => cell.paths.push((Arc::clone(path), *hit)),
                 Some(kept) if hit.cost < kept.1.cost || rng.chance(0.1) => *kept = (Arc::clone(path), *hit),
                 Some(_) => {}
@@ -109,16 +109,17 @@ impl Corpus {
     pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
         // Weight items by size. Message orders (item 0) are less informative than the protocol's own states.
-        let weight = |place: usize, item: &Item| (item.cells.len() as u64).min(if place == 0 { 1 } else { 32 });
-        let mut draw = rng.below((0..).zip(&*items).map(|(place, item)| weight(place, item)).sum::<u64>().max(1));
+        let weight = |position: usize, item: &Item| (item.cells.len() as u64).min(if position == 0 { 1 } else { 32 });
+        let mut draw = rng.below((0..).zip(&*items).map(|(position, item)| weight(position, item)).sum::<u64>().max(1));
         let mut items = (0..).zip(items);
-        let (_, item) =
-            items.find(|(place, item)| draw.checked_sub(weight(*place, item)).map(|rest| draw = rest).is_none())?;
+        let (_, item) = items
+            .find(|(position, item)| draw.checked_sub(weight(*position, item)).map(|rest| draw = rest).is_none())?;
         let candidates = (0..=rng.below(CANDIDATES_MAX)).map(|_| rng.below(item.cells.len() as u64) as usize);
-        let usable = candidates.filter(|&place| !item.cells[place].paths.is_empty());
-        let place = usable.min_by_key(|&place| item.cells[place].runs + CHOICE_WEIGHT * item.cells[place].chosen)?;
-        item.cells[place].chosen += 1;
-        (0..2).filter_map(|_| rng.choose(&item.cells[place].paths)).min_by_key(|(_, hit)| hit.cost).cloned()
+        let usable = candidates.filter(|&position| !item.cells[position].paths.is_empty());
+        let position =
+            usable.min_by_key(|&position| item.cells[position].runs + CHOICE_WEIGHT * item.cells[position].chosen)?;
+        item.cells[position].chosen += 1;
+        (0..2).filter_map(|_| rng.choose(&item.cells[position].paths)).min_by_key(|(_, hit)| hit.cost).cloned()
     }
 
     pub(super) fn covered(&self) -> Covered {

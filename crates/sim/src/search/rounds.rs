@@ -52,7 +52,7 @@ struct JobOutput {
 }
 
 impl JobOutput {
-    fn witness(&mut self, run: &CheckedEngine) {
+    fn record_evidence(&mut self, run: &CheckedEngine) {
         let shard = &run.shards[0];
         shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
     }
@@ -145,14 +145,14 @@ impl Search<'_> {
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
         let report = run.report();
         let mut outcome = report.outcome;
-        output.witness(&run);
+        output.record_evidence(&run);
         if outcome != Outcome::Completed {
             output.failure = Some(Failed::of(&run, None));
         } else if (seed - self.seeds.start()).is_multiple_of(RERUN_EVERY) {
             let mut again = self.subject.start(&settings, Purpose::Audit)?;
             let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
             outcome = again.report().outcome;
-            output.witness(&again);
+            output.record_evidence(&again);
             if outcome != Outcome::Completed {
                 output.failure = Some(Failed::of(&again, None));
             } else if again.report().digest != report.digest {
@@ -222,7 +222,7 @@ impl Search<'_> {
                 healing_events += run.events() - faulty_events;
             }
             output.totals.events += run.events().saturating_sub(trunk.events());
-            output.witness(&run);
+            output.record_evidence(&run);
             if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
                 let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
                 output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_reseeding.time))));

@@ -171,10 +171,10 @@ impl Shrinker<'_> {
     }
 
     fn is_live_without_faults(&mut self, settings: &Settings) -> bool {
-        let mut calm = settings.clone();
-        calm.plan.faults.retain(|timed| is_input(&timed.fault));
-        (calm.plan.churn, calm.plan.network.conditions) = (None, Conditions::default());
-        self.run(&calm, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
+        let mut fault_free = settings.clone();
+        fault_free.plan.faults.retain(|timed| is_input(&timed.fault));
+        (fault_free.plan.churn, fault_free.plan.network.conditions) = (None, Conditions::default());
+        self.run(&fault_free, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
     /// Makes a candidate the best run if it fails in the same way.

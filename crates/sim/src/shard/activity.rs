@@ -141,7 +141,7 @@ mod tests {
     use super::{kind_of, success_of};
 
     #[test]
-    fn the_kind_is_found_in_each_form_of_an_operation() {
+    fn the_operation_kind_is_parsed_from_text_and_json() {
         let forms = [
             "write 7",
             "Write(7)",

@@ -47,7 +47,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
             }
             _ => {}
         }
-        if scheduled.happens_to_peers() {
+        if scheduled.affects_peers() {
             self.tally.acted_at = time;
             for index in 0..self.cells.len() {
                 if scheduled.names(self.first + index as u32) {

@@ -124,7 +124,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
                 self.call_handler(time, event);
             }
         }
-        if self.backlogs.get(&(index as u64)).is_some_and(|backlog| backlog.is_open() && !backlog.waking) {
+        if self.backlogs.get(&(index as u64)).is_some_and(|backlog| backlog.is_removable() && !backlog.waking) {
             self.backlogs.remove(&(index as u64));
             self.cells[index].meta.set(BACKLOGGED, false);
         }

@@ -125,7 +125,7 @@ impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     fn crash_backlog(&mut self, time: u64, index: usize) {
         let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
         let waited = backlog.crash();
-        if backlog.is_open() {
+        if backlog.is_removable() {
             self.backlogs.remove(&(index as u64));
             self.cells[index].meta.set(BACKLOGGED, false);
         }

@@ -115,7 +115,7 @@ fn a_rollback_loses_the_writes_after_the_copy() {
 }
 
 #[test]
-fn a_lost_tail_is_exactly_the_last_commits() {
+fn lose_tail_discards_exactly_the_last_commits() {
     for commits in [1, 7, 16] {
         assert_eq!(
             lost_and_kept(Order::WriteFirst, with_faults(&[(50, DiskFault::LoseTail { commits })])),
@@ -155,7 +155,7 @@ fn a_shutdown_completes_the_pending_writes_and_a_crash_does_not() {
 }
 
 #[test]
-fn a_snapshot_keeps_the_copy_of_a_disk() {
+fn a_snapshot_preserves_the_disk_rollback_point() {
     let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
     let mut simulation = Simulation::<Ledger>::new(Order::WriteFirst, with_faults(&faults)).unwrap();
     simulation.run_until(Instant::from_nanos(40_000_000));

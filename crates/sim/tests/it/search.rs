@@ -122,7 +122,7 @@ fn a_counterexample_is_a_local_minimum_and_names_its_peer() {
 }
 
 #[test]
-fn a_saved_file_replays_until_the_protocol_is_fixed() {
+fn a_saved_counterexample_fails_until_the_protocol_is_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let text = Search::new::<Ladder<3>>(1..=1000, settings).save_to(folder.path()).check().unwrap_err().to_string();
     let file = std::fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().path();

@@ -169,7 +169,7 @@ fn nondeterminism_is_reported_with_the_first_differing_event() {
 }
 
 #[test]
-fn checking_nothing_is_not_a_pass() {
+fn a_search_without_seeds_or_properties_fails() {
     let empty = std::ops::RangeInclusive::new(1, 0);
     assert_eq!(check_seeds::<Rumor>(empty, |seed| settings(seed, "none")), Err(Failure::NoSeeds));
     assert_eq!(check_seeds::<Beacon>(1..=3, |seed| Settings::new(seed, 4)), Err(Failure::NoProperties));
@@ -186,7 +186,7 @@ fn runs_that_end_at_time_zero_are_inconclusive_unless_allowed() {
 }
 
 #[test]
-fn a_trace_property_without_its_events_is_not_checked() {
+fn a_trace_property_without_relevant_events_is_vacuous() {
     struct Restarts;
 
     impl Monitor for Restarts {

@@ -138,7 +138,7 @@ fn kept_and_acknowledged(simulation: &Simulation<Scripted>) -> (bool, bool) {
 }
 
 #[test]
-fn a_role_selects_the_peers_that_have_it_at_the_time_of_the_fault() {
+fn roles_are_resolved_when_the_fault_is_applied() {
     let crash = Fault::Crash { peers: Peers::Role("leader".into()) };
     assert_eq!(down(&script([(100, crash.clone())])), [2]);
     assert_eq!(down(&script([(50, ask(4, "leader")), (100, crash)])), [2, 4]);
@@ -156,7 +156,7 @@ fn a_trigger_fires_once_at_its_nth_occurrence() {
 }
 
 #[test]
-fn a_crash_after_a_write_loses_it_and_one_before_the_send_keeps_it() {
+fn a_write_is_durable_at_before_send_but_not_at_after_write() {
     let at = |trigger| {
         kept_and_acknowledged(&script([(1, crash_when(trigger, 1)), (10, ask(1, "persist")), (99, restart())]))
     };
@@ -179,7 +179,7 @@ fn a_crash_loses_a_recent_write_behind_although_it_was_acknowledged() {
 }
 
 #[test]
-fn a_message_to_oneself_is_never_lost() {
+fn loopback_messages_are_never_lost() {
     let lossy = Fault::Conditions(Conditions { loss: 1.0, ..Conditions::default() });
     let held = Fault::Intercept { messages: Messages::ALL, action: Intercept::Hold };
     for fault in [lossy, held] {
