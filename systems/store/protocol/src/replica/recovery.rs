@@ -174,6 +174,13 @@ impl<A: Application> Replica<A> {
         }
     }
 
+    /// Writes the records that are only in memory. If a crash lost a barrier's updates, no member could ever resume.
+    pub(super) fn write_for_barrier(&mut self, cx: &mut Context<'_, Store<A>>) {
+        if cx.config.ack == Ack::Memory {
+            self.disk.write(cx);
+        }
+    }
+
     /// Handles the flush timer: writes the records that no answer waits for.
     pub(super) fn flush(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.write_behind(cx);

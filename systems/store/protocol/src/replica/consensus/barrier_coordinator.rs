@@ -321,6 +321,7 @@ impl<A: Application> Replica<A> {
             ended,
             dismissed: going.map(|going| going.peer),
         };
+        self.write_for_barrier(cx);
         let command = LogCommand::Round(Box::new(result));
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(command)));
         true
@@ -431,6 +432,12 @@ impl<A: Application> Replica<A> {
         if has_ended && coordinator.ended_at.is_none_or(|at| cx.now.since(at) >= pause) {
             coordinator.ended_at = Some(cx.now);
             coordinator.agenda.lines = true;
+            // The updates of a decided barrier may depend on lost ones, and then wait for the next barrier.
+            let decided = self.consensus.cursor.round;
+            let is_blocked = |it: &mut ActiveBarrier<A>| it.round <= decided && cx.now.since(it.began_at) >= pause;
+            if let Some(blocked) = coordinator.present.take_if(is_blocked) {
+                self.fail(cx, blocked.agenda, Refusal::Overloaded);
+            }
         }
     }
 }

@@ -140,6 +140,7 @@ impl<A: Application> Replica<A> {
     /// Stops accepting calls until the barrier is over.
     pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
         if self.consensus.stop.as_ref().is_none_or(|stop| stop.round < round) {
+            self.write_for_barrier(cx);
             self.persist_barrier(cx, round, false);
             self.consensus.stop = Some(Stop { round, until: None });
         }

@@ -334,3 +334,37 @@ fn the_status_reports_an_expired_lease() {
     assert_eq!(status(Duration::from_secs(4)), Some((false, false)));
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
 }
+
+/// The first barrier retires only the incarnation that the update waits for, so a second one must follow.
+#[test]
+fn an_update_that_depends_on_two_lost_incarnations_does_not_stop_the_store() {
+    let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());
+    for place in [1, 2] {
+        let call = calls(&Timestamp::new(), vec![update(id(place as u64, 1), 100)]);
+        label.merge(&label_of(&replicas[place].message(FRONT, call)));
+        let effects = reboot(&mut replicas[place]);
+        deliver(&mut replicas, place, effects);
+    }
+    replicas[0].message(FRONT, calls(&label, vec![update(id(3, 1), 100)]));
+    make_primary(&mut replicas, 0);
+    for _ in 0..20 {
+        advance_time(&mut replicas, Duration::from_millis(500));
+        let effects = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
+        deliver(&mut replicas, 0, effects);
+        gossip_round(&mut replicas);
+    }
+    assert!(replicas.iter().map(inner).all(|replica| !replica.is_stopped() && replica.value().len() == 1));
+}
+
+/// All members wait for a barrier's updates, so these must survive a crash even with memory acknowledgements.
+#[test]
+fn a_replica_writes_the_updates_that_it_reports_to_a_barrier() {
+    let mut replicas = three(Ack::Memory);
+    make_primary(&mut replicas, 0);
+    write(&mut replicas[1], 1);
+    ask(&mut replicas, 0, ordered(Order::Immediate, query(id(8, 1))));
+    for replica in &mut replicas[..2] {
+        reboot(replica);
+        assert_eq!(inner(replica).value().len(), 1);
+    }
+}
