@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use rumormill_check::history::OperationId;
 use rumormill_core::{Context, PeerId, Rng};
 use serde::{Deserialize, Serialize};
 
@@ -108,13 +109,16 @@ impl<A: Application> FrontEnd<A> {
             });
         }
         for (&number, client) in &mut clients.all {
-            // A call that was in flight when the front end crashed has an unknown outcome.
-            if std::mem::replace(&mut client.over, client.asked) < client.asked {
-                // A torn write can keep a call's end in the history and lose the client's token.
-                let last = clients.journal.entries().iter().rfind(|entry| entry.operation.session == u64::from(number));
-                last.and_then(|entry| entry.end.as_ref())
-                    .into_iter()
-                    .for_each(|end| client.token.label.merge(&end.label));
+            if client.over < client.asked {
+                let call = OperationId { session: number.into(), number: client.asked.into() };
+                match clients.journal.entries().iter().rfind(|entry| entry.operation == call) {
+                    // A torn write can keep a call's end in the history and lose the client's token. A call without an
+                    // end has an unknown outcome.
+                    Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
+                    // It can also count a call and lose its entry. That call was never sent.
+                    None => client.asked = client.over,
+                }
+                client.over = client.asked;
                 changed.push(number);
             }
         }
