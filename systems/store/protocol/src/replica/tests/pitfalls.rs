@@ -60,7 +60,7 @@ fn records_that_become_ready_together_are_executed_in_timestamp_order() {
     let other = record(slot(3), 1, Timestamp::new(), id(1, 4));
     replica.message(PeerId(2), gossip(2, &Timestamp::new(), vec![cause, effect]));
     replica.message(PeerId(3), gossip(3, &Timestamp::new(), vec![other]));
-    assert_eq!((inner(&replica).value().len(), inner(&replica).value().too_early()), (3, 0));
+    assert_eq!((inner(&replica).value().len(), inner(&replica).value().too_early().count()), (3, 0));
 }
 
 #[test]

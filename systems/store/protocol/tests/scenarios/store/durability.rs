@@ -1,12 +1,12 @@
 //! Stores whose replicas are shut down, and whose disks are rolled back, truncated, corrupted or full.
 
 use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
-use rumormill_core::{Rng, Value};
+use rumormill_core::{Outcome, Rng, Value};
 use rumormill_test_kit::scaled;
 use rumormill_test_kit::world::one;
 
 use super::cells::Cells;
-use super::world::{World, first_failure, millis};
+use super::world::{World, check, millis};
 
 /// A store with forced updates whose clients are busy for about ten seconds.
 fn busy(ack: &str) -> World {
@@ -36,12 +36,13 @@ fn damaged(seed: u64) -> World {
 
 #[test]
 fn with_f_plus_1_no_fault_of_one_disk_loses_an_update() {
-    assert_eq!(first_failure(1..=scaled(10, 2_000), damaged), None);
+    check(1..=scaled(10, 2_000), damaged);
 }
 
 #[test]
 fn a_rolled_back_replica_that_continues_its_incarnation_is_caught() {
-    assert!(first_failure(1..=100, |seed| damaged(5 * seed + 3).with_bug("reused-incarnation")).is_some());
+    let world = |seed| damaged(5 * seed + 3).with_bug("reused-incarnation");
+    assert!((1..=100).any(|seed| world(seed).simulation::<Cells>(seed).run().outcome != Outcome::Completed));
 }
 
 #[test]
@@ -52,8 +53,10 @@ fn a_shutdown_of_all_replicas_loses_nothing_even_from_memory() {
             .at(at, stop(all.clone()))
             .at(at + millis(500), Fault::Restart { peers: all, disk: DiskFate::Kept })
     };
-    assert_eq!(first_failure(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers })), None);
-    assert!(first_failure(1..=20, |seed| world(seed, |peers| Fault::Crash { peers })).is_some());
+    check(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers }));
+    assert!(
+        (1..=20).any(|seed| world(seed, |peers| Fault::Crash { peers }).violates::<Cells>(seed, &["nothing_lost"]))
+    );
 }
 
 /// Updates after the newest copy are lost, but the replicas must agree on the rest.

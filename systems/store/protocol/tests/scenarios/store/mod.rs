@@ -1,19 +1,20 @@
 //! Simulated stores: the properties hold under all faults, and each injected bug violates one.
 
-mod cells;
+pub mod cells;
 mod durability;
 mod incarnations;
 mod injected_bug;
 mod transactions;
 mod world;
 
+use cells::Cells;
 use injected_bug::{Buggy, LOSES};
 use rumormill_core::plan::{Conditions, Fault, Peers};
-use rumormill_core::{Launch, Outcome, Topology, Value};
-use rumormill_sim::{Checks, Settings, Simulation};
+use rumormill_core::{Launch, Outcome, Value};
+use rumormill_sim::Simulation;
+use rumormill_store_protocol::Store;
 use rumormill_store_protocol::apps::{Bundle, KeyValue};
-use rumormill_store_protocol::{Store, Workload};
-use world::{World, first_failure, first_failure_of, millis, seconds};
+use world::{World, check, check_with, millis, seconds};
 
 use rumormill_test_kit::world::one;
 
@@ -27,15 +28,12 @@ fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
 
 #[test]
 fn all_properties_hold_without_faults() {
-    assert_eq!(first_failure(up_to(20), |_| World::new()), None);
+    check(up_to(20), |_| World::new());
 }
 
 #[test]
 fn all_properties_hold_with_memory_acks_if_no_replica_crashes() {
-    assert_eq!(
-        first_failure(up_to(50), |_| World::new().with_unreliable_network().with("ack", Value::Text("memory".into()))),
-        None
-    );
+    check(up_to(50), |_| World::new().with_unreliable_network().with("ack", Value::Text("memory".into())));
 }
 
 #[test]
@@ -45,7 +43,7 @@ fn all_properties_hold_under_all_faults() {
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_failure(up_to(300), world), None);
+    check(up_to(300), world);
 }
 
 #[test]
@@ -57,32 +55,25 @@ fn all_properties_hold_under_all_faults_and_a_lost_disk() {
             .with_lost_disk(seed, AFTER_BOOTSTRAP)
             .with("calls", Value::Count(60))
     };
-    assert_eq!(first_failure(up_to(100), world), None);
+    check(up_to(100), world);
 }
 
-/// Asserts that one of these properties finds the bug within 100 seeds, and that the scenario passes without the bug.
-fn is_caught(bug: &str, by: &[&str], world: impl Fn(u64) -> World + Sync) {
-    assert_eq!(first_failure(up_to(100), &world), None, "{bug}: the scenario passes without the bug");
-    let why =
-        first_failure(1..=100, |seed| world(seed).with_bug(bug)).unwrap_or_else(|| panic!("{bug} was not caught"));
-    assert!(by.iter().any(|property| why.contains(&format!("\n{property}: "))), "{bug}: {why}");
-}
-
-#[test]
-fn ignoring_dependencies_is_caught() {
-    is_caught("no-prev", &["causal", "causal_delivery", "read_your_writes"], |_| {
-        World::new().with_unreliable_network()
-    });
+/// Asserts that the scenario passes without a bug, and that one of each bug's properties finds it within 100 seeds.
+fn are_caught(bugs: &[(&str, &[&str])], world: impl Fn(u64) -> World + Sync) {
+    check(up_to(100), &world);
+    for (bug, by) in bugs {
+        assert!((1..=100).any(|seed| world(seed).with_bug(bug).violates::<Cells>(seed, by)), "{bug} was not caught");
+    }
 }
 
 #[test]
-fn executing_duplicates_again_is_caught() {
-    is_caught("no-call-table", &["exactly_once"], |_| World::new().with_unreliable_network());
-}
-
-#[test]
-fn not_merging_the_timestamp_of_a_duplicate_is_caught() {
-    is_caught("duplicate-not-merged", &["answered", "log_empties"], |_| World::new().with_unreliable_network());
+fn ignored_dependencies_and_mishandled_duplicates_are_caught() {
+    let bugs: [(_, &[_]); 3] = [
+        ("no-prev", &["causal", "causal_delivery", "read_your_writes"]),
+        ("no-call-table", &["exactly_once"]),
+        ("duplicate-not-merged", &["answered", "log_empties"]),
+    ];
+    are_caught(&bugs, |_| World::new().with_unreliable_network());
 }
 
 /// Messages delayed by seconds arrive after the buggy call table has forgotten their calls.
@@ -94,13 +85,13 @@ fn a_deduplication_window_that_is_too_short_is_caught() {
         world.plan.network.conditions = slow;
         world
     };
-    is_caught("delta-too-short", &["exactly_once"], world);
+    are_caught(&[("delta-too-short", &["exactly_once"])], world);
 }
 
 #[test]
 fn reusing_an_incarnation_is_caught() {
     let world = |seed| World::new().with_unreliable_network().with_lost_disk(seed, millis(900));
-    is_caught("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"], world);
+    are_caught(&[("reused-incarnation", &["nothing_lost", "convergence", "read_your_writes", "answered"])], world);
 }
 
 /// One front end reaches only replica 1, which receives updates that it cannot execute because their dependencies are
@@ -128,7 +119,7 @@ fn answering_with_the_replica_timestamp_is_caught() {
             .at(millis(2_200), link(5, 3, Some(dead)))
             .at(millis(7_500), Fault::Heal)
     };
-    is_caught("answers-replica-timestamp", &["prompt", "answered"], world);
+    are_caught(&[("answers-replica-timestamp", &["prompt", "answered"])], world);
 }
 
 /// A scenario whose clients add members to a few sets and remove them again.
@@ -139,26 +130,19 @@ fn with_sets(seed: u64) -> World {
 
 #[test]
 fn bugs_in_the_removal_of_set_members_are_caught() {
-    assert_eq!(first_failure_of::<KeyValue>(up_to(60), with_sets), None);
-    assert!(clients_see::<Buggy>(), "a late removal that overrides newer additions");
-    LOSES.store(true, std::sync::atomic::Ordering::Relaxed);
-    assert!(clients_see::<Buggy>(), "a removal that is lost");
-}
-
-/// Returns whether the bug shows in the clients' histories, and not only in the replicas' states.
-fn clients_see<A: Workload>() -> bool {
+    check_with::<KeyValue>(up_to(60), &with_sets);
+    // The bugs must show in the clients' histories, and not only in the replicas' states.
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
-    (1..=60)
-        .filter_map(|seed| first_failure_of::<A>(seed..=seed, with_sets))
-        .any(|why| by.iter().any(|property| why.contains(&format!("\n{property}: "))))
+    let clients_see = || (1..=60).any(|seed| with_sets(seed).violates::<Buggy>(seed, &by));
+    assert!(clients_see(), "a late removal that overrides newer additions");
+    LOSES.store(true, std::sync::atomic::Ordering::Relaxed);
+    assert!(clients_see(), "a removal that is lost");
 }
 
 /// The bundle is the application that real servers run.
 #[test]
 fn all_properties_hold_for_the_bundle() {
-    let wrong =
-        first_failure_of::<Bundle>(up_to(40), |seed| World::new().with_unreliable_network().with_random_faults(seed));
-    assert_eq!(wrong, None);
+    check_with::<Bundle>(up_to(40), &|seed| World::new().with_unreliable_network().with_random_faults(seed));
 }
 
 /// Adds forced updates and immediate calls. They need a majority or all replicas, so timeouts outlast the faults.
@@ -172,12 +156,12 @@ fn strict(world: World) -> World {
 
 #[test]
 fn an_earlier_forced_update_that_wins_over_a_later_one_is_caught() {
-    is_caught("callers-time", &["forced_order"], |_| strict(World::new().with_unreliable_network()));
+    are_caught(&[("callers-time", &["forced_order"])], |_| strict(World::new().with_unreliable_network()));
 }
 
 #[test]
 fn stricter_orders_hold_without_faults() {
-    assert_eq!(first_failure(up_to(50), |_| strict(World::new())), None);
+    check(up_to(50), |_| strict(World::new()));
 }
 
 #[test]
@@ -187,7 +171,7 @@ fn stricter_orders_hold_under_all_faults() {
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_failure(up_to(300), world), None);
+    check(up_to(300), world);
 }
 
 #[test]
@@ -197,7 +181,7 @@ fn stricter_orders_hold_with_a_lost_disk() {
             World::new().with_unreliable_network().with_random_faults(seed).with_lost_disk(seed, AFTER_BOOTSTRAP);
         strict(world).with("calls", Value::Count(60))
     };
-    assert_eq!(first_failure(up_to(300), world), None);
+    check(up_to(300), world);
 }
 
 /// Adds two spares and these membership changes.
@@ -218,7 +202,7 @@ fn members_join_and_leave_under_load() {
             "add 6 at 2s, remove 1 at 4s, add 7 at 6s, remove 3 at 7s",
         )
     };
-    assert_eq!(first_failure(up_to(60), world), None);
+    check(up_to(60), world);
 }
 
 /// A removed replica discards its state and can be added again.
@@ -230,7 +214,7 @@ fn a_removed_replica_can_rejoin() {
             "remove 1 at 2s, add 6 at 3s, add 1 at 4s, remove 6 at 6s, remove 1 at 7s, add 1 at 8s",
         )
     };
-    assert_eq!(first_failure(up_to(150), world), None);
+    check(up_to(150), world);
 }
 
 /// With `f+1`, evicting a dead replica loses no update.
@@ -242,21 +226,12 @@ fn a_dead_member_is_evicted_and_another_takes_its_place() {
             .with("ack", Value::Text("f+1".into()))
             .at(seconds(4), Fault::Crash { peers: one(dead) })
     };
-    assert_eq!(first_failure(up_to(60), world), None);
+    check(up_to(60), world);
 }
 
 /// Runs a key-value store in which one of these calls is typed at a front end every second.
 fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
-    let settings = Settings {
-        topology: Topology::Full,
-        plan: world.plan,
-        parameters: world.parameters.clone(),
-        time_limit: world.limit,
-        ..Settings::new(1, 5)
-    };
-    let checks = Checks::new(Store::<KeyValue>::properties());
-    let config = Store::<KeyValue>::config(&world.parameters).unwrap();
-    let mut simulation = Simulation::checked_only(config, settings, &checks).unwrap();
+    let mut simulation = world.simulation(1);
     simulation.run_for(millis(10));
     for call in calls {
         simulation.request(4, <Store<KeyValue> as Launch>::request(call).unwrap());

@@ -1,14 +1,14 @@
 //! A simulated store with every kind of fault, whose properties are checked at the end.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
-use rumormill_core::{Launch, Outcome, Parameters, Rng, Topology, Value};
-use rumormill_sim::{Checks, Settings, Simulation, Verdict, explore};
-use rumormill_store_protocol::{Store, Workload};
+use rumormill_core::plan::{Conditions, DiskFate, Fault, FaultKind, Latency, Nemesis, Network, Plan, Timed};
+use rumormill_core::property::{self, Property};
+use rumormill_core::{Launch, Parameters, Rng, Topology, Value};
+use rumormill_sim::search::{Search, Subject};
+use rumormill_sim::{Checks, Settings, Simulation};
+use rumormill_store_protocol::{Entry, Store, Workload};
 
 use super::cells::Cells;
 use rumormill_test_kit::world::one;
@@ -18,8 +18,6 @@ use rumormill_test_kit::world::one;
 pub struct World {
     pub parameters: Parameters,
     pub plan: Plan,
-    /// Limit on the virtual time.
-    pub limit: Duration,
     /// A front end, and the maximum latency of its calls.
     pub prompt: Option<(u32, Duration)>,
 }
@@ -37,7 +35,7 @@ impl World {
     pub fn new() -> Self {
         let latency = Latency::Uniform { min: millis(1), max: millis(30) };
         let plan = Plan { network: Network { latency, conditions: Conditions::default() }, ..Plan::default() };
-        Self { parameters: Parameters::default(), plan, limit: seconds(120), prompt: None }
+        Self { parameters: Parameters::default(), plan, prompt: None }
             .with("peers", Value::Count(5))
             .with("clients", Value::Count(3))
             .with("calls", Value::Count(25))
@@ -75,7 +73,7 @@ impl World {
         self
     }
 
-    /// Adds random partitions, crashes, pauses and clock skew. In the end the network is healed and all peers are up.
+    /// Adds a nemesis, and skews the replicas' clocks for the whole run. The history needs exact clocks at front ends.
     pub fn with_random_faults(mut self, seed: u64) -> Self {
         let mut rng = Rng::new(seed ^ 0x0073_746f_7265);
         let ms = 1_000_000_i64;
@@ -86,32 +84,8 @@ impl World {
             let drift_ppm = rng.below(400) as i32 - 200;
             self = self.at(Duration::ZERO, Fault::Clock { peers: one(replica), offset_ns, drift_ppm });
         }
-        let mut now = millis(300);
-        for _ in 0..6 {
-            now += millis(rng.below(500));
-            let span = millis(100 + rng.below(900));
-            let (from, to) = match rng.below(5) {
-                0 => {
-                    let groups = vec![Peers::Random { count: 2, draw: rng.below(99) as u32 }];
-                    (Fault::Partition { groups }, Fault::Heal)
-                }
-                1 => {
-                    let (from, to) = (one(1 + rng.below(5) as u32), one(1 + rng.below(5) as u32));
-                    (Fault::Cut { from, to, both: rng.chance(0.5) }, Fault::Heal)
-                }
-                2 => {
-                    let peers = one(1 + rng.below(5) as u32);
-                    (Fault::Pause { peers: peers.clone() }, Fault::Resume { peers })
-                }
-                // Three of the five peers are replicas.
-                _ => {
-                    let peers = one(1 + rng.below(5) as u32);
-                    (Fault::Crash { peers: peers.clone() }, Fault::Restart { peers, disk: DiskFate::Kept })
-                }
-            };
-            self = self.at(now, from).at(now + span, to);
-        }
-        self
+        let kinds = vec![FaultKind::Crash, FaultKind::Partition, FaultKind::Pause];
+        self.at(millis(300), Fault::Nemesis(Nemesis { kinds, settle: Duration::ZERO, ..Nemesis::new(seconds(3)) }))
     }
 
     /// Makes one replica lose its disk some time after `after`, and uses `f+1` so that its updates survive.
@@ -124,18 +98,36 @@ impl World {
             .at(at + millis(100 + rng.below(400)), Fault::Restart { peers, disk: DiskFate::Lost })
     }
 
-    pub fn simulation<A: Workload>(&self, seed: u64) -> Simulation<Store<A>> {
-        let config = Store::<A>::config(&self.parameters).unwrap();
-        let settings = Settings {
+    fn settings(&self, seed: u64) -> Settings {
+        Settings {
             topology: Topology::Full,
             plan: self.plan.clone(),
             parameters: self.parameters.clone(),
-            time_limit: self.limit,
+            time_limit: seconds(120),
             check_codec: true,
             ..Settings::new(seed, self.parameters.peers().unwrap())
-        };
-        let checks = Checks::new(Store::<A>::properties());
-        Simulation::checked_only(config, settings, &checks).unwrap()
+        }
+    }
+
+    fn properties<A: Workload>(&self) -> Vec<Property<Store<A>>> {
+        let prompt = self.prompt.map(|(front_end, longest)| {
+            Property::eventually("prompt", "no call exceeds the maximum latency", move |world| {
+                let took = |entry: &Entry<A>| entry.end.as_ref().map(|end| end.returned.since(entry.invoked));
+                history(world, front_end).iter().filter_map(took).all(|took| took <= longest)
+            })
+        });
+        let clients = Property::eventually("clients", "each client makes each call once", each_call_is_made_once);
+        Store::properties().into_iter().chain(prompt).chain([clients]).collect()
+    }
+
+    pub fn simulation<A: Workload>(&self, seed: u64) -> Simulation<Store<A>> {
+        let config = Store::<A>::config(&self.parameters).unwrap();
+        Simulation::checked_only(config, self.settings(seed), &Checks::new(self.properties())).unwrap()
+    }
+
+    /// Returns whether the run violates one of these properties. Unlike a search, it does not shrink the run.
+    pub fn violates<A: Workload>(&self, seed: u64, properties: &[&str]) -> bool {
+        self.simulation::<A>(seed).run().violations.iter().any(|it| properties.contains(&it.property.as_str()))
     }
 
     /// The three replicas' states at the end of a run.
@@ -147,65 +139,33 @@ impl World {
             _ => panic!("peer {peer} is no replica"),
         })
     }
-
-    /// Runs the scenario with this seed and describes any violations.
-    pub fn check<A: Workload>(&self, seed: u64) -> Result<(), String> {
-        let mut simulation = self.simulation::<A>(seed);
-        let report = simulation.run();
-        let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
-        let wrong: Vec<String> = wrong.chain(self.late(&simulation)).chain(self.miscounted(&simulation)).collect();
-        match report.outcome {
-            Outcome::Completed if wrong.is_empty() => Ok(()),
-            outcome => Err(format!("seed {seed}: {outcome} after {:?}\n{}", report.virtual_time, wrong.join("\n"))),
-        }
-    }
 }
 
-impl World {
-    /// Describes a call that exceeded the maximum latency, if any.
-    fn late<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
-        let (front_end, longest) = self.prompt?;
-        let Some(Store::FrontEnd(front)) = simulation.state(front_end) else { panic!("no front end {front_end}") };
-        front.history().iter().find_map(|entry| {
-            let took = entry.end.as_ref()?.returned.since(entry.invoked);
-            (took > longest).then(|| format!("prompt: call {} took {took:?}: {:?}", entry.operation, entry.op))
-        })
-    }
+fn history<'a, A: Workload>(world: &property::World<'a, Store<A>>, front_end: u32) -> &'a [Entry<A>] {
+    let Store::FrontEnd(front) = world.peer(front_end).unwrap().state else { panic!("no front end {front_end}") };
+    front.history()
 }
 
-impl World {
-    /// Describes a client that did not make each call exactly once, as when a migration duplicates or loses it.
-    fn miscounted<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
-        let mut made: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        for front_end in 4..=5 {
-            let Some(Store::FrontEnd(front)) = simulation.state(front_end) else { panic!("no front end {front_end}") };
-            for entry in front.history() {
-                made.entry(entry.operation.session).or_default().push(entry.operation.number);
-            }
-        }
-        let calls = self.parameters.count("calls").unwrap();
-        (1..=6).find_map(|client| {
-            let numbers = made.entry(client).or_default();
-            numbers.sort_unstable();
-            let is_right = numbers.iter().copied().eq(1..=calls);
-            (!is_right).then(|| format!("clients: {client} made the calls {numbers:?}"))
-        })
-    }
+/// Fails when a migration or a crash duplicates or loses a call.
+fn each_call_is_made_once<A: Workload>(world: &property::World<'_, Store<A>>) -> Result<(), String> {
+    let load = world.config.load.as_ref().unwrap();
+    (1..=2 * u64::from(load.clients)).try_for_each(|client| {
+        let calls = (4..=5).flat_map(|front_end| history(world, front_end)).map(|entry| entry.operation);
+        let mut numbers: Vec<u64> = calls.filter(|call| call.session == client).map(|call| call.number).collect();
+        numbers.sort_unstable();
+        let is_right = numbers.iter().copied().eq(1..=load.calls.into());
+        if is_right { Ok(()) } else { Err(format!("client {client} made the calls {numbers:?}")) }
+    })
 }
 
-/// Runs the scenario of each seed, on two threads, and describes the failure of the lowest failing seed.
-pub fn first_failure(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
-    first_failure_of::<Cells>(seeds, world)
+/// Asserts that all properties hold in the scenario of each seed.
+pub fn check(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) {
+    check_with::<Cells>(seeds, &world);
 }
 
-/// Like `first_failure`, for any application.
-pub fn first_failure_of<A: Workload>(
-    seeds: RangeInclusive<u64>,
-    world: impl Fn(u64) -> World + Sync,
-) -> Option<String> {
-    let check = |seed| match world(seed).check::<A>(seed) {
-        Ok(()) => Verdict::Holds,
-        Err(why) => Verdict::Fails(why),
-    };
-    explore(seeds, 2, check, |_| {}, &AtomicBool::new(false)).failing.map(|(_, why)| why)
+/// Like `check`, for any application.
+pub fn check_with<A: Workload>(seeds: RangeInclusive<u64>, world: &(dyn Fn(u64) -> World + Sync)) {
+    let subject = Subject::new(world(*seeds.start()).properties::<A>());
+    // The scenarios name peers by number, so shrinking must not remove any.
+    Search::of(subject, seeds, |seed| world(seed).settings(seed)).smaller(|_| Vec::new()).check().unwrap();
 }

@@ -1,7 +1,7 @@
 //! A client that calls replicas directly, as a front end would: one call at a time, retried at another replica after a
 //! timeout. It tracks what it has seen and detects an answer that shows less.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rumormill_core::{Context, PeerId};
@@ -26,8 +26,10 @@ pub struct Client {
     queries: u64,
     /// The call in flight, and the number of attempts so far.
     open: Option<(Call<Ledger>, u32)>,
-    /// The updates that it has seen, with their keys.
-    seen: BTreeSet<(u8, HlcTimestamp)>,
+    /// The updates that it has seen, with their keys, and its label when it first saw each.
+    seen: BTreeMap<(u8, HlcTimestamp), Timestamp>,
+    /// Those whose label a replica has reported as lost.
+    pub lost: BTreeSet<HlcTimestamp>,
     /// Its acknowledged updates.
     pub acknowledged: Vec<CallId>,
     /// Number of updates whose outcome is unknown.
@@ -49,7 +51,8 @@ impl Client {
             updates: 0,
             queries: 0,
             open: None,
-            seen: BTreeSet::new(),
+            seen: BTreeMap::new(),
+            lost: BTreeSet::new(),
             acknowledged: Vec::new(),
             unknown: 0,
             backwards: 0,
@@ -71,7 +74,7 @@ impl Client {
         let (key, wait) = (cx.rng.below(KEYS) as u8, cx.rng.chance(0.7));
         let (op, number) = if cx.rng.chance(0.5) {
             self.updates += 1;
-            let seen = self.seen.iter().rev().take(20).copied().collect();
+            let seen = self.seen.keys().rev().take(20).copied().collect();
             (Op::Update(Write { key, value: cx.rng.next_u64(), seen }), self.updates)
         } else {
             self.queries += 1;
@@ -120,13 +123,13 @@ impl Client {
             match (call.op, answer) {
                 (Op::Update(write), _) => {
                     self.acknowledged.push(call.id);
-                    self.seen.insert((write.key, HlcTimestamp { time: call.time, call: call.id }));
+                    self.seen.insert((write.key, HlcTimestamp { time: call.time, call: call.id }), self.label.clone());
                 }
                 (Op::Query(Read(key)), Some(Answer::Entries(entries))) => {
                     let entries: BTreeSet<(u8, HlcTimestamp)> = entries.into_iter().map(|stamp| (key, stamp)).collect();
-                    let mine = self.seen.iter().filter(|(seen, _)| *seen == key);
+                    let mine = self.seen.keys().filter(|(seen, _)| *seen == key);
                     self.backwards += mine.filter(|seen| !entries.contains(seen)).count() as u64;
-                    self.seen.extend(entries);
+                    entries.into_iter().for_each(|it| _ = self.seen.entry(it).or_insert_with(|| self.label.clone()));
                 }
                 (op, answer) => panic!("{op:?} is answered by {answer:?}"),
             }
@@ -136,6 +139,9 @@ impl Client {
 
     fn refuse(&mut self, cx: &mut Context<'_, Peer>, (id, update): (CallId, bool), refusal: Refusal) {
         let is_open = |(call, _): &mut (Call<Ledger>, u32)| call.id == id && matches!(call.op, Op::Update(_)) == update;
+        if let Refusal::Lost(slot, last) = refusal {
+            self.lost.extend(self.seen.iter().filter(|(_, label)| label.get(slot) > last).map(|(seen, _)| seen.1));
+        }
         match refusal {
             // The retry timer tries another replica.
             Refusal::Fenced | Refusal::Overloaded | Refusal::Offline => {}

@@ -61,10 +61,10 @@ impl Ledger {
         self.pages.values().any(|page| page.entries.keys().any(|stamp| stamp.call == call))
     }
 
-    /// Returns the number of dependencies that were executed only after an update that depended on them.
+    /// Returns the dependencies that were executed only after an update that depended on them.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
-    pub fn too_early(&self) -> usize {
-        self.missed.iter().filter(|stamp| self.has(stamp.call)).count()
+    pub fn too_early(&self) -> impl Iterator<Item = &HlcTimestamp> {
+        self.missed.iter().filter(|stamp| self.has(stamp.call))
     }
 
     /// Returns the number of distinct executed updates.

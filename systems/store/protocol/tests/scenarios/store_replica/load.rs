@@ -5,49 +5,11 @@ use std::time::Duration;
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Seat};
-use rumormill_store_protocol::{
-    Ack, Application, Call, CallId, Calls, Changed, Config, HlcTimestamp, Message, Op, Order, PartError, SessionId,
-    Store, Timestamp,
-};
-use serde::Serialize;
+use rumormill_store_protocol::{Ack, Call, CallId, Calls, Config, Message, Op, Order, SessionId, Store, Timestamp};
 
-/// A minimal application, so that the test measures only the replica.
-#[derive(Clone, Debug, Default, Serialize)]
-struct Tally(u64);
+use crate::store::cells::{Answer, Cells, Change};
 
-impl Application for Tally {
-    type Update = u64;
-    type Query = ();
-    type Answer = u64;
-
-    fn update(&mut self, _: HlcTimestamp, add: &u64, changed: &mut Changed) -> u64 {
-        self.0 += add;
-        changed.part(b"tally");
-        self.0
-    }
-
-    fn query(&self, (): &()) -> u64 {
-        self.0
-    }
-
-    fn settle(&mut self, _: u64, _: &mut Changed) {}
-
-    fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
-        (key == b"tally").then(|| self.0.to_be_bytes().to_vec())
-    }
-
-    fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>> {
-        after.is_none().then(|| b"tally".to_vec())
-    }
-
-    fn restore(&mut self, _: &[u8], value: &[u8]) -> Result<(), PartError> {
-        let bytes = value.try_into().map_err(|_| PartError { why: "a tally".into() })?;
-        self.0 = u64::from_be_bytes(bytes);
-        Ok(())
-    }
-}
-
-type Replica = TestPeer<Store<Tally>>;
+type Replica = TestPeer<Store<Cells>>;
 
 const FRONT: PeerId = PeerId(9);
 
@@ -76,19 +38,19 @@ fn replica(number: u32, ack: Ack) -> Replica {
     replica
 }
 
-fn call(session: u64, number: u64, op: Op<u64, ()>) -> Call<Tally> {
+fn call(session: u64, number: u64, op: Op<Change, u32>) -> Call<Cells> {
     let id = CallId { session: SessionId(u128::from(session) << 64), number };
     Call { id, label: 0, time: number * 1000 + session, order: Order::Causal, wait: true, op }
 }
 
-fn answers(effects: &[EffectOf<Store<Tally>>]) -> Vec<(Timestamp, Option<u64>)> {
+fn answers(effects: &[EffectOf<Store<Cells>>]) -> Vec<(Timestamp, Option<Answer>)> {
     let replies = effects.iter().filter_map(|effect| match effect {
         Effect::Send { to: FRONT, message: Message::Replies(replies) } => Some(replies),
         _ => None,
     });
     let each = replies.flat_map(|replies| {
         let labels = &replies.labels;
-        replies.replies.iter().map(move |reply| (labels[reply.label as usize].clone(), reply.result.unwrap()))
+        replies.replies.iter().map(move |reply| (labels[reply.label as usize].clone(), reply.result.clone().unwrap()))
     });
     each.collect()
 }
@@ -97,8 +59,8 @@ fn answers(effects: &[EffectOf<Store<Tally>>]) -> Vec<(Timestamp, Option<u64>)> 
 fn deliver(
     replicas: &mut [Replica],
     first: usize,
-    effects: Vec<EffectOf<Store<Tally>>>,
-) -> (Vec<(Timestamp, Option<u64>)>, usize) {
+    effects: Vec<EffectOf<Store<Cells>>>,
+) -> (Vec<(Timestamp, Option<Answer>)>, usize) {
     let (mut open, mut said, mut count) = (VecDeque::from([(first, effects)]), Vec::new(), 0);
     while let Some((from, effects)) = open.pop_front() {
         if from == first {
@@ -124,7 +86,12 @@ fn a_read_after_100_000_unread_updates_takes_few_messages() {
     let mut label = Timestamp::new();
     for number in 1..=UPDATES {
         let labels = vec![label.clone()];
-        let calls = Calls { labels, calls: vec![call(1, number, Op::Update(1))], finished: Vec::new(), knows: 0 };
+        let calls = Calls {
+            labels,
+            calls: vec![call(1, number, Op::Update(Change::Add(1, 1)))],
+            finished: Vec::new(),
+            knows: 0,
+        };
         let effects = replicas[number as usize % 2].message(FRONT, Message::Calls(calls));
         if let Some((seen, _)) = answers(&effects).pop() {
             label.merge(&seen);
@@ -136,9 +103,9 @@ fn a_read_after_100_000_unread_updates_takes_few_messages() {
             label.raise(slot, number.div_ceil(2));
         }
     }
-    let calls = Calls { labels: vec![label], calls: vec![call(1, 1, Op::Query(()))], finished: Vec::new(), knows: 0 };
+    let calls = Calls { labels: vec![label], calls: vec![call(1, 1, Op::Query(1))], finished: Vec::new(), knows: 0 };
     let effects = replicas[2].message(FRONT, Message::Calls(calls));
     let (said, messages) = deliver(&mut replicas, 2, effects);
-    assert_eq!(said.iter().map(|(_, answer)| *answer).collect::<Vec<_>>(), [Some(UPDATES)]);
+    assert_eq!(said.into_iter().map(|(_, answer)| answer).collect::<Vec<_>>(), [Some(Answer::Total(UPDATES as i64))]);
     assert!(messages < 100, "{messages} messages");
 }

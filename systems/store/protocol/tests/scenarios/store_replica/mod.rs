@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use client::Client;
 use ledger::Ledger;
-use rumormill_core::plan::{DiskFate, Fault, Peers, Plan, Timed};
+use rumormill_core::plan::{DiskFate, Fault, FaultKind, Nemesis, Peers, Plan, Timed};
 use rumormill_core::{
     Context, Instant, Launch, Outcome, ParameterError, Parameters, PeerId, Protocol, Rng, Seat, Stacks, Topology,
 };
@@ -168,7 +168,7 @@ fn config(case: &Case) -> World {
     World { store, calls: 60 }
 }
 
-/// Plans loss, duplication, reordering, partitions, pauses, crashes and clock skew. Transient faults end by 20 s.
+/// Plans an unreliable network and a nemesis, which end by 20 s, and permanent clock skew.
 fn plan(case: &Case) -> Plan {
     let mut rng = Rng::new(case.seed);
     let mut plan = Plan::default();
@@ -187,27 +187,15 @@ fn plan(case: &Case) -> Plan {
             );
         }
     }
-    for _ in 0..6 {
-        let (start, length) = (1.0 + rng.unit() * 14.0, 0.2 + rng.unit() * 4.0);
-        let who = Peers::Numbers(vec![1 + rng.below(case.replicas.into()) as u32]);
-        match rng.below(4) {
-            0 | 1 if case.restarts != Restarts::None => {
-                at(start, Fault::Crash { peers: who.clone() });
-                at(start + length, Fault::Restart { peers: who, disk: DiskFate::Kept });
-            }
-            0 | 2 => {
-                at(start, Fault::Pause { peers: who.clone() });
-                at(start + length, Fault::Resume { peers: who });
-            }
-            _ => {
-                let groups = vec![Peers::Numbers((1..=case.replicas / 2).collect())];
-                at(start, Fault::Partition { groups });
-                at(start + length, Fault::Heal);
-            }
-        }
-    }
+    // Where calls must not be refused, outages stay shorter than δ minus the skew: after δ, a replica cannot tell an
+    // unreachable update from an unknown one.
+    let (starts, length): (&[f64], _) = if case.ack == Ack::Memory { (&[1.0], 15) } else { (&[1.0, 7.0, 13.0], 4) };
+    let mut nemesis = Nemesis::new(Duration::from_secs(length));
+    nemesis.peers = Peers::Numbers((1..=case.replicas).collect());
+    nemesis.kinds = vec![FaultKind::Partition, FaultKind::Pause];
+    nemesis.kinds.extend((case.restarts != Restarts::None).then_some(FaultKind::Crash));
+    starts.iter().for_each(|&start| at(start, Fault::Nemesis(nemesis.clone())));
     at(FAULTS_UNTIL, Fault::Conditions(rumormill_core::plan::Conditions::default()));
-    at(FAULTS_UNTIL, Fault::Heal);
     plan
 }
 
@@ -222,7 +210,7 @@ fn run(case: &Case) -> Run {
     let settings = Settings {
         topology: Topology::Full,
         plan: plan(case),
-        time_limit: Duration::from_secs(90),
+        time_limit: Duration::from_secs(60),
         stop: StopRule::TimeLimit,
         check_codec: case.seed.is_multiple_of(8),
         ..Settings::new(case.seed, case.replicas + CLIENTS)
@@ -277,7 +265,9 @@ impl Run {
             if value.digest() != first.value().digest() {
                 return Err(format!("replica {peer} has {} updates, replica 1 {}", value.len(), first.value().len()));
             }
-            let too_early = value.too_early();
+            // A delayed retry can bring back a lost update after its dependents were executed without it.
+            let was_lost = |stamp| may_lose && self.clients().any(|client| client.lost.contains(stamp));
+            let too_early = value.too_early().filter(|&stamp| !was_lost(stamp)).count();
             if (value.twice, too_early, value.below_floor) != (0, 0, 0) {
                 let Ledger { twice, below_floor, .. } = value;
                 return Err(format!("replica {peer}: {twice} twice, {too_early} too early, {below_floor} too late"));
@@ -319,60 +309,33 @@ fn all_hold(seeds: std::ops::Range<u64>, case: impl Fn(u64) -> Case, may_lose: b
     assert!(acknowledged > most / 2, "the clients make progress: {acknowledged} of about {most}");
 }
 
-fn replicas(seed: u64) -> u32 {
-    if seed.is_multiple_of(3) { 5 } else { 3 }
+impl Case {
+    fn new(seed: u64, ack: Ack, restarts: Restarts) -> Self {
+        Self { seed, replicas: if seed.is_multiple_of(3) { 5 } else { 3 }, ack, restarts, skew: false, flaw: None }
+    }
 }
 
 #[test]
 fn replicas_converge_under_message_loss_and_clock_skew() {
-    let case = |seed| Case {
-        seed,
-        replicas: replicas(seed),
-        ack: Ack::Fsync,
-        restarts: Restarts::None,
-        skew: true,
-        flaw: None,
-    };
-    all_hold(0..200, case, false);
+    all_hold(0..200, |seed| Case { skew: true, ..Case::new(seed, Ack::Fsync, Restarts::None) }, false);
 }
 
 #[test]
 fn no_acknowledged_update_is_lost_in_crashes_that_keep_disks() {
-    let case = |seed| Case {
-        seed,
-        replicas: replicas(seed),
-        ack: Ack::Fsync,
-        restarts: Restarts::Kept,
-        skew: seed.is_multiple_of(2),
-        flaw: None,
-    };
+    let case = |seed: u64| Case { skew: seed.is_multiple_of(2), ..Case::new(seed, Ack::Fsync, Restarts::Kept) };
     all_hold(1000..1200, case, false);
 }
 
 #[test]
 fn no_update_on_two_disks_is_lost_with_one_disk() {
-    let case = |seed| Case {
-        seed,
-        replicas: replicas(seed),
-        ack: Ack::Replicas(1),
-        restarts: Restarts::Lost,
-        skew: seed.is_multiple_of(2),
-        flaw: None,
-    };
+    let case = |seed: u64| Case { skew: seed.is_multiple_of(2), ..Case::new(seed, Ack::Replicas(1), Restarts::Lost) };
     all_hold(2000..2200, case, false);
 }
 
 #[test]
 fn replicas_converge_when_unwritten_updates_are_lost() {
-    let case = |seed| Case {
-        seed,
-        replicas: replicas(seed),
-        ack: Ack::Memory,
-        restarts: if seed.is_multiple_of(2) { Restarts::Kept } else { Restarts::Lost },
-        skew: false,
-        flaw: None,
-    };
-    all_hold(3000..3200, case, true);
+    let restarts = |seed: u64| if seed.is_multiple_of(2) { Restarts::Kept } else { Restarts::Lost };
+    all_hold(3000..3200, |seed| Case::new(seed, Ack::Memory, restarts(seed)), true);
 }
 
 /// Shows that these tests can fail. One injected bug is skipped because it needs forced updates, which this load lacks.
