@@ -10,31 +10,34 @@ use std::error::Error;
 use std::time::Duration;
 
 use rumormill_charts::{Actor, Chart, ChartError, Cx, Event, Machine, Peer, State};
-use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers, Plan, Timed};
-use rumormill_core::{Launch, Parameters, Rng, Seat, Topology, Value};
+use rumormill_core::plan::{Conditions, Fault, FaultKind, Latency, Nemesis, Network, Plan};
+use rumormill_core::property::{Property, World};
+use rumormill_core::{Rng, Seat, Topology};
+use rumormill_sim::search::Search;
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
 /// Number of members in each network.
-pub const PEERS: u32 = 5;
+const PEERS: u32 = 5;
 
 /// The payload of every event: the term, the sender, and for a vote its recipient.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Ballot {
+pub struct Ballot {
     term: u64,
     by: u32,
     to: u32,
 }
 
+/// The data of a member's chart.
 #[derive(Clone, Debug, Serialize)]
-struct Member {
+pub struct Member {
     me: u32,
     term: u64,
     /// Whether it has voted in this term.
     voted: bool,
     votes: BTreeSet<u32>,
     /// The terms in which it led.
-    led: Vec<u64>,
+    pub led: Vec<u64>,
 }
 
 type Here<'a> = Cx<'a, Member, Ballot>;
@@ -114,77 +117,46 @@ impl Actor for Member {
     fn new(seat: Seat) -> Self {
         Self { me: seat.peerid, term: 0, voted: false, votes: BTreeSet::new(), led: Vec::new() }
     }
-}
 
-/// Generates message loss, partitions and pauses, followed by a period without faults.
-fn trouble(rng: &mut Rng) -> Plan {
-    let conditions = Conditions { loss: rng.unit() * 0.2, duplication: 0.1, ..Conditions::default() };
-    let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(30) };
-    let mut plan = Plan { network: Network { latency, conditions }, ..Plan::default() };
-    for nth in 0..6 {
-        let (at, drawn) = (Duration::from_secs(2 * nth), rng.below(99) as u32);
-        let some = Peers::Random { count: 1 + rng.below(2) as u32, draw: drawn };
-        let (fault, end) = match rng.below(2) {
-            0 => (Fault::Partition { groups: vec![some] }, Fault::Heal),
-            _ => (Fault::Pause { peers: some.clone() }, Fault::Resume { peers: some }),
-        };
-        plan.faults.push(Timed { at, fault });
-        plan.faults.push(Timed { at: at + Duration::from_millis(500 + rng.below(1_400)), fault: end });
+    fn properties() -> Vec<Property<Peer<Self>>> {
+        let safety = Property::eventually("election_safety", "no term had two leaders", |world| {
+            let mut terms = BTreeSet::new();
+            machines(world).flat_map(|machine| &machine.data().led).all(|term| terms.insert(term))
+        });
+        let agreement = Property::eventually("agreement", "all members are in the term of the only leader", |world| {
+            let leaders: Vec<_> = machines(world).filter(|machine| machine.state() == "leader").collect();
+            leaders.len() == 1 && machines(world).all(|machine| machine.data().term == leaders[0].data().term)
+        });
+        vec![safety, agreement]
     }
-    plan.faults.push(Timed { at: Duration::from_secs(13), fault: Fault::Conditions(Conditions::default()) });
-    plan
 }
 
-/// A member's final state.
-pub struct Fate {
-    /// Its state: `leader`, `follower` or `candidate`.
-    pub state: &'static str,
-    /// Its term.
-    pub term: u64,
-    /// The terms in which it led.
-    pub led: Vec<u64>,
-    /// Its trace, with one line per transition.
-    pub steps: Vec<String>,
+/// The machines of all members.
+pub fn machines<'a>(world: &World<'a, Peer<Member>>) -> impl Iterator<Item = &'a Machine<Member, Ballot>> {
+    world.all().map(|peer| peer.state.machine().unwrap())
 }
 
-/// Simulates 20 seconds with faults generated from the seed, and returns each member's final state.
-///
-/// # Errors
-/// If the chart is invalid, or the simulation cannot start.
-pub fn elect(seed: u64) -> Result<Vec<Fate>, Box<dyn Error>> {
-    let parameters = Parameters([("peers".into(), Value::Count(PEERS.into()))].into());
-    let settings = Settings {
-        topology: Topology::Full,
-        plan: trouble(&mut Rng::new(seed)),
-        time_limit: Duration::from_secs(20),
-        stop: StopRule::TimeLimit,
-        check_codec: true,
-        ..Settings::new(seed, PEERS)
-    };
-    let mut simulation = Simulation::<Peer<Member>>::new(Peer::<Member>::config(&parameters)?, settings)?;
-    simulation.run();
-    let machines = (1..=PEERS).filter_map(|peer| simulation.state(peer)?.machine());
-    let fate = |machine: &Machine<Member, Ballot>| Fate {
-        state: machine.state(),
-        term: machine.data().term,
-        led: machine.data().led.clone(),
-        steps: machine.trace().iter().map(ToString::to_string).collect(),
-    };
-    Ok(machines.map(fate).collect())
+/// A run with message loss, partitions and pauses, followed by a period without faults.
+pub fn settings(seed: u64) -> Settings {
+    let conditions = Conditions { loss: Rng::new(seed).unit() * 0.2, duplication: 0.1, ..Conditions::default() };
+    let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(30) };
+    let (kinds, duration) = (vec![FaultKind::Partition, FaultKind::Pause], Duration::from_secs(12));
+    let plan = Plan { network: Network { latency, conditions }, ..Plan::default() }
+        .with_nemesis(Nemesis { kinds, settle: Duration::from_secs(3), ..Nemesis::new(duration) })
+        .with_fault(duration, Fault::Conditions(Conditions::default()));
+    let (time_limit, stop) = (Duration::from_secs(16), StopRule::TimeLimit);
+    Settings { topology: Topology::Full, plan, time_limit, stop, ..Settings::new(seed, PEERS) }
 }
 
 #[allow(dead_code, reason = "unused in the test that includes this file")]
 fn main() -> Result<(), Box<dyn Error>> {
-    let (mut terms, mut doubled) = (BTreeSet::new(), 0);
-    for seed in 0..200 {
-        for term in elect(seed)?.iter().flat_map(|member| &member.led) {
-            doubled += u32::from(!terms.insert((seed, *term)));
-        }
-    }
-    println!("{} terms with a leader in 200 networks, {doubled} of them with two", terms.len());
-    for (member, fate) in (1..).zip(elect(0)?) {
-        println!("\nmember {member} of the first network is {} in term {}", fate.state, fate.term);
-        fate.steps.iter().for_each(|step| println!("  {step}"));
+    println!("{}", Search::new::<Peer<Member>>(1..=200, settings).check()?);
+    let mut simulation = Simulation::<Peer<Member>>::new(Member::chart()?, settings(1))?;
+    simulation.run();
+    for machine in (1..=PEERS).filter_map(|peer| simulation.state(peer)?.machine()) {
+        let Member { me, term, .. } = machine.data();
+        println!("\nmember {me} of the first network is {} in term {term}", machine.state());
+        machine.trace().iter().for_each(|step| println!("  {step}"));
     }
     Ok(())
 }

@@ -1,7 +1,12 @@
 //! Checks that the examples behave as documented.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use rumormill_charts::Actor;
+use rumormill_core::property::Property;
+use rumormill_sim::search::{Search, Subject};
 
 #[path = "../examples/alarm.rs"]
 mod alarm;
@@ -10,21 +15,15 @@ mod election;
 
 #[test]
 fn each_term_has_at_most_one_leader_and_the_election_converges() {
-    let mut terms = 0;
-    for seed in 0..200 {
-        let members = election::elect(seed).unwrap();
-        let mut led = BTreeSet::new();
-        for term in members.iter().flat_map(|member| &member.led) {
-            assert!(led.insert(*term), "seed {seed}: term {term} has two leaders");
-        }
-        terms += led.len();
-        let now: Vec<_> = members.iter().map(|member| (member.state, member.term)).collect();
-        assert!(
-            now.len() == election::PEERS as usize && now.iter().all(|(_, term)| *term == now[0].1),
-            "{seed}: {now:?}"
-        );
-        assert_eq!(now.iter().filter(|(state, _)| *state == "leader").count(), 1, "seed {seed}: {now:?}");
-    }
+    static TERMS_BY_SEED: Mutex<BTreeMap<u64, usize>> = Mutex::new(BTreeMap::new());
+    let mut properties = election::Member::properties();
+    properties.push(Property::eventually("elected", "some term had a leader", |world| {
+        let terms = election::machines(world).map(|machine| machine.data().led.len()).sum();
+        TERMS_BY_SEED.lock().unwrap().insert(world.seed, terms);
+        terms > 0
+    }));
+    Search::of(Subject::new(properties), 1..=200, election::settings).check().unwrap();
+    let terms: usize = TERMS_BY_SEED.lock().unwrap().values().sum();
     assert!(terms > 400, "the faults caused too few elections: {terms} leaders");
 }
 
