@@ -39,9 +39,9 @@ pub enum Role {
 pub struct Status {
     /// The peer's role.
     pub role: Role,
-    /// The updates that it holds.
+    /// The updates that the replica holds.
     pub replica_timestamp: Timestamp,
-    /// The updates that it has executed.
+    /// The updates that the replica has executed.
     pub value_timestamp: Timestamp,
     /// Number of updates in its log.
     pub log: u64,

@@ -41,14 +41,14 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     /// Answers a query.
     fn query(&self, query: &Self::Query) -> Self::Answer;
 
-    /// Answers a query at the time `now`, in the nanoseconds of timestamps. Replicas call this one. It differs from
+    /// Answers a query at the HLC time `now`, in nanoseconds. Replicas call this method, which differs from
     /// [`Application::query`] only if parts of the state expire.
     fn query_at(&self, now: u64, query: &Self::Query) -> Self::Answer {
         let _ = now;
         self.query(query)
     }
 
-    /// The weakest order in which this update converges. A front end raises a call's order to it.
+    /// The weakest order in which this update converges. A front end upgrades calls that request a weaker one.
     fn least_order(update: &Self::Update) -> Order {
         let _ = update;
         Order::Causal
@@ -215,7 +215,7 @@ pub trait Workload: Application {
         keys: Range<u32>,
     ) -> Op<Self::Update, Self::Query>;
 
-    /// Queries that together see everything that [`Workload::draw`] may have written to these keys.
+    /// Returns queries that together read everything that [`Workload::draw`] may have written to these keys.
     fn survey(keys: Range<u32>) -> Vec<Self::Query>;
 
     /// Translates an operation for the history checkers. An update's answer may be missing. Several results (the

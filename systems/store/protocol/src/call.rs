@@ -91,6 +91,6 @@ pub enum Ack {
     /// One replica has it on disk.
     #[default]
     Fsync,
-    /// This many further replicas have it on disk, so that it survives the permanent loss of as many.
+    /// This many other replicas also have the update on disk, so it survives the permanent loss of that many replicas.
     Replicas(u32),
 }

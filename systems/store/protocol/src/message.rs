@@ -23,7 +23,7 @@ pub const MAX_OPERATION_BYTES: usize = 1 << 20;
 pub enum Message<A: Application> {
     /// Front end to replica: calls.
     Calls(Calls<A>),
-    /// Replica to front end: answers.
+    /// Replica to front end: replies to its calls.
     Replies(Replies<A>),
     /// Admin request, front end to replica.
     Manage {
@@ -134,7 +134,7 @@ pub struct Calls<A: Application> {
 pub struct Call<A: Application> {
     /// Call id, which is the same in every retry. A session numbers its updates and its queries separately.
     pub id: CallId,
-    /// Index of the label with the call's dependencies (the paper's `prev`).
+    /// Index of the label with the call's dependencies (`prev` in Ladin et al.).
     pub label: u32,
     /// HLC time at which the call was first sent, greater than every time that the caller had seen.
     pub time: u64,
@@ -166,7 +166,7 @@ pub struct ClientMigration {
 pub struct Replies<A: Application> {
     /// The labels that replies refer to.
     pub labels: Vec<Timestamp>,
-    /// The answers.
+    /// Replies to the front end's calls.
     pub replies: Vec<Reply<A>>,
     /// The greatest HLC time that the replica has seen, so that the caller's clock does not fall behind.
     pub time: u64,
@@ -240,7 +240,7 @@ pub enum Refusal {
     /// retry with a later time.
     #[error("the request's timestamp precedes an immediate call that it follows; retry with a new timestamp")]
     Past(u64),
-    /// The call needs this replica, or all of them, and this one does not respond.
+    /// The call needs a response from this replica, which is unresponsive.
     #[error("the request needs replica {0}, which does not respond; restart it, or evict it")]
     Missing(PeerId),
     /// The last replica of a store cannot be removed.

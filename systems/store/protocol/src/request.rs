@@ -117,7 +117,7 @@ pub struct Answered<A: Application> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
-    /// No replica accepted the call, so it was not executed. If the network duplicates messages, a copy still may be.
+    /// No replica accepted the call, so it was not executed. A duplicate made by the network may still be executed.
     #[error("all servers are busy: try again later")]
     Busy,
     /// The call timed out. An update may have been executed, or may still be.

@@ -23,7 +23,7 @@ const USUAL_PARTS: usize = 3;
 pub struct Slot {
     /// The replica that numbers the stream's updates.
     pub replica: PeerId,
-    /// The replica's incarnation. After losing its memory it begins a new one, because its old numbers may be in use.
+    /// The replica's incarnation. Every restart begins a new one, so that no update number is reused.
     pub incarnation: u32,
 }
 

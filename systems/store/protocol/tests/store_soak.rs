@@ -42,7 +42,7 @@ const CHECKPOINT_AFTER: u64 = 1 << 20;
 /// once it has twice as many.
 const MAX_RAFT_ENTRIES: usize = 3_000;
 
-/// The id of the front end that the test plays.
+/// The id of the front end that the test simulates.
 const FRONT: PeerId = PeerId(9);
 
 type Effects = Vec<EffectOf<Store<KeyValue>>>;

@@ -31,27 +31,27 @@ pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
 /// An update of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {
-    /// The key-value store.
+    /// An update of the key-value store.
     Kv(kv::Update),
-    /// The movie ratings.
+    /// An update of the movie ratings.
     Ratings(ratings::Update),
 }
 
 /// A query of either application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// The key-value store.
+    /// A query of the key-value store.
     Kv(kv::Query),
-    /// The movie ratings.
+    /// A query of the movie ratings.
     Ratings(ratings::Query),
 }
 
 /// An answer of either application.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// The key-value store.
+    /// An answer of the key-value store.
     Kv(kv::Answer),
-    /// The movie ratings.
+    /// An answer of the movie ratings.
     Ratings(ratings::Answer),
 }
 

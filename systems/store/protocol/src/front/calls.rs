@@ -140,7 +140,6 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Delivers a call's outcome to its caller.
     #[inline]
     fn deliver(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, who: Who) {
         match who {
@@ -208,7 +207,7 @@ impl<A: Application> FrontEnd<A> {
         let patience = open.filter_map(|call| call.give_up).min();
         let deadline = patience.map_or(chain.retry_at, |patience| patience.min(chain.retry_at));
         session.chain = Some(chain);
-        // An earlier deadline suffices, because it schedules the next. Most chains complete before then.
+        // An earlier deadline can stay, because its handler schedules the next one. Most chains complete before then.
         if session.look_at.is_none_or(|at| deadline < at) {
             if let Some(at) = session.look_at.replace(deadline) {
                 self.deadlines.remove(&(at, place));
@@ -229,7 +228,7 @@ impl<A: Application> FrontEnd<A> {
             }
             // These refusals are transient, so later calls still prefer this replica.
             Refusal::Overloaded | Refusal::NotPrimary(_) | Refusal::Missing(_) => {}
-            // The call's timestamp was stale. The retry gets a later one than the refusal carried.
+            // The call's timestamp was stale. The retry gets a timestamp after the time in the refusal.
             Refusal::Past(_) => next = Some(chain.to),
             _ => self.routes.avoid(chain.to, cx.now),
         }
@@ -252,7 +251,7 @@ impl<A: Application> FrontEnd<A> {
         }
     }
 
-    /// Handles a chain that no replica accepts: it either waits or fails.
+    /// Handles a chain that no replica accepts: schedules a retry, or fails calls that have no timeout.
     fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, mut chain: Chain) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
@@ -268,7 +267,8 @@ impl<A: Application> FrontEnd<A> {
         }
         let most = cx.config.retry_after.max(INITIAL_BACKOFF);
         let pause = INITIAL_BACKOFF.saturating_mul(1 << chain.rounds.min(20)).min(most);
-        // Every other round tries a peer outside the known membership, unless a known member is the cause.
+        // Every other round tries a peer outside the known membership, unless an unresponsive member caused the
+        // refusal.
         let non_member =
             if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
         chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
@@ -381,7 +381,7 @@ impl<A: Application> Session<A> {
         for call in self.calls.iter_mut().take(chain.len) {
             call.outcome.get_or_insert(Err(failure));
         }
-        // Its deadline is already removed. The chain is kept until its calls are delivered.
+        // The chain's deadline is already removed, but the chain is kept until its outcomes are delivered.
         self.chain = Some(chain);
     }
 

@@ -23,9 +23,9 @@ pub struct Entry<A: Application> {
     pub operation: OperationId,
     /// The replicas' id for the call.
     pub call: CallId,
-    /// Its order.
+    /// The call's ordering guarantee.
     pub order: Order,
-    /// Its operation.
+    /// The update or query.
     pub op: Op<A::Update, A::Query>,
     /// Invocation time, on the front end's clock.
     pub invoked: Instant,
@@ -34,7 +34,7 @@ pub struct Entry<A: Application> {
 }
 
 impl<A: Application> Entry<A> {
-    /// The id of its operation in the trace: the session, followed by five digits for the number.
+    /// The operation's id in the trace: the session, followed by the call number as five decimal digits.
     pub(crate) const fn id_in_trace(&self) -> u64 {
         self.operation.session.wrapping_mul(100_000).wrapping_add(self.operation.number)
     }
@@ -58,7 +58,6 @@ pub struct End<A: Application> {
     pub result: Result<Option<A::Answer>, Failure>,
 }
 
-/// The history of a front end's calls.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct CallHistory<A: Application> {
@@ -72,7 +71,6 @@ impl<A: Application> Default for CallHistory<A> {
 }
 
 impl<A: Application> CallHistory<A> {
-    /// Reads the history from disk.
     pub fn read(cx: &Context<'_, Store<A>>) -> Self {
         let mut entries = Vec::new();
         // This front end wrote the entries in order. Undecodable data is not its own and is skipped.
@@ -150,7 +148,6 @@ impl<A: Application> FrontEnd<A> {
         clients.journal.begin(cx, entry)
     }
 
-    /// Records the outcome of a call.
     pub(super) fn note_outcome(
         &mut self,
         cx: &mut Context<'_, Store<A>>,

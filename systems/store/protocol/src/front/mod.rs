@@ -33,7 +33,7 @@ pub use history::{End, Entry};
 /// Maximum number of pending calls at a front end. Further ones fail with [`Failure::Full`](super::Failure).
 const MAX_CALLS: usize = 1 << 16;
 
-/// A front end.
+/// A front end, which sends clients' calls to replicas and tracks their sessions.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub struct FrontEnd<A: Application> {
@@ -44,7 +44,7 @@ pub struct FrontEnd<A: Application> {
     sessions: Sessions<A>,
     /// Deadlines of the sessions' chains, at most one per session.
     deadlines: BTreeSet<(Instant, u32)>,
-    /// The deadline of the current retry timer, followed by that timer's number.
+    /// The deadline of the current retry timer. The next field holds that timer's sequence number.
     alarm: Option<Instant>,
     alarms: u32,
     /// The greatest HLC time seen.

@@ -21,7 +21,6 @@ const PART_BYTES: usize = 25;
 /// Number of recent labels that a new one is compared with. Equal labels tend to be consecutive.
 const RECENT: usize = 4;
 
-/// The output of one activation.
 pub(super) struct Outbox<A: Application> {
     /// The message for each replica, with its approximate size. There are few replicas, so a list suffices.
     open: Vec<(PeerId, Calls<A>, usize)>,
@@ -78,7 +77,6 @@ impl<A: Application> Outbox<A> {
         number as u32
     }
 
-    /// Adds calls to a message.
     pub fn add(&mut self, message: usize, calls: impl Iterator<Item = Call<A>>) {
         self.open[message].1.calls.extend(calls);
     }

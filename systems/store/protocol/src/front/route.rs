@@ -60,7 +60,6 @@ impl Routes {
         &self.known.members
     }
 
-    /// Returns the version of the known membership.
     pub fn version(&self) -> u64 {
         self.known.version
     }
@@ -69,7 +68,6 @@ impl Routes {
         self.primary
     }
 
-    /// Returns the first member.
     pub fn first(&self) -> Option<PeerId> {
         self.known.members.first().copied()
     }

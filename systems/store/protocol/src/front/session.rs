@@ -19,7 +19,6 @@ pub(super) const MAX_SESSION_CALLS: usize = 1 << 13;
 /// dropped: replicas forget the calls anyway, only later.
 const MAX_CLOSED_ACKS: usize = 1 << 12;
 
-/// One session.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub(super) struct Session<A: Application> {
@@ -146,7 +145,7 @@ impl<A: Application> Session<A> {
                 call.outcome = Some(Ok(answer));
                 call.said = label.filter(|_| call.caller.entry.is_some()).cloned().map(Box::new);
             }
-            // The refusal concerns an earlier time of this call.
+            // The refusal is for an earlier attempt, which had an older timestamp.
             Err(Refusal::Past(fence)) if call.time > fence => return ReplyEffect::Nothing,
             Err(_) if from != chain.to || chain.is_resting => return ReplyEffect::Nothing,
             Err(refusal @ (Refusal::Lost(..) | Refusal::Unknown | Refusal::Large)) => {
@@ -185,7 +184,7 @@ pub(super) struct Sessions<A: Application> {
     line: VecDeque<u32>,
     /// The merged labels of evicted sessions, which a client that returns without a token may have seen.
     forgotten: Timestamp,
-    /// Sessions that owe an acknowledgement.
+    /// Sessions with an acknowledgement to send.
     owing: Vec<u32>,
     /// Pending acknowledgements of closed sessions.
     farewells: Vec<CallId>,
@@ -247,7 +246,6 @@ impl<A: Application> Sessions<A> {
         self.by_handle.get(handle).copied()
     }
 
-    /// Returns the session at an index.
     pub fn at(&mut self, place: u32) -> Option<&mut Session<A>> {
         self.slots.get_mut(place as usize)?.as_deref_mut()
     }

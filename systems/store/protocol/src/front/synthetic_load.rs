@@ -43,7 +43,6 @@ pub(super) struct Clients<A: Application> {
     pub journal: CallHistory<A>,
 }
 
-/// A synthetic client.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Client {
     place: Place,
@@ -115,7 +114,7 @@ impl<A: Application> FrontEnd<A> {
                     // A torn write can keep a call's end in the history and lose the client's token. A call without an
                     // end has an unknown outcome.
                     Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
-                    // It can also count a call and lose its entry. That call was never sent.
+                    // A torn write can also keep the call count and lose the history entry. That call was never sent.
                     None => client.asked = client.over,
                 }
                 client.over = client.asked;
@@ -153,7 +152,6 @@ impl<A: Application> FrontEnd<A> {
         cx.set_timer(pause, crate::Timer::FrontEnd(Timer::Think { client: number, asked }));
     }
 
-    /// Makes a client's next call.
     pub(super) fn make_client_call(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -226,7 +224,7 @@ impl<A: Application> FrontEnd<A> {
         if is_alone { self.think(cx, number) } else { self.resend_migration(cx, number, moves) }
     }
 
-    /// Resends a client's migration to the next front end until that acknowledges it.
+    /// Resends a client's migration until the next front end acknowledges it.
     pub(super) fn resend_migration(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, moves: u32) {
         let Some(clients) = &self.clients else { return };
         let Some(client) = clients.all.get(&number) else { return };

@@ -12,8 +12,8 @@ use crate::{Application, Replicas, Timestamp};
 const SLICE_BYTES: usize = 64 << 10;
 
 impl<A: Application> Replica<A> {
-    /// The exact set of updates in [`Replica::value`], or `None` while an update waits behind a later one. Two replicas
-    /// that return the same set must have the same digest.
+    /// The exact set of updates in [`Replica::value`], or `None` while a stream has an unexecuted update before an
+    /// executed one. Two replicas that return the same set must have the same digest.
     #[must_use]
     pub fn executed_set(&self) -> Option<Timestamp> {
         let mut executed = self.value_timestamp.clone();
@@ -34,7 +34,7 @@ impl<A: Application> Replica<A> {
     }
 }
 
-/// The disk records with which each of the `founders` of a new store starts from an earlier store's state: its
+/// Builds the initial disk records for the `founders` of a new store from an earlier store's state: its
 /// [parts](Application::part) and its [`Replica::latest_time`].
 pub fn restored_disk(founders: Vec<PeerId>, time: u64, parts: Vec<(Vec<u8>, Vec<u8>)>) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut slices: Vec<Slice> = Vec::new();

@@ -17,7 +17,7 @@ use crate::{Application, Config, SessionId, Store};
 /// Approximate maximum size of a slice, which is about a millisecond of work.
 const SLICE_BYTES: u64 = 64 << 10;
 
-/// A slice has about `checkpoint_after` bytes divided by this.
+/// A slice holds about `checkpoint_after / SLICES` bytes.
 const SLICES: u64 = 1 << 10;
 
 /// Pause between two slices, in which the replica does other work.
@@ -26,8 +26,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// The number of slices of changes after which the slice size doubles.
 const SLICES_PER_DOUBLING: u32 = 16;
 
-/// The weight, in bytes of records, of each log command since the last checkpoint: the consensus group retains it, also
-/// in memory.
+/// The bytes that each log command counts toward the next checkpoint. Raft retains the commands until then, both on
+/// disk and in memory.
 const LOG_COMMAND_BYTES: u64 = 512;
 
 /// Number of newly retired incarnations that triggers a checkpoint. A restart replays the records of all of them,

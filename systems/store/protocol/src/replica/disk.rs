@@ -136,7 +136,6 @@ fn slice_key(generation: u64, place: u32) -> Vec<u8> {
 }
 
 impl Meta {
-    /// The number of incarnations that had retired.
     fn retired(&self) -> u64 {
         self.ended.iter().map(|ended| ended.nth).max().unwrap_or(0)
     }
@@ -204,7 +203,6 @@ impl Disk {
         }
     }
 
-    /// Starts a new checkpoint.
     pub(super) fn begin_checkpoint(&mut self) {
         self.next = Slices { generation: self.next.generation.max(self.state.generation) + 1, count: 0, bytes: 0 };
     }
@@ -251,8 +249,8 @@ pub(super) fn wipe<A: Application>(cx: &mut Context<'_, Store<A>>) {
     [LOG, STATE].into_iter().for_each(|prefix| wipe_under(cx, prefix));
 }
 
-/// Moves every record out of the way. A crash must lose nothing and leave no part that looks whole, so all are copied
-/// first, and `meta` is the first to be removed.
+/// Moves all records under the `SET_ASIDE` prefix. All are copied first, so that a crash loses none, and `meta` is
+/// deleted first, so that a partly deleted state does not look complete.
 pub(super) fn set_aside<A: Application>(cx: &mut Context<'_, Store<A>>) {
     let mut records = Vec::new();
     cx.scan(b"", |key, value| records.extend((!key.starts_with(SET_ASIDE)).then(|| (key.to_vec(), value.to_vec()))));

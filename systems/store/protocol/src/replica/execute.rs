@@ -33,14 +33,14 @@ impl<A: Application> Replica<A> {
         batch: u64,
     ) -> Result<Option<A::Answer>, AppendError> {
         match self.fits(&record) {
-            // Since the checkpoint, more incarnations may have come and gone than a vector clock holds. Replaying the
-            // consensus log retires them again.
+            // More incarnations may have started and retired since the checkpoint than fit into a vector clock.
+            // Replaying the consensus log retires them again.
             Ok(()) | Err(AppendError::TooManyStreams) => Ok(self.put(cx, record, batch)),
             Err(error) => Err(error),
         }
     }
 
-    /// Appends a record that fits to the log, and executes it if possible.
+    /// Appends an already validated record to the log, and executes it if possible.
     fn put(&mut self, cx: &mut Context<'_, Store<A>>, record: Arc<Packed<A>>, batch: u64) -> Option<A::Answer> {
         let (slot, number) = (record.slot, record.number);
         self.heard = self.heard.max(record.stamp.time);
@@ -135,7 +135,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn retire_incarnation(&mut self, cx: &mut Context<'_, Store<A>>, slot: Slot, last: u64) {
         let nth = self.members.ended.count().saturating_add(1);
         self.members.ended.learn(RetiredIncarnation { slot, last, nth });
-        // Only a copy from before an earlier rollback can hold more than all members did.
+        // Only a disk restored from a copy that predates an earlier rollback can hold updates beyond the final length.
         if self.log.held().get(slot) > last && !std::mem::replace(&mut self.is_tainted, true) {
             cx.warn(
                 "the disk holds updates that the store has since lost; this replica installs a snapshot \

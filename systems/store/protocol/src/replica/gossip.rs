@@ -41,7 +41,6 @@ pub(super) fn unresponsive_after(every: Duration) -> Duration {
     UNRESPONSIVE_AFTER.max(every * SILENT_ROUNDS)
 }
 
-/// The reason for sending gossip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum GossipReason {
     /// A periodic round, which is sent even without updates, to keep the timestamp tables current.
@@ -251,7 +250,6 @@ impl<A: Application> Replica<A> {
         Batch { records: Vec::new(), bytes: 0, upto: self.log.held().meet(since), complete }
     }
 
-    /// Handles a gossip message.
     pub(super) fn handle_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
         if gossip.from.replica != from {
             cx.indicate(Indication::Misbehaved { peer: from, why: "gossip on behalf of another replica" });

@@ -1,4 +1,4 @@
-//! Low watermarks, of one replica and of the store, with the compaction that they allow, and log truncation.
+//! Low watermarks of the replica and of the store, state compaction, and log truncation.
 
 use std::time::Duration;
 

@@ -41,7 +41,7 @@ use super::{
 };
 use rumormill_raft_protocol as raft;
 
-/// A replica.
+/// A replica, which holds a copy of the application state and executes calls.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 pub struct Replica<A: Application> {
@@ -52,7 +52,7 @@ pub struct Replica<A: Application> {
     log: log::Log<A>,
     /// The executed updates.
     value_timestamp: Timestamp,
-    /// The application state that they produce.
+    /// The application state that the executed updates produce.
     value: A,
     /// The parts that have changed since the checkpoint in progress wrote them.
     changed: Changed,
@@ -253,7 +253,6 @@ impl<A: Application> Replica<A> {
         self.handle_pull(cx, from, have);
     }
 
-    /// Handles a request for a snapshot chunk.
     pub(super) fn on_chunk_request(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -264,7 +263,6 @@ impl<A: Application> Replica<A> {
         self.send_chunk(cx, from, snapshot, place);
     }
 
-    /// Handles a snapshot chunk.
     pub(super) fn on_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, chunk: SnapshotChunk<A>) {
         self.receive_chunk(cx, from, chunk);
         self.finish(cx);

@@ -82,7 +82,7 @@ impl<A: Application> Replica<A> {
         self.run(cx, mode);
     }
 
-    /// Starts the timers and the consensus group of a replica whose disk is in order.
+    /// Starts the flush timer and the consensus group once the disk is usable.
     fn run(&mut self, cx: &mut Context<'_, Store<A>>, mode: BootMode) {
         if cx.config.ack == Ack::Memory {
             cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
@@ -90,7 +90,7 @@ impl<A: Application> Replica<A> {
         self.boot_consensus(cx, mode);
     }
 
-    /// Another replica has a state: sets the undecodable records aside, and continues as after a lost disk.
+    /// Sets the undecodable records aside and recovers as after disk loss. Called once another replica reports updates.
     pub(super) fn replace_unreadable_disk(&mut self, cx: &mut Context<'_, Store<A>>) {
         cx.warn("the undecodable records are set aside, and this replica recovers from the others");
         let founders = numbers(cx, self.seat, cx.config.replicas);

@@ -21,8 +21,8 @@ const RETRY_EVERY: Duration = Duration::from_millis(250);
 /// The number of unanswered requests after which another replica is asked.
 const MAX_UNANSWERED: u32 = 4;
 
-/// The number of snapshots that are rejected for lacking records that this replica has truncated from its log. The next
-/// one is accepted, because no replica that has more is reachable.
+/// Limit on the snapshots rejected for lacking records that this replica has truncated from its log. At the limit, the
+/// replica assumes that no better source is reachable and accepts such a snapshot.
 const MAX_REJECTED_SNAPSHOTS: u32 = 20;
 
 /// The state of a replica that is catching up from a snapshot, or has just installed one.
@@ -82,7 +82,6 @@ impl<A: Application> Replica<A> {
         self.recovery.as_ref().is_some_and(|recovery| recovery.fenced && !recovery.installed)
     }
 
-    /// Whether a snapshot is being received.
     pub(super) fn is_receiving(&self) -> bool {
         self.recovery.as_ref().is_some_and(|recovery| recovery.taking.is_some())
     }
@@ -102,7 +101,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Keeps a replica fenced that has restarted with a state but had not yet caught up with enough members.
+    /// Keeps the replica fenced after a restart, if it had installed a snapshot but not caught up with enough members.
     pub(super) fn stay_fenced(&mut self) {
         let (met, attempts) = (BTreeSet::new(), 0);
         self.recovery = Some(Recovery { fenced: true, taking: None, installed: true, met, attempts });
@@ -133,7 +132,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Requests the next snapshot chunk.
     fn request_chunk(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(taking) = self.recovery.as_mut().and_then(|recovery| recovery.taking.as_mut()) else { return };
         (taking.asked_at, taking.asked) = (cx.now, taking.asked + 1);
@@ -141,7 +139,7 @@ impl<A: Application> Replica<A> {
         cx.send(taking.from, Message::WantPiece { from: self.line, snapshot, place });
     }
 
-    /// Repeats an unanswered request, to another replica if the source has been silent for long.
+    /// Repeats an unanswered chunk request, or picks a new source after [`MAX_UNANSWERED`] attempts.
     pub(super) fn retry_snapshot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(recovery) = &self.recovery else { return };
         let Some(taking) = recovery.taking.as_deref() else { return };
@@ -159,7 +157,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Handles a snapshot chunk.
     pub(super) fn receive_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, chunk: SnapshotChunk<A>) {
         let Some(recovery) = &mut self.recovery else { return };
         let Some(taking) = recovery.taking.as_deref_mut() else { return };
@@ -220,7 +217,7 @@ impl<A: Application> Replica<A> {
         }
         self.parked.clear_deferred();
         for record in records.into_iter().chain(old.entries().map(|entry| Arc::clone(&entry.record))) {
-            // A known record is skipped. So is one after a gap, which either gossip fills or nothing does.
+            // Known records are skipped, as are records after a gap, which only gossip can fill.
             if self.members.ended.get(record.slot).is_none_or(|ended| record.number <= ended.last) {
                 let _ = self.take(cx, record);
             }
@@ -240,8 +237,8 @@ impl<A: Application> Replica<A> {
         self.announce(cx);
     }
 
-    /// Records that this replica holds everything that `peer` does. After disk loss, it accepts calls again once these
-    /// members intersect every write quorum that it may have been part of.
+    /// Records that this replica holds everything that `peer` does. After disk loss, it accepts calls again once the
+    /// members that it has caught up with intersect every write quorum that may have included it.
     pub(super) fn on_caught_up_with(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         if let Some(recovery) = &mut self.recovery {
             recovery.met.insert(peer);

@@ -13,13 +13,9 @@ use crate::{Application, Role, Service, Slot, Status, Store, Timestamp, numbers}
 pub(super) struct Counts {
     /// Updates accepted from front ends.
     pub(super) taken: u64,
-    /// Updates executed.
     pub(super) executed: u64,
-    /// Queries answered.
     pub(super) queries: u64,
-    /// Gossip messages sent.
     pub(super) gossip_sent: u64,
-    /// Gossip messages received.
     pub(super) gossip_received: u64,
 }
 
@@ -45,7 +41,7 @@ const MAX_REPORTS_PER_ROUND: u32 = 16;
 /// Name of the progress target: of the updates that this replica holds, those that are executed and known to all.
 const TARGET: &str = "spread";
 
-/// Formats a slot with its replica's peer number, which users know, instead of its id, if it has one.
+/// Formats a slot with the replica's peer number, which users know. Falls back to the peer id.
 fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot) -> String {
     let place = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
     match place {

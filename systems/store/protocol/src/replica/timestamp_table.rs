@@ -34,7 +34,7 @@ pub(super) struct Row {
     pub(super) holds: Timestamp,
     /// The value timestamp that it reported.
     pub(super) value: Timestamp,
-    /// The updates sent to it since.
+    /// The updates sent to the member since that report.
     pub(super) sent: Timestamp,
     /// When they were sent. Meaningful only if `sent` exceeds `holds`.
     pub(super) sent_at: Instant,

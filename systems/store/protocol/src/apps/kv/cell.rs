@@ -16,7 +16,7 @@ pub(super) enum Action {
     Add(i64),
 }
 
-/// A value with its uncompacted writes, before which an older write may still have to be ordered.
+/// A value with its uncompacted writes, which are kept because an older write may still arrive.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cell {
     /// The visible value.
@@ -28,14 +28,14 @@ pub(super) struct Cell {
 /// A cell's uncompacted writes, in HLC timestamp order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
-    /// The value before all of them. Once `newest` is set, only its presence matters.
+    /// The value before these writes. Once `newest` is set, only whether there was a value matters.
     pub(super) base: Option<Bytes>,
     /// The writes, without values. An overwritten value never becomes visible again, but its write is kept because it
     /// determines the key's kind at that time.
     pub(super) ops: Ops,
     /// The newest put or removal, with the value that it put.
     newest: Option<(HlcTimestamp, Option<Bytes>)>,
-    /// The number of increments after `newest`, followed by the sums of the positive and of the negative ones.
+    /// The number of increments after `newest`. The next two fields sum the positive and the negative increments.
     adds: u64,
     plus: i128,
     minus: i128,
@@ -70,7 +70,7 @@ impl Cell {
         self.seen.is_none() && self.tail.is_none()
     }
 
-    /// Applies a write that follows all others to the visible value.
+    /// Updates the visible value with a write that is newer than all others.
     pub(super) fn apply(&mut self, action: Action, value: Option<&Bytes>) -> Result<(), Error> {
         self.seen = match action {
             Action::Put => Some(value.cloned().unwrap_or_default()),
@@ -190,7 +190,7 @@ impl Tail {
         if let Some((newest, _)) = &self.newest
             && !self.ops.contains(*newest)
         {
-            // Either all writes up to it were removed, or the next recorded write replaces it.
+            // Either all writes up to `newest` were removed, or the next recorded write replaces `newest`.
             let rest = self.ops.iter().rev().find(|(_, action)| !matches!(action, Action::Add(_)));
             self.newest = rest.map(|(stamp, action)| (stamp, (action == Action::Put).then(Bytes::new)));
         }

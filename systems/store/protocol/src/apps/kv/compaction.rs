@@ -6,8 +6,8 @@ use super::entry::{Entry, Register};
 use super::part::bucket;
 use crate::HlcTimestamp;
 
-/// Compacts the writes older than the low watermark `floor`: about `most` at most, or more if the key's kind changes
-/// among them. Reports the parts that changed. Returns the number of writes compacted.
+/// Compacts up to about `limit` writes below the low watermark, or more if the key's kind changes among them. Records
+/// the changed parts and returns the number of writes compacted.
 pub(super) fn compact(
     entry: &mut Entry,
     floor: u64,

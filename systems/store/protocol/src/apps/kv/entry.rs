@@ -57,7 +57,7 @@ pub(super) struct Entry {
     pub(super) rest: Table<Register, Cell>,
     /// The last SET or DEL, unless it is compacted. Older writes have no effect.
     pub(super) born: Option<HlcTimestamp>,
-    /// Summary of the uncompacted writes after that.
+    /// Summary of the uncompacted writes since the last SET or DEL.
     pub(super) later: Option<Box<WriteSummary>>,
 }
 
@@ -103,7 +103,6 @@ impl Entry {
         self.cell(register)?.seen.as_ref()
     }
 
-    /// Returns whether all writes are compacted.
     pub(super) fn is_compacted(&self) -> bool {
         self.born.is_none() && self.later.is_none()
     }
@@ -113,7 +112,7 @@ impl Entry {
         self.born.is_some_and(|born| stamp <= born)
     }
 
-    /// The timestamp of its last uncompacted write.
+    /// The timestamp of the key's last uncompacted write.
     pub(super) fn last(&self) -> Option<HlcTimestamp> {
         self.later.as_ref().map_or(self.born, |later| later.last)
     }
@@ -194,7 +193,6 @@ impl Entry {
         Ok(())
     }
 
-    /// Inserts a write in timestamp order.
     fn record(&mut self, stamp: HlcTimestamp, register: &Register, action: Action, value: Option<&Bytes>) {
         self.later_mut();
         let cell = self.cell_mut(register);
@@ -207,7 +205,7 @@ impl Entry {
         later.note(stamp, register, action);
     }
 
-    /// Applies a write that follows all others to the visible state.
+    /// Updates the visible state with a write that is newer than all others.
     fn apply(&mut self, register: &Register, action: Action, value: Option<&Bytes>) -> Result<(), Error> {
         if self.kind != Kind::None && self.kind != register.kind() {
             return Err(Error::WrongType);

@@ -18,13 +18,13 @@ use super::entry::{Entry, Register};
 use super::ops::Ops;
 use crate::HlcTimestamp;
 
-/// In nanoseconds, the unit of timestamps. Deadlines are in milliseconds.
+/// One millisecond in nanoseconds. Timestamps are in nanoseconds, and deadlines in milliseconds.
 pub(super) const MILLISECOND: u64 = 1_000_000;
 
 /// The end of a lifetime that has not ended.
 const OPEN: u64 = u64::MAX;
 
-/// A deadline in the unit of timestamps.
+/// Converts a deadline from milliseconds to nanoseconds.
 pub(super) fn nanos(deadline: u64) -> u64 {
     deadline.saturating_mul(MILLISECOND)
 }
@@ -63,7 +63,7 @@ impl Expiry {
         self.expired.as_ref().map_or(entry, |(_, rest)| rest)
     }
 
-    /// Whether one effective write is all that is left.
+    /// Whether only one write of the deadline remains, and that write is in effect.
     pub(super) fn is_compact(&self) -> bool {
         self.expired.is_none() && self.deadline.is_some() && self.writes.iter().nth(1).is_none()
     }
@@ -132,7 +132,7 @@ impl Expiry {
         self.lifetimes.get(index).filter(|lifetime| lifetime.contains(&stamp.time)).cloned()
     }
 
-    /// Derives everything again, after the entry was changed without [`Expiry::write_value`].
+    /// Recomputes the derived fields after the entry was changed other than through [`Expiry::write_value`].
     pub(super) fn rebuild(&mut self, entry: &Entry) {
         self.expired = None;
         self.refresh(entry);
@@ -204,9 +204,9 @@ enum Step<'a> {
 #[derive(Default)]
 struct Existence<'a> {
     kind: Kind,
-    /// The registers that have uncompacted writes.
+    /// The existing cells that have uncompacted writes.
     written: BTreeSet<&'a Register>,
-    /// Whether any other one does.
+    /// Whether any other cell exists.
     has_others: bool,
 }
 
@@ -224,7 +224,7 @@ impl<'a> Existence<'a> {
         if self.kind != Kind::None && self.kind != register.kind() {
             return;
         }
-        // An increment that fails leaves a value, too.
+        // The cell exists after any other write, even a failed increment.
         if action == Action::Remove {
             self.written.remove(register);
         } else {

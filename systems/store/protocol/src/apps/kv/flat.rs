@@ -33,12 +33,12 @@ pub(super) fn answers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<
     Ok(Vec::<Except<_, EACH>>::deserialize(deserializer)?.into_iter().map(|answer| answer.0).collect())
 }
 
-/// Any variant of the enum `T` but one.
+/// Deserializes the enum `T`, but rejects the variant with the index `VARIANT`.
 struct Except<T, const VARIANT: u32>(T);
 
 impl<'de, T: Deserialize<'de>, const VARIANT: u32> Deserialize<'de> for Except<T, VARIANT> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // JSON names its variants, and has a limit of its own.
+        // JSON identifies variants by name, and its parser already limits the nesting depth.
         if deserializer.is_human_readable() {
             return T::deserialize(deserializer).map(Self);
         }

@@ -71,7 +71,7 @@ impl KeyState {
         }
     }
 
-    /// Sets or removes the deadline. One that has passed deletes the key.
+    /// Sets or removes the deadline. A deadline in the past deletes the key.
     pub(super) fn expire(&mut self, place: &Place, stamp: HlcTimestamp, deadline: Option<u64>, changed: &mut Changed) {
         if has_passed(deadline, stamp.time) {
             return self.reset(place, stamp, None, changed);
@@ -114,7 +114,7 @@ impl KeyState {
         self.rebuild();
     }
 
-    /// Derives the deadline and the visible value again.
+    /// Recomputes the deadline and the visible value.
     pub(super) fn rebuild(&mut self) {
         self.expiry.take_if(|expiry| expiry.writes.is_empty());
         if let Some(expiry) = &mut self.expiry {

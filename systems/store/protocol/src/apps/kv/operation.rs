@@ -70,9 +70,9 @@ pub enum Update {
     Expire {
         /// The key.
         key: Bytes,
-        /// When it expires. A time that has passed deletes it.
+        /// When the key expires. A time in the past deletes the key.
         deadline: Deadline,
-        /// The conditions.
+        /// The conditions under which the deadline is set.
         only: ExpireIf,
     },
     /// Removes a key's deadline (PERSIST). Answer: [`Answer::Number`], 1 if it had one and otherwise 0.
@@ -204,8 +204,8 @@ pub enum Query {
     },
     /// All keys that match a pattern (KEYS). Answer: [`Answer::Values`].
     Keys(Bytes),
-    /// The milliseconds until a key expires (PTTL). Answer: [`Answer::Number`]; -1 without a deadline, and -2 without
-    /// the key.
+    /// The milliseconds until a key expires (PTTL). Answer: [`Answer::Number`], which is -1 if the key has no deadline
+    /// and -2 if it does not exist.
     TimeToLive(Bytes),
     /// Several queries on one state. None may be a batch. Answer: [`Answer::Each`].
     Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),

@@ -136,7 +136,6 @@ fn span(bucket: u64) -> (u64, u64) {
     (begin, begin.saturating_add(1 << SPAN_BITS))
 }
 
-/// A write of a deadline.
 type DeadlineWrite = (HlcTimestamp, Option<u64>);
 
 impl KeyState {
@@ -170,7 +169,6 @@ impl KeyState {
         })
     }
 
-    /// Replaces a part.
     pub(super) fn restore(
         &mut self,
         register: Option<&Register>,
@@ -249,7 +247,6 @@ impl Entry {
         })
     }
 
-    /// Replaces a part.
     fn restore(&mut self, register: &Register, bucket: Option<u64>, value: &[u8]) -> Result<(), PartError> {
         match bucket {
             None if *register == Register::Text => self.restore_head(value),

@@ -3,8 +3,8 @@
 use super::{Answer, Error, KeyValue, Query, Update};
 use crate::{CallId, Changed, HlcTimestamp, Op};
 
-/// The bytes that the answers with values may have together. With one short answer for each further operation, the
-/// whole stays below the 2 MiB that a replica sends.
+/// Maximum total size of the answers that contain values. Even with a short answer for each remaining operation, the
+/// reply stays below the replica's limit of 2 MiB.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 
 impl KeyValue {
@@ -18,7 +18,7 @@ impl KeyValue {
         let answers = steps.iter().zip(0_u64..).map(|(step, index)| match step {
             Op::Query(query) => budget.read(|| self.answer(stamp.time, query)),
             Op::Update(update) => {
-                // Each step has its own timestamp, and no other session's lies between two of them.
+                // Each step has its own timestamp, and no timestamp of another session falls between two steps.
                 let call = CallId { number: stamp.call.number.wrapping_add(index << 40), ..stamp.call };
                 match self.execute(HlcTimestamp { call, ..stamp }, update, changed) {
                     previous @ Answer::Value(Some(_)) => budget.read(|| previous),

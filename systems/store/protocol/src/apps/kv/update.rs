@@ -82,7 +82,7 @@ impl KeyValue {
                 Answer::Number(had_one.into())
             }
             Update::Clear => {
-                // No older update follows one in the total order, so no tombstones are needed.
+                // No older update can arrive after a totally ordered one, so no tombstones are needed.
                 self.entries.iter().for_each(|(place, state)| state.note_all_parts(place, changed));
                 *self = Self::default();
                 Answer::Ok

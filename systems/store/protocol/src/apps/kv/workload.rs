@@ -127,7 +127,7 @@ fn written(update: &Update) -> Vec<Recorded> {
         Update::SetRemove { key, members } => {
             members.iter().map(|name| Recorded::Remove { key: key.to_string(), member: value(name) }).collect()
         }
-        // Neither `draw` nor `parse` makes these: the history checkers know no expiry, conditions or transactions.
+        // Neither `draw` nor `parse` produces these: the checkers do not model expiry, conditions or transactions.
         Update::Put(_) | Update::Expire { .. } | Update::Persist(_) | Update::Clear | Update::Transaction(_) => {
             Vec::new()
         }

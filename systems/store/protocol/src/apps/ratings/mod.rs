@@ -317,7 +317,7 @@ impl Ratings {
         self.counts.rated = self.counts.rated + u64::from(after.count > 0) - u64::from(before.count > 0);
     }
 
-    /// Drops a movie's timestamps before the low watermark `floor`, and returns one that remains.
+    /// Drops a movie's timestamps below the low watermark. Returns one of the remaining timestamps, if any.
     fn compact_movie(&mut self, id: MovieId, floor: u64, changed: &mut Changed) -> Option<HlcTimestamp> {
         let is_old = |stamp: &HlcTimestamp| stamp.time < floor;
         let row = &mut self.movies.get_mut(&id)?.row;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::super::Replica;
 use crate::{Application, BarrierId, BarrierResult, LogCommand, Order, Replicas, Slot, Store, Timestamp};
 
-/// The state produced by the applied log commands. It is the same at all members that have applied as many.
+/// The state produced by the applied log commands. Members at the same log index have the same state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct AppliedState {
     /// Raft log index of the last applied command.
@@ -59,7 +59,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Applies the result of a barrier.
     fn apply_barrier(&mut self, cx: &mut Context<'_, Store<A>>, result: BarrierResult<A>) {
         let BarrierResult { round, mut held, time, updates, ended, dismissed } = result;
         if round <= self.consensus.cursor.round {

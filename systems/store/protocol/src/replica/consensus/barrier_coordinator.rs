@@ -69,7 +69,6 @@ struct BarrierWork<A: Application> {
     lines: bool,
 }
 
-/// The removal of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 struct Removal {
     peer: PeerId,
@@ -77,7 +76,6 @@ struct Removal {
     is_lost: bool,
 }
 
-/// A barrier in progress.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]
 struct ActiveBarrier<A: Application> {
@@ -141,7 +139,6 @@ impl<A: Application> Coordinator<A> {
         self.present.as_ref().is_some_and(|active| !active.is_proposed)
     }
 
-    /// Whether a barrier is in progress.
     pub(super) fn is_barrier_active(&self) -> bool {
         self.present.is_some()
     }
@@ -152,7 +149,6 @@ impl<A: Application> Coordinator<A> {
         present.chain(&self.agenda.updates).map(|update| update.time).min()
     }
 
-    /// Records that a member has stopped.
     pub(super) fn record_stop_report(&mut self, from: PeerId, round: BarrierId, report: StopReport) {
         let Some(active) = self.present.as_mut().filter(|active| active.round == round && !active.is_proposed) else {
             return;
@@ -219,7 +215,7 @@ impl<A: Application> Replica<A> {
         Ok(())
     }
 
-    /// Queues the removal of a member: either with all that it holds, or without the updates that only it holds.
+    /// Queues the removal of a member. An eviction loses the updates that only that member holds.
     pub(super) fn enqueue_removal(&mut self, peer: PeerId, is_lost: bool) -> Result<(), Refusal> {
         let primary = self.consensus.primary();
         let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(primary)) };
@@ -244,7 +240,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Begins a barrier.
     fn begin_barrier(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
         // Until this member has executed the last barrier's updates, it starts another only to retire incarnations,
         // which may establish that some of those updates are lost.
@@ -374,8 +369,8 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Makes a member that has forgotten that it stopped stop again. If the result is already proposed, the member
-    /// instead learns the decision before it rejoins the consensus group.
+    /// Requires a new stop report from a member that has lost its barrier state. If the result is already proposed, the
+    /// member instead learns the decision before it rejoins the consensus group.
     pub(super) fn require_stop_again(&mut self, peer: PeerId) {
         let active = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.present.as_mut());
         if let Some(active) = active.filter(|active| !active.is_proposed && active.standings.contains_key(&peer)) {
@@ -410,7 +405,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// Returns the update streams that this member holds updates of or waits for. No member may hold any of the latter.
+    /// Returns the streams whose updates this member holds or waits for. An awaited stream may be lost at every member.
     fn known_streams(&self) -> BTreeSet<Slot> {
         let waited_for = self.waiting.lacks().into_iter().map(|(slot, _)| slot);
         let lines = self.log.held().parts().map(|(slot, _)| slot).chain(waited_for);

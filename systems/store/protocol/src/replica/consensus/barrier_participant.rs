@@ -25,14 +25,12 @@ const MAX_MESSAGES: usize = 1 << 10;
 /// The state of a member that has stopped for a barrier.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(in crate::replica) struct Stop {
-    /// The barrier.
     round: BarrierId,
     /// The updates to execute before resuming, or `None` while the barrier is undecided.
     until: Option<Timestamp>,
 }
 
 impl Stop {
-    /// Returns the barrier if it is undecided.
     pub(super) fn undecided(&self) -> Option<BarrierId> {
         self.until.is_none().then_some(self.round)
     }
@@ -189,7 +187,7 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The updates that a stopped member must execute before it resumes.
+    /// Returns the first missing dependency that keeps a stopped member from resuming.
     pub(in crate::replica) fn needed_to_resume(&self) -> Option<(Slot, u64)> {
         let until = self.consensus.stop.as_ref()?.until.as_ref()?;
         shortfall(until, &self.value_timestamp)?;

@@ -54,7 +54,7 @@ pub(super) struct ConsensusGroup<A: Application> {
     pub(super) raft: Raft<LogCommand<A>>,
     /// The state produced by the applied commands.
     pub(super) cursor: AppliedState,
-    /// Answers that wait for calls which this replica, as the primary, is ordering.
+    /// Deferred answers to the calls that this replica is ordering as the primary.
     owed: BTreeMap<CallId, SmallVec<[Owed; 1]>>,
     /// The time of the last message from each member.
     heard: BTreeMap<PeerId, Instant>,
@@ -160,7 +160,6 @@ impl<A: Application> Replica<A> {
         is_readable
     }
 
-    /// Handles a Raft message.
     pub(crate) fn on_consensus_message(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
@@ -177,7 +176,6 @@ impl<A: Application> Replica<A> {
         self.finish(cx);
     }
 
-    /// Handles a Raft timer.
     pub(super) fn on_consensus_timer(&mut self, cx: &mut Context<'_, Store<A>>, timer: raft::Timer) {
         self.drive_raft(cx, |raft, cx| raft.on_timer(cx, timer));
     }
@@ -255,7 +253,6 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// The metadata for a snapshot of the current state.
     pub(super) fn snapshot_metadata(&self) -> SnapshotMetadata {
         let cursor = self.consensus.cursor.clone();
         let mark = self.consensus.raft.snapshot_metadata_at(cursor.index);
@@ -263,7 +260,7 @@ impl<A: Application> Replica<A> {
         SnapshotMetadata { cursor, mark, stopped }
     }
 
-    /// Adopts the metadata of another member's state, which has applied more log commands.
+    /// Adopts a snapshot's applied state, if that is ahead of this member's, and its undecided barrier.
     pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, metadata: &SnapshotMetadata) {
         if metadata.cursor.index > self.consensus.cursor.index {
             self.consensus.cursor = metadata.cursor.clone();

@@ -235,7 +235,7 @@ fn after_disk_loss_a_replica_refuses_calls_until_its_new_incarnation_is_committe
     advance_time(&mut replicas, Duration::from_secs(3));
     let request_join = replicas[0].timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Patience)));
     let known = inner(&replicas[1]).consensus.raft.last_index();
-    // The replica receives the Raft entry but not the news that it is committed.
+    // The replica receives the Raft entry but does not learn that it is committed.
     let (mut open, mut late) = (VecDeque::from([(0, request_join)]), Vec::new());
     while let Some((from, effects)) = open.pop_front() {
         for effect in effects {

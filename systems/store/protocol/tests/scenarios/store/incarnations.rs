@@ -13,12 +13,12 @@ use super::cells::Cells;
 
 const REPLICAS: u32 = 3;
 
-/// The number of crashes. In a full run, those incarnations that take updates outnumber a vector clock's entries.
+/// The number of crashes. In a full run, more incarnations accept updates than fit into a vector clock.
 fn crashes() -> usize {
     scaled(MAX_SLOTS / 2, 2 * MAX_SLOTS)
 }
 
-/// A store with two front ends whose clients go on for as long as the crashes do.
+/// A store with two front ends whose clients keep calling until the last crash.
 fn store(seed: u64, ack: &str) -> Simulation<Store<Cells>> {
     let conditions = Conditions { loss: 0.03, duplication: 0.03, ..Conditions::default() };
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(20) };
@@ -74,7 +74,7 @@ fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -
     most
 }
 
-/// Finishes the run and returns its violations. Asserts that more than `incarnations` incarnations retired and were pruned.
+/// Finishes the run and returns its violations. Asserts that more than `incarnations` were retired and pruned.
 fn end(simulation: &mut Simulation<Store<Cells>>, seed: u64, incarnations: usize) -> Vec<String> {
     let report = simulation.run();
     for peer in 1..=REPLICAS {

@@ -21,7 +21,7 @@ use rumormill_test_kit::world::one;
 /// A replica that boots this late with an empty disk does not bootstrap, whatever its clock skew.
 const AFTER_BOOTSTRAP: std::time::Duration = millis(5_000);
 
-/// Seeds from 1: a tenth of `last`, or all of them under `cargo xtask test --full`.
+/// Seeds 1 to `last` under `cargo xtask test --full`, and otherwise the first tenth of them.
 fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
     1..=rumormill_test_kit::scaled(last / 10, last)
 }

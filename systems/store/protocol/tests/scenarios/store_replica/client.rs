@@ -28,7 +28,7 @@ pub struct Client {
     open: Option<(Call<Ledger>, u32)>,
     /// The updates that it has seen, with their keys, and its label when it first saw each.
     seen: BTreeMap<(u8, HlcTimestamp), Timestamp>,
-    /// Those whose label a replica has reported as lost.
+    /// The observed updates whose labels a replica has reported as lost.
     pub lost: BTreeSet<HlcTimestamp>,
     /// Its acknowledged updates.
     pub acknowledged: Vec<CallId>,

@@ -1,4 +1,4 @@
-//! A replica under load: many unread updates, and its update throughput.
+//! A replica with a large backlog of updates.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -139,7 +139,7 @@ enum Restarts {
     None,
     /// Disks are kept.
     Kept,
-    /// One disk at a time is lost, and the others crash meanwhile and keep theirs.
+    /// One replica at a time loses its disk, while the others crash and keep theirs.
     Lost,
 }
 
