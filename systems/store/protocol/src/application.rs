@@ -36,7 +36,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
 
     /// Executes an update and returns its result in this replica's current state. Records the keys of the changed
     /// parts in `changed`.
-    fn update(&mut self, stamp: HlcTimestamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
+    fn update(&mut self, hlc: HlcTimestamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
 
     /// Answers a query.
     fn query(&self, query: &Self::Query) -> Self::Answer;
@@ -54,11 +54,11 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
         Order::Causal
     }
 
-    /// Compaction: no update with a time before the low watermark `floor` will be executed from now on, so state that
+    /// Compaction: no update with a time before `low_watermark` will be executed from now on, so state that
     /// is kept only to order such updates (tombstones, individual increments) can be dropped. Records the parts that it
     /// changes. It does a bounded amount of work, so it may have to be called again.
     #[doc(alias = "compact")]
-    fn settle(&mut self, floor: u64, changed: &mut Changed);
+    fn settle(&mut self, low_watermark: u64, changed: &mut Changed);
 
     /// Returns the encoded part with this key, or `None` if there is none.
     fn part(&self, key: &[u8]) -> Option<Vec<u8>>;
@@ -125,12 +125,13 @@ pub struct Changed {
     keys: BTreeSet<Vec<u8>>,
     /// Prefix of recorded keys: see [`Changed::under`].
     prefix: Vec<u8>,
-    noted: Noted,
+    #[serde(rename = "noted")]
+    tracked: Tracked,
 }
 
 /// The range of keys whose changes are tracked.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-enum Noted {
+enum Tracked {
     #[default]
     All,
     /// Keys up to and including this one.
@@ -146,11 +147,11 @@ impl Changed {
 
     /// Like `part`, but computes the key only if changes are being tracked.
     pub fn part_with<K: AsRef<[u8]>>(&mut self, key: impl FnOnce() -> K) {
-        if self.noted == Noted::Nothing {
+        if self.tracked == Tracked::Nothing {
             return;
         }
         let key = [&self.prefix, key().as_ref()].concat();
-        if !matches!(&self.noted, Noted::Upto(last) if key > *last) {
+        if !matches!(&self.tracked, Tracked::Upto(last) if key > *last) {
             self.keys.insert(key);
         }
     }
@@ -187,17 +188,17 @@ impl Changed {
     }
 
     pub(super) fn track_all(&mut self) {
-        self.noted = Noted::All;
+        self.tracked = Tracked::All;
     }
 
     /// Tracks changes only of keys up to and including `last`.
     pub(super) fn track_upto(&mut self, last: Vec<u8>) {
-        self.noted = Noted::Upto(last);
+        self.tracked = Tracked::Upto(last);
     }
 
     /// Stops tracking changes and discards the recorded keys.
     pub(super) fn track_nothing(&mut self) {
-        self.noted = Noted::Nothing;
+        self.tracked = Tracked::Nothing;
         self.keys.clear();
     }
 }

@@ -151,8 +151,8 @@ impl<'a, A: Workload> Writer<'a, A> {
     fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool, now: u64) {
         let id = |HlcTimestamp { call, .. }: &HlcTimestamp| {
             // A call that no client made gets an unknown operation id, which a checker then reports.
-            let nobody = OperationId { session: (call.session.0 >> 64) as u64 | 1 << 63, number: call.number };
-            self.calls.get(call).copied().unwrap_or(nobody)
+            let unknown_id = OperationId { session: (call.session.0 >> 64) as u64 | 1 << 63, number: call.number };
+            self.calls.get(call).copied().unwrap_or(unknown_id)
         };
         let steps = replica.executed().iter().map(|step| match step {
             Executed::Call(update) => Step::Executed(id(update)),

@@ -134,7 +134,7 @@ impl<A: Application> Protocol for Store<A> {
             (Self::Replica(replica), Message::Council(message)) => replica.on_consensus_message(cx, from, *message),
             (Self::Replica(replica), Message::Stop(round)) => replica.on_stop(cx, from, round),
             (Self::Replica(replica), Message::Stopped { round, line, held, time }) => {
-                replica.on_stopped(cx, from, round, replica::StopReport { line, held, time });
+                replica.on_stopped(cx, from, round, replica::StopReport { slot: line, held, time });
             }
             (Self::Replica(replica), Message::Dismissed { version }) => replica.on_dismissed(cx, from, version),
             (Self::Replica(replica), Message::Alive { at, is_answer }) => replica.on_alive(cx, from, at, is_answer),

@@ -156,7 +156,7 @@ impl Reader<'_> {
             return Ok(None);
         }
         let found = InjectedBug::ALL.into_iter().find(|(_, known)| *known == name);
-        found.map(|(flaw, _)| Some(flaw)).ok_or_else(|| {
+        found.map(|(bug, _)| Some(bug)).ok_or_else(|| {
             let names = InjectedBug::ALL.map(|(_, name)| name).join(", ");
             ParameterError::Range { name: parameter.into(), why: format!("\"{name}\" is not one of: none, {names}") }
         })

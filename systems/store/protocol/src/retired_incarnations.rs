@@ -31,14 +31,15 @@ pub struct RetiredIncarnation {
 /// The retired incarnations that one peer knows of.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct RetiredIncarnations {
-    lines: BTreeMap<Slot, RetiredIncarnation>,
+    #[serde(rename = "lines")]
+    retirements: BTreeMap<Slot, RetiredIncarnation>,
     order: BTreeMap<u64, Slot>,
 }
 
 impl RetiredIncarnations {
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
-        self.lines.is_empty()
+        self.retirements.is_empty()
     }
 
     /// Returns the number of retired incarnations, including those that are no longer remembered.
@@ -48,7 +49,7 @@ impl RetiredIncarnations {
 
     #[inline]
     pub(super) fn get(&self, slot: Slot) -> Option<RetiredIncarnation> {
-        self.lines.get(&slot).copied()
+        self.retirements.get(&slot).copied()
     }
 
     /// Returns the `nth` incarnation to retire, counting from 1.
@@ -68,16 +69,16 @@ impl RetiredIncarnations {
 
     /// Records a retirement. All members agree on retirements, so a later conflicting report is ignored.
     pub(super) fn learn(&mut self, ended: RetiredIncarnation) {
-        if self.lines.contains_key(&ended.slot) || self.order.contains_key(&ended.nth) {
+        if self.retirements.contains_key(&ended.slot) || self.order.contains_key(&ended.nth) {
             return;
         }
-        self.lines.insert(ended.slot, ended);
+        self.retirements.insert(ended.slot, ended);
         self.order.insert(ended.nth, ended.slot);
-        debug_assert_eq!(self.lines.len(), self.order.len(), "each retired incarnation has one position");
+        debug_assert_eq!(self.retirements.len(), self.order.len(), "each retired incarnation has one position");
         if self.order.len() > MAX_RETIRED
             && let Some((_, slot)) = self.order.pop_first()
         {
-            self.lines.remove(&slot);
+            self.retirements.remove(&slot);
         }
     }
 
@@ -144,9 +145,9 @@ impl RetiredIncarnations {
 
 impl FromIterator<RetiredIncarnation> for RetiredIncarnations {
     fn from_iter<I: IntoIterator<Item = RetiredIncarnation>>(ended: I) -> Self {
-        let mut lines = Self::default();
-        ended.into_iter().for_each(|ended| lines.learn(ended));
-        lines
+        let mut retirements = Self::default();
+        ended.into_iter().for_each(|ended| retirements.learn(ended));
+        retirements
     }
 }
 
@@ -162,7 +163,7 @@ mod tests {
     }
 
     /// Streams 1 to 3 are retired, in this order, with 2 updates each. Stream 4 is not.
-    fn lines() -> RetiredIncarnations {
+    fn retirements() -> RetiredIncarnations {
         (1..=3).map(|nth| RetiredIncarnation { slot: slot(nth), last: 2, nth }).collect()
     }
 
@@ -190,14 +191,14 @@ mod tests {
         fn covering_is_independent_of_the_representation(have in timestamps(), need in timestamps()) {
             let names_all = meaning(&have).iter().zip(meaning(&need)).all(|(have, need)| *have >= need);
             let passed = have.get(Slot::RETIRED) >= need.get(Slot::RETIRED);
-            prop_assert_eq!(lines().covers(&have, &need), names_all && passed);
+            prop_assert_eq!(retirements().covers(&have, &need), names_all && passed);
         }
 
         #[test]
         fn expanding_and_shortening_preserve_the_set_of_updates(timestamp in timestamps()) {
             let (mut long, mut short) = (timestamp.clone(), timestamp.clone());
-            lines().expand(&mut long, all());
-            lines().shorten(&mut short);
+            retirements().expand(&mut long, all());
+            retirements().shorten(&mut short);
             prop_assert_eq!(meaning(&long), meaning(&timestamp));
             prop_assert_eq!(meaning(&short), meaning(&timestamp));
             let passed = timestamp.get(Slot::RETIRED);
@@ -207,8 +208,8 @@ mod tests {
         #[test]
         fn a_shortened_dependency_covers_the_original(need in timestamps(), passed in 0..=3_u64) {
             let mut short = need.clone();
-            lines().shorten_dependency(&mut short, passed);
-            prop_assert!(lines().covers(&short, &need));
+            retirements().shorten_dependency(&mut short, passed);
+            prop_assert!(retirements().covers(&short, &need));
             prop_assert!(short.get(Slot::RETIRED) <= passed.max(need.get(Slot::RETIRED)));
             prop_assert!((1..=passed).all(|number| short.get(slot(number)) == 0));
         }
@@ -217,26 +218,26 @@ mod tests {
     #[test]
     fn shortening_a_dependency_keeps_lost_updates() {
         let mut need: Timestamp = [(slot(1), 3)].into_iter().collect();
-        lines().shorten_dependency(&mut need, 3);
+        retirements().shorten_dependency(&mut need, 3);
         assert_eq!(need.get(slot(1)), 3);
     }
 
     #[test]
     fn conflicting_retirements_are_ignored() {
-        let mut known = lines();
+        let mut known = retirements();
         known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 1 });
         known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 7 });
         known.learn(RetiredIncarnation { slot: slot(7), last: 9, nth: 3 });
-        assert!(known.iter().eq(lines().iter()));
+        assert!(known.iter().eq(retirements().iter()));
         assert!((1..9).all(|nth| known.nth(nth).is_none_or(|ended| ended.nth == nth)), "positions and entries agree");
     }
 
     #[test]
     fn only_the_latest_retirements_are_remembered() {
         let many = MAX_RETIRED as u64 + 10;
-        let lines: RetiredIncarnations =
+        let retirements: RetiredIncarnations =
             (1..=many).map(|nth| RetiredIncarnation { slot: slot(nth), last: 1, nth }).collect();
-        assert_eq!((lines.iter().count(), lines.count()), (MAX_RETIRED, many));
-        assert_eq!((lines.get(slot(10)), lines.nth(11).map(|ended| ended.slot)), (None, Some(slot(11))));
+        assert_eq!((retirements.iter().count(), retirements.count()), (MAX_RETIRED, many));
+        assert_eq!((retirements.get(slot(10)), retirements.nth(11).map(|ended| ended.slot)), (None, Some(slot(11))));
     }
 }

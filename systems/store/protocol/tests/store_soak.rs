@@ -86,16 +86,16 @@ impl Cluster {
         let replicas = [1, 2, 3].map(replica).into();
         let (timers, answers) = (BTreeMap::new(), Vec::new());
         let mut cluster = Self { now: Instant::ZERO, replicas, timers, set: 0, answers, primary: None };
-        for place in 0..3 {
-            let effects = cluster.replicas[place].start();
-            cluster.deliver(place, effects);
+        for index in 0..3 {
+            let effects = cluster.replicas[index].start();
+            cluster.deliver(index, effects);
         }
         cluster
     }
 
     /// Delivers messages between the replicas until none remain.
-    fn deliver(&mut self, place: usize, effects: Effects) {
-        let mut open = VecDeque::from([(place, effects)]);
+    fn deliver(&mut self, index: usize, effects: Effects) {
+        let mut open = VecDeque::from([(index, effects)]);
         while let Some((from, effects)) = open.pop_front() {
             for effect in effects {
                 match effect {
@@ -122,10 +122,10 @@ impl Cluster {
     fn advance_time(&mut self, span: Duration) {
         let until = self.now + span;
         while let Some(next) = self.timers.first_entry().filter(|next| next.key().0 <= until) {
-            let ((now, _), (place, timer)) = next.remove_entry();
+            let ((now, _), (index, timer)) = next.remove_entry();
             self.be_at(now);
-            let effects = self.replicas[place].timer(timer);
-            self.deliver(place, effects);
+            let effects = self.replicas[index].timer(timer);
+            self.deliver(index, effects);
         }
         self.be_at(until);
     }
@@ -142,27 +142,27 @@ impl Cluster {
         self.primary.map(|primary| primary.0 as usize - 1)
     }
 
-    fn call(&mut self, place: usize, calls: Calls<KeyValue>) {
-        let effects = self.replicas[place].message(FRONT, Message::Calls(calls));
-        self.deliver(place, effects);
+    fn call(&mut self, index: usize, calls: Calls<KeyValue>) {
+        let effects = self.replicas[index].message(FRONT, Message::Calls(calls));
+        self.deliver(index, effects);
     }
 
-    fn inner(&self, place: usize) -> &Replica<KeyValue> {
-        match &self.replicas[place].state {
+    fn inner(&self, index: usize) -> &Replica<KeyValue> {
+        match &self.replicas[index].state {
             Store::Replica(replica) => replica,
             Store::FrontEnd(_) => panic!("a front end"),
         }
     }
 
     /// Returns the number of keys with this prefix on a replica's disk.
-    fn on_disk(&self, place: usize, prefix: &str) -> usize {
-        let disk = self.replicas[place].host.disk.borrow();
+    fn on_disk(&self, index: usize, prefix: &str) -> usize {
+        let disk = self.replicas[index].host.disk.borrow();
         disk.keys().filter(|(_, key)| key.starts_with(prefix.as_bytes())).count()
     }
 
     /// Returns the size of the checkpoint and the log on a replica's disk.
-    fn bytes_on_disk(&self, place: usize) -> u64 {
-        let disk = self.replicas[place].host.disk.borrow();
+    fn bytes_on_disk(&self, index: usize) -> u64 {
+        let disk = self.replicas[index].host.disk.borrow();
         let own = disk.iter().filter(|((_, key), _)| key.starts_with(b"log/") || key.starts_with(b"state/"));
         own.map(|((_, key), value)| (key.len() + value.len()) as u64).sum()
     }
@@ -170,15 +170,15 @@ impl Cluster {
     /// Asserts that at quiescence only the written values remain in memory, and little more on disk.
     fn assert_quiescent(&self) {
         let digest = self.inner(0).value().digest();
-        for place in 0..3 {
-            let replica = self.inner(place);
-            assert_eq!((replica.log_len(), replica.sessions()), (0, 0), "replica {place}: the log and the call table");
-            assert_eq!(replica.value().digest(), digest, "replica {place}");
+        for index in 0..3 {
+            let replica = self.inner(index);
+            assert_eq!((replica.log_len(), replica.sessions()), (0, 0), "replica {index}: the log and the call table");
+            assert_eq!(replica.value().digest(), digest, "replica {index}");
             assert_eq!(replica.value_timestamp(), self.inner(0).value_timestamp());
-            let bytes = self.bytes_on_disk(place);
-            assert!(bytes < 3 * CHECKPOINT_AFTER, "replica {place}: {bytes} bytes on disk");
-            let council = self.on_disk(place, "council/");
-            assert!(council < MAX_RAFT_ENTRIES, "replica {place}: {council} entries in the Raft log");
+            let bytes = self.bytes_on_disk(index);
+            assert!(bytes < 3 * CHECKPOINT_AFTER, "replica {index}: {bytes} bytes on disk");
+            let council = self.on_disk(index, "council/");
+            assert!(council < MAX_RAFT_ENTRIES, "replica {index}: {council} entries in the Raft log");
         }
     }
 }

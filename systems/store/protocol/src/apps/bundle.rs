@@ -85,11 +85,11 @@ impl Application for Bundle {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
+    fn update(&mut self, hlc: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
-            Update::Kv(update) => Answer::Kv(changed.under(KV, |changed| self.kv.update(stamp, update, changed))),
+            Update::Kv(update) => Answer::Kv(changed.under(KV, |changed| self.kv.update(hlc, update, changed))),
             Update::Ratings(update) => {
-                Answer::Ratings(changed.under(RATINGS, |changed| self.ratings.update(stamp, update, changed)))
+                Answer::Ratings(changed.under(RATINGS, |changed| self.ratings.update(hlc, update, changed)))
             }
         }
     }
@@ -112,9 +112,9 @@ impl Application for Bundle {
         }
     }
 
-    fn settle(&mut self, floor: u64, changed: &mut Changed) {
-        changed.under(KV, |changed| self.kv.settle(floor, changed));
-        changed.under(RATINGS, |changed| self.ratings.settle(floor, changed));
+    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
+        changed.under(KV, |changed| self.kv.settle(low_watermark, changed));
+        changed.under(RATINGS, |changed| self.ratings.settle(low_watermark, changed));
     }
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {

@@ -6,7 +6,7 @@ use rumormill_core::{Context, Instant, PeerId};
 
 use super::chain::Chain;
 use super::outbox::Outbox;
-use super::session::{Caller, MAX_SESSION_CALLS, Session, Waiting, Who, merge_bounded};
+use super::session::{Caller, MAX_SESSION_CALLS, Origin, Session, Waiting, merge_bounded};
 use super::{FrontEnd, MAX_CALLS};
 use crate::retired_incarnations::RetiredIncarnations;
 use crate::{
@@ -24,33 +24,34 @@ impl<A: Application> FrontEnd<A> {
         cx: &mut Context<'_, Store<A>>,
         out: &mut Outbox<A>,
         client_call: ClientCall<A>,
-        who: Who,
+        origin: Origin,
     ) -> Option<u32> {
         let admitted = self.admit(cx, &client_call);
-        let ClientCall { session: handle, seen, order, wait, op, patience, .. } = client_call;
+        let ClientCall { session: handle, seen, order, wait, op, patience: timeout, .. } = client_call;
         let order = if let Op::Update(update) = &op { order.max(A::least_order(update)) } else { order };
         match admitted {
-            Ok((place, bytes)) => {
-                let session = self.sessions.at(place)?;
+            Ok((index, bytes)) => {
+                let session = self.sessions.at(index)?;
                 session.used = true;
                 let number = session.number(matches!(op, Op::Update(_)));
                 let name = CallId { session: session.id, number };
-                let entry = self.record(cx, who, name, order, &op);
-                let give_up = (!patience.is_zero()).then(|| cx.now + patience);
-                let caller = Caller { who, entry };
-                let (time, outcome, said) = (0, None, None);
-                let call = Waiting { caller, number, time, order, wait, op, bytes, seen, give_up, outcome, said };
+                let entry = self.record(cx, origin, name, order, &op);
+                let expires_at = (!timeout.is_zero()).then(|| cx.now + timeout);
+                let caller = Caller { origin, entry };
+                let (time, outcome, reply_label) = (0, None, None);
+                let call =
+                    Waiting { caller, number, time, order, wait, op, bytes, seen, expires_at, outcome, reply_label };
                 self.waiting += 1;
-                self.sessions.at(place)?.calls.push_back(call);
-                Some(place)
+                self.sessions.at(index)?.calls.push_back(call);
+                Some(index)
             }
             Err(failure) => {
-                let place = self.sessions.place(handle);
-                let session = place.and_then(|place| self.sessions.at(place));
+                let index = self.sessions.index(handle);
+                let session = index.and_then(|index| self.sessions.at(index));
                 let label = session.map(|session| session.label.clone()).unwrap_or_default();
-                let token = Token { label, time: self.heard };
-                let ticket = who.ticket();
-                self.deliver(cx, out, Answered { ticket, session: handle, token, result: Err(failure) }, who);
+                let token = Token { label, time: self.latest_time };
+                let ticket = origin.ticket();
+                self.deliver(cx, out, Answered { ticket, session: handle, token, result: Err(failure) }, origin);
                 None
             }
         }
@@ -70,69 +71,69 @@ impl<A: Application> FrontEnd<A> {
         if self.waiting >= MAX_CALLS {
             return Err(Failure::Full);
         }
-        let place = self.sessions.open(client_call.session, &mut cx.rng).ok_or(Failure::Full)?;
-        match self.sessions.at(place) {
-            Some(session) if !session.closing && session.calls.len() < MAX_SESSION_CALLS => Ok((place, bytes)),
+        let index = self.sessions.open(client_call.session, &mut cx.rng).ok_or(Failure::Full)?;
+        match self.sessions.at(index) {
+            Some(session) if !session.closing && session.calls.len() < MAX_SESSION_CALLS => Ok((index, bytes)),
             _ => Err(Failure::Full),
         }
     }
 
     /// Advances a session after a change to its calls: delivers the completed ones and sends the next.
-    pub(super) fn advance_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
+    pub(super) fn advance_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
         loop {
-            self.deliver_completed(cx, out, place);
-            let Some(session) = self.sessions.at(place) else { return };
+            self.deliver_completed(cx, out, index);
+            let Some(session) = self.sessions.at(index) else { return };
             match &mut session.chain {
                 Some(chain) => match chain.refused.take() {
-                    Some(refusal) => self.on_refusal(cx, out, place, refusal),
+                    Some(refusal) => self.on_refusal(cx, out, index, refusal),
                     None => return,
                 },
-                None if !session.calls.is_empty() => self.begin(cx, out, place),
+                None if !session.calls.is_empty() => self.begin(cx, out, index),
                 None if session.closing => {
-                    if let Some(at) = session.look_at {
-                        self.deadlines.remove(&(at, place));
+                    if let Some(at) = session.check_at {
+                        self.deadlines.remove(&(at, index));
                     }
-                    return self.sessions.close(place);
+                    return self.sessions.close(index);
                 }
                 None => return,
             }
-            if !self.sessions.has_outcome(place) {
+            if !self.sessions.has_outcome(index) {
                 return;
             }
         }
     }
 
     /// Delivers the completed calls at the head of the queue, in order.
-    fn deliver_completed(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
+    fn deliver_completed(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
         let mut finished = 0;
-        while let Some(session) = self.sessions.at(place) {
+        while let Some(session) = self.sessions.at(index) {
             let Some(call) = session.calls.pop_front_if(|call| call.outcome.is_some()) else { break };
             if let Some(chain) = &mut session.chain {
                 chain.shorten(1);
             }
-            let token = Token { label: session.label.clone(), time: self.heard.max(call.time) };
+            let token = Token { label: session.label.clone(), time: self.latest_time.max(call.time) };
             let is_update = call.is_update();
             if is_update {
                 finished = call.number;
             }
             let Some(result) = call.outcome else { continue };
-            let answered = Answered { ticket: call.caller.who.ticket(), session: session.handle, token, result };
+            let answered = Answered { ticket: call.caller.origin.ticket(), session: session.handle, token, result };
             self.waiting -= 1;
             self.answered[usize::from(!is_update)] += u64::from(answered.result.is_ok());
             if let Some(entry) = call.caller.entry {
-                self.note_outcome(
+                self.record_outcome(
                     cx,
                     entry,
-                    call.said.map_or_else(Timestamp::new, |label| *label),
+                    call.reply_label.map_or_else(Timestamp::new, |label| *label),
                     answered.result.clone(),
                 );
             }
-            self.deliver(cx, out, answered, call.caller.who);
+            self.deliver(cx, out, answered, call.caller.origin);
         }
         if finished > 0 {
-            self.sessions.finish(place, finished);
+            self.sessions.finish(index, finished);
         }
-        let Some(session) = self.sessions.at(place) else { return };
+        let Some(session) = self.sessions.at(index) else { return };
         session.chain.take_if(|chain| chain.len == 0);
         if session.calls.is_empty() {
             // Reset the ring buffer, so that the next call reuses the first slot, which is still in the CPU cache.
@@ -141,21 +142,21 @@ impl<A: Application> FrontEnd<A> {
     }
 
     #[inline]
-    fn deliver(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, who: Who) {
-        match who {
-            Who::Above(_) => out.answers.push(answered),
-            Who::Client(client) => self.client_answered(cx, client, answered.token),
+    fn deliver(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, answered: Answered<A>, origin: Origin) {
+        match origin {
+            Origin::Above(_) => out.answers.push(answered),
+            Origin::Client(client) => self.client_answered(cx, client, answered.token),
         }
     }
 
     /// Builds and sends a session's next chain.
-    fn begin(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
-        let Some(session) = self.sessions.at(place) else { return };
+    fn begin(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
+        let Some(session) = self.sessions.at(index) else { return };
         let Some(first) = session.calls.front() else { return };
-        let (order, has_timeout) = (first.order, first.give_up.is_some());
+        let (order, has_timeout) = (first.order, first.expires_at.is_some());
         let to = Self::first_target(&mut self.routes, cx.now, order, has_timeout);
         session.chain = Some(Chain::of(&session.calls, to, cx.now));
-        self.send(cx, out, place);
+        self.send(cx, out, index);
     }
 
     /// The replica to try first.
@@ -170,56 +171,56 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Sends a chain's unanswered calls to its current target.
-    fn send(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
-        let heard = self.heard;
-        let Some(session) = self.sessions.at(place) else { return };
+    fn send(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
+        let latest_time = self.latest_time;
+        let Some(session) = self.sessions.at(index) else { return };
         let Some(mut chain) = session.chain.take() else { return };
         if !merge_dependencies(session, &mut chain, &self.ended) {
             session.end_chain(chain, Failure::Refused(Refusal::Unknown));
             return;
         }
         chain.tried += 1;
-        chain.is_resting = false;
-        let finds_out = cx.config.council.timeout * 3;
+        chain.is_backing_off = false;
+        let detection_time = cx.config.council.timeout * 3;
         // The primary may need this long to detect that a barrier has failed, because it checks only at gossip rounds.
         // Trying other replicas meanwhile would not help.
         let least = match session.calls.front().map(|first| first.order) {
-            Some(Order::Immediate) => finds_out + cx.config.gossip_every * 2,
-            Some(Order::Forced) => finds_out,
+            Some(Order::Immediate) => detection_time + cx.config.gossip_every * 2,
+            Some(Order::Forced) => detection_time,
             Some(Order::Causal) | None => Duration::ZERO,
         };
         chain.retry_at = cx.now + cx.config.retry_after.max(least);
         let parts = chain.label(&session.label).len();
         let message = out.make_room(cx, &mut self.sessions, &chain, parts);
-        if let Some(session) = self.sessions.at(place) {
+        if let Some(session) = self.sessions.at(index) {
             let label = out.label(message, chain.label(&session.label));
-            out.add(message, session.unanswered_calls(&chain, cx.now.as_nanos(), heard, label));
+            out.add(message, session.unanswered_calls(&chain, cx.now.as_nanos(), latest_time, label));
             // Other sessions' calls in this activation get later timestamps, so replicas need not reorder them.
-            self.heard = heard.max(session.time);
+            self.latest_time = latest_time.max(session.time);
         }
-        self.schedule_deadline(place, chain);
+        self.schedule_deadline(index, chain);
     }
 
     /// Stores a session's chain and schedules its next deadline.
-    fn schedule_deadline(&mut self, place: u32, chain: Chain) {
-        let Some(session) = self.sessions.at(place) else { return };
+    fn schedule_deadline(&mut self, index: u32, chain: Chain) {
+        let Some(session) = self.sessions.at(index) else { return };
         let open = session.calls.iter().take(chain.len).filter(|call| call.outcome.is_none());
-        let patience = open.filter_map(|call| call.give_up).min();
-        let deadline = patience.map_or(chain.retry_at, |patience| patience.min(chain.retry_at));
+        let expiry = open.filter_map(|call| call.expires_at).min();
+        let deadline = expiry.map_or(chain.retry_at, |expiry| expiry.min(chain.retry_at));
         session.chain = Some(chain);
         // An earlier deadline can stay, because its handler schedules the next one. Most chains complete before then.
-        if session.look_at.is_none_or(|at| deadline < at) {
-            if let Some(at) = session.look_at.replace(deadline) {
-                self.deadlines.remove(&(at, place));
+        if session.check_at.is_none_or(|at| deadline < at) {
+            if let Some(at) = session.check_at.replace(deadline) {
+                self.deadlines.remove(&(at, index));
             }
-            self.deadlines.insert((deadline, place));
+            self.deadlines.insert((deadline, index));
         }
     }
 
     /// Handles a refusal from the chain's current target.
-    fn on_refusal(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, refusal: Refusal) {
+    fn on_refusal(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32, refusal: Refusal) {
         let members = self.routes.members().len();
-        let Some(mut chain) = self.sessions.at(place).and_then(|session| session.chain.take()) else { return };
+        let Some(mut chain) = self.sessions.at(index).and_then(|session| session.chain.take()) else { return };
         let mut next = self.routes.after(chain.to);
         match refusal {
             Refusal::NotPrimary(Some(primary)) if primary != chain.to && self.routes.members().contains(&primary) => {
@@ -239,23 +240,23 @@ impl<A: Application> FrontEnd<A> {
         };
         let is_round_over = chain.tried >= members.max(2) || chain.missing.is_some();
         chain.to = next.unwrap_or(chain.to);
-        let Some(session) = self.sessions.at(place) else { return };
+        let Some(session) = self.sessions.at(index) else { return };
         if let Refusal::Past(fence) = refusal {
             session.forget_times(&chain, fence);
         }
         if is_round_over {
-            self.back_off(cx, place, chain);
+            self.back_off(cx, index, chain);
         } else {
             session.chain = Some(chain);
-            self.send(cx, out, place);
+            self.send(cx, out, index);
         }
     }
 
     /// Handles a chain that no replica accepts: schedules a retry, or fails calls that have no timeout.
-    fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, mut chain: Chain) {
-        let Some(session) = self.sessions.at(place) else { return };
+    fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, index: u32, mut chain: Chain) {
+        let Some(session) = self.sessions.at(index) else { return };
         let Some(first) = session.calls.front() else { return };
-        let (order, has_timeout, is_update) = (first.order, first.give_up.is_some(), first.is_update());
+        let (order, has_timeout, is_update) = (first.order, first.expires_at.is_some(), first.is_update());
         if chain.is_late {
             // Too old for every replica, but one may have accepted an earlier attempt.
             session.end_updates(&chain, Failure::Unknown);
@@ -272,9 +273,9 @@ impl<A: Application> FrontEnd<A> {
         let non_member =
             if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.next_non_member() } else { None };
         chain.to = non_member.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, has_timeout));
-        (chain.tried, chain.rounds, chain.is_resting) = (0, chain.rounds + 1, true);
+        (chain.tried, chain.rounds, chain.is_backing_off) = (0, chain.rounds + 1, true);
         chain.retry_at = cx.now + cx.rng.between(pause / 2, pause);
-        self.schedule_deadline(place, chain);
+        self.schedule_deadline(index, chain);
     }
 
     /// Handles a deadline of a session's chain: the call timed out, a backoff ended, or the replica did not respond.
@@ -282,26 +283,26 @@ impl<A: Application> FrontEnd<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         out: &mut Outbox<A>,
-        place: u32,
+        index: u32,
         now: Instant,
     ) {
-        let Some(session) = self.sessions.at(place) else { return };
+        let Some(session) = self.sessions.at(index) else { return };
         let Some(chain) = session.chain.take() else { return };
         for call in session.calls.iter_mut().take(chain.len) {
-            if call.outcome.is_none() && call.give_up.is_some_and(|give_up| give_up <= now) {
-                call.outcome = Some(Err(chain.failure(call.is_update(), chain.is_resting)));
+            if call.outcome.is_none() && call.expires_at.is_some_and(|expires_at| expires_at <= now) {
+                call.outcome = Some(Err(chain.failure(call.is_update(), chain.is_backing_off)));
             }
         }
         let is_due = chain.retry_at <= now && session.calls.iter().take(chain.len).any(|call| call.outcome.is_none());
         if !is_due {
-            self.schedule_deadline(place, chain);
-        } else if chain.is_resting {
+            self.schedule_deadline(index, chain);
+        } else if chain.is_backing_off {
             session.chain = Some(chain);
-            self.send(cx, out, place);
+            self.send(cx, out, index);
         } else {
-            self.on_replica_timeout(cx, out, place, chain);
+            self.on_replica_timeout(cx, out, index, chain);
         }
-        self.advance_session(cx, out, place);
+        self.advance_session(cx, out, index);
     }
 
     /// Handles a timeout of the chain's current target.
@@ -309,15 +310,15 @@ impl<A: Application> FrontEnd<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         out: &mut Outbox<A>,
-        place: u32,
+        index: u32,
         mut chain: Chain,
     ) {
         let members = self.routes.members().len();
         self.routes.avoid(chain.to, cx.now);
-        let Some(session) = self.sessions.at(place) else { return };
-        chain.is_unsure = true;
+        let Some(session) = self.sessions.at(index) else { return };
+        chain.may_be_accepted = true;
         chain.to = self.routes.after(chain.to).unwrap_or(chain.to);
-        let has_timeout = session.calls.front().is_some_and(|call| call.give_up.is_some());
+        let has_timeout = session.calls.front().is_some_and(|call| call.expires_at.is_some());
         if chain.tried >= members && !has_timeout {
             session.end_chain(chain, Failure::Unknown);
             return;
@@ -327,17 +328,17 @@ impl<A: Application> FrontEnd<A> {
             chain.to = self.routes.next_non_member().unwrap_or(chain.to);
         }
         session.chain = Some(chain);
-        self.send(cx, out, place);
+        self.send(cx, out, index);
     }
 
     /// Fails over all chains in flight to a replica whose link went down.
     pub(super) fn fail_over(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, peer: PeerId) {
-        let places: Vec<u32> = self.deadlines.iter().map(|&(_, place)| place).collect();
-        for place in places {
-            let Some(session) = self.sessions.at(place) else { continue };
-            if let Some(chain) = session.chain.take_if(|chain| chain.to == peer && !chain.is_resting) {
-                self.on_replica_timeout(cx, out, place, chain);
-                self.advance_session(cx, out, place);
+        let places: Vec<u32> = self.deadlines.iter().map(|&(_, index)| index).collect();
+        for index in places {
+            let Some(session) = self.sessions.at(index) else { continue };
+            if let Some(chain) = session.chain.take_if(|chain| chain.to == peer && !chain.is_backing_off) {
+                self.on_replica_timeout(cx, out, index, chain);
+                self.advance_session(cx, out, index);
             }
         }
     }
@@ -345,7 +346,13 @@ impl<A: Application> FrontEnd<A> {
 
 impl<A: Application> Session<A> {
     /// Returns a chain's unanswered calls for sending, with this label index.
-    fn unanswered_calls(&mut self, chain: &Chain, now: u64, heard: u64, label: u32) -> impl Iterator<Item = Call<A>> {
+    fn unanswered_calls(
+        &mut self,
+        chain: &Chain,
+        now: u64,
+        latest_time: u64,
+        label: u32,
+    ) -> impl Iterator<Item = Call<A>> {
         let (id, time, mut is_behind_query) = (self.id, &mut self.time, false);
         self.calls.iter_mut().take(chain.len).filter_map(move |call| {
             let is_update = call.is_update();
@@ -359,7 +366,7 @@ impl<A: Application> Session<A> {
             is_behind_query |= !is_update;
             // An update keeps its time across retries, because time and call id form its HLC timestamp.
             if call.time == 0 || !is_update {
-                let after = heard.max(*time).max(call.seen.as_ref().map_or(0, |seen| seen.time));
+                let after = latest_time.max(*time).max(call.seen.as_ref().map_or(0, |seen| seen.time));
                 call.time = now.max(after.saturating_add(1));
                 *time = call.time;
             }
@@ -401,7 +408,7 @@ fn merge_dependencies<A: Application>(
     ended: &RetiredIncarnations,
 ) -> bool {
     ended.shorten_dependency(&mut session.label, u64::MAX);
-    if !chain.is_told {
+    if !chain.has_token {
         return true;
     }
     let mut prev = session.label.clone();

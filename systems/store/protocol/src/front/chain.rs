@@ -22,7 +22,8 @@ pub(super) struct Chain {
     /// Total size of the operations that the chain started with.
     pub bytes: usize,
     /// Whether any call carries a token from another front end.
-    pub is_told: bool,
+    #[serde(rename = "is_told")]
+    pub has_token: bool,
     /// The current target replica.
     pub to: PeerId,
     /// The calls' dependencies, if they exceed the session's label.
@@ -34,13 +35,15 @@ pub(super) struct Chain {
     /// Number of rounds in which no replica accepted the calls.
     pub rounds: u32,
     /// Whether a replica did not respond, and so may have accepted some calls.
-    pub is_unsure: bool,
+    #[serde(rename = "is_unsure")]
+    pub may_be_accepted: bool,
     /// The unresponsive replica that prevents the calls from being ordered.
     pub missing: Option<PeerId>,
     /// Whether a replica refused the calls as late.
     pub is_late: bool,
     /// Whether the chain is backing off until `retry_at`, because all replicas refused.
-    pub is_resting: bool,
+    #[serde(rename = "is_resting")]
+    pub is_backing_off: bool,
     /// The time at which to try the next replica.
     pub retry_at: Instant,
     /// The index of the call for which the next reply is expected.
@@ -58,14 +61,14 @@ enum Lane {
 
 impl Lane {
     fn of<A: Application>(call: &Waiting<A>) -> Self {
-        if call.order == Order::Causal && call.give_up.is_some() { Self::Causal } else { Self::Single }
+        if call.order == Order::Causal && call.expires_at.is_some() { Self::Causal } else { Self::Single }
     }
 }
 
 impl Chain {
     /// Builds a chain from the head of a nonempty queue.
     pub fn of<A: Application>(calls: &VecDeque<Waiting<A>>, to: PeerId, now: Instant) -> Self {
-        let (mut len, mut bytes, mut is_told, mut is_behind_query) = (0, 0, false, false);
+        let (mut len, mut bytes, mut has_token, mut is_behind_query) = (0, 0, false, false);
         for call in calls.iter().take(MAX_CHAIN) {
             let lane = Lane::of(call);
             // An update after a query is timestamped only once the query is answered, because it must win over any
@@ -75,7 +78,7 @@ impl Chain {
             if len > 0 && !fits {
                 break;
             }
-            (len, bytes, is_told) = (len + 1, bytes + call.bytes, is_told || call.seen.is_some());
+            (len, bytes, has_token) = (len + 1, bytes + call.bytes, has_token || call.seen.is_some());
             is_behind_query |= !call.is_update();
             if lane == Lane::Single {
                 break;
@@ -84,16 +87,16 @@ impl Chain {
         Self {
             len,
             bytes,
-            is_told,
+            has_token,
             to,
             prev: None,
             refused: None,
             tried: 0,
             rounds: 0,
-            is_unsure: false,
+            may_be_accepted: false,
             missing: None,
             is_late: false,
-            is_resting: false,
+            is_backing_off: false,
             retry_at: now,
             cursor: 0,
         }
@@ -101,20 +104,20 @@ impl Chain {
 
     /// Returns the index of the unanswered call in this chain that a reply is for. Replies usually arrive in order.
     pub fn find<A: Application>(&mut self, calls: &VecDeque<Waiting<A>>, reply: &Reply<A>) -> Option<usize> {
-        let is_it = |place: &usize| {
-            calls.get(*place).is_some_and(|call| {
+        let is_it = |index: &usize| {
+            calls.get(*index).is_some_and(|call| {
                 call.number == reply.id.number && call.is_update() == reply.update && call.outcome.is_none()
             })
         };
-        let place = (self.cursor..self.len).chain(0..self.cursor.min(self.len)).find(is_it)?;
-        self.cursor = place + 1;
-        Some(place)
+        let index = (self.cursor..self.len).chain(0..self.cursor.min(self.len)).find(is_it)?;
+        self.cursor = index + 1;
+        Some(index)
     }
 
     /// Returns the failure of a call that all replicas refused, or that timed out before then. The outcome of a query
     /// does not matter, but an update may have been accepted.
     pub fn failure(&self, is_update: bool, is_refused: bool) -> Failure {
-        let is_certain = is_refused && !self.is_unsure;
+        let is_certain = is_refused && !self.may_be_accepted;
         match self.missing {
             Some(replica) if is_certain || !is_update => Failure::Refused(Refusal::Missing(replica)),
             Some(replica) => Failure::Silent(replica),

@@ -6,7 +6,7 @@ use rumormill_core::{Context, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::FrontEnd;
-use super::session::Who;
+use super::session::Origin;
 use crate::{Application, CallId, Failure, Op, Order, Store, Timestamp};
 
 /// Maximum number of entries. Further calls are not recorded.
@@ -89,29 +89,29 @@ impl<A: Application> CallHistory<A> {
 
     /// Appends an entry and returns its index.
     fn begin(&mut self, cx: &mut Context<'_, Store<A>>, entry: Entry<A>) -> Option<u32> {
-        let place = u32::try_from(self.entries.len()).ok().filter(|&place| (place as usize) < MAX_ENTRIES)?;
+        let index = u32::try_from(self.entries.len()).ok().filter(|&index| (index as usize) < MAX_ENTRIES)?;
         self.entries.push(entry);
-        self.write(cx, place);
-        Some(place)
+        self.write(cx, index);
+        Some(index)
     }
 
     /// Records the completion of a call.
-    fn end(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, end: End<A>) {
-        if let Some(entry) = self.entries.get_mut(place as usize) {
+    fn end(&mut self, cx: &mut Context<'_, Store<A>>, index: u32, end: End<A>) {
+        if let Some(entry) = self.entries.get_mut(index as usize) {
             match &end.result {
                 Ok(Some(answer)) => cx.end_operation(entry.id_in_trace(), format_args!("{answer:?}")),
                 Ok(None) => cx.end_operation(entry.id_in_trace(), "ok"),
                 Err(failure) => cx.fail_operation(entry.id_in_trace(), failure),
             }
             entry.end = Some(end);
-            self.write(cx, place);
+            self.write(cx, index);
         }
     }
 
-    fn write(&self, cx: &mut Context<'_, Store<A>>, place: u32) {
+    fn write(&self, cx: &mut Context<'_, Store<A>>, index: u32) {
         // Encoding numbers and sendable operations cannot fail.
-        let bytes = postcard::to_stdvec(&self.entries[place as usize]).unwrap_or_default();
-        cx.persist(&[PREFIX, &place.to_be_bytes()].concat(), &bytes);
+        let bytes = postcard::to_stdvec(&self.entries[index as usize]).unwrap_or_default();
+        cx.persist(&[PREFIX, &index.to_be_bytes()].concat(), &bytes);
     }
 }
 
@@ -120,18 +120,18 @@ impl<A: Application> FrontEnd<A> {
     pub(super) fn record(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
-        who: Who,
+        origin: Origin,
         call: CallId,
         order: Order,
         op: &Op<A::Update, A::Query>,
     ) -> Option<u32> {
         let peerid = self.seat.peerid;
         let clients = self.clients.as_mut()?;
-        let operation = match who {
-            Who::Client(client) => OperationId { session: client.into(), number: clients.asked(client).into() },
+        let operation = match origin {
+            Origin::Client(client) => OperationId { session: client.into(), number: clients.asked(client).into() },
             // Calls from the layer above may be concurrent, so each gets its own session.
-            Who::Above(_) => {
-                let session = u64::from(peerid) << 32 | clients.journal.entries.len() as u64;
+            Origin::Above(_) => {
+                let session = u64::from(peerid) << 32 | clients.history.entries.len() as u64;
                 OperationId { session, number: 1 }
             }
         };
@@ -145,10 +145,10 @@ impl<A: Application> FrontEnd<A> {
             Op::Update(update) => cx.begin_operation(entry.id_in_trace(), format_args!("{order}{update:?}")),
             Op::Query(query) => cx.begin_operation(entry.id_in_trace(), format_args!("{order}{query:?}")),
         }
-        clients.journal.begin(cx, entry)
+        clients.history.begin(cx, entry)
     }
 
-    pub(super) fn note_outcome(
+    pub(super) fn record_outcome(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         entry: u32,
@@ -156,7 +156,7 @@ impl<A: Application> FrontEnd<A> {
         result: Result<Option<A::Answer>, Failure>,
     ) {
         if let Some(clients) = &mut self.clients {
-            clients.journal.end(cx, entry, End { returned: cx.now, label, result });
+            clients.history.end(cx, entry, End { returned: cx.now, label, result });
         }
     }
 }

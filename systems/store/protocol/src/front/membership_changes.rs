@@ -5,7 +5,7 @@ use std::time::Duration;
 use rumormill_core::{Context, PeerId};
 use serde::Serialize;
 
-use super::{FrontEnd, Timer, place};
+use super::{FrontEnd, Timer, index};
 use crate::{AdminCommand, Application, Message, Refusal, Status, Store, numbers};
 
 /// Interval between repeated requests.
@@ -58,7 +58,7 @@ impl Change {
     }
 
     fn command<A: Application>(self, cx: &Context<'_, Store<A>>, all: &[PeerId]) -> AdminCommand {
-        let peer = (self.peerid as usize).checked_sub(1).and_then(|place| all.get(place)).copied().unwrap_or(cx.me);
+        let peer = (self.peerid as usize).checked_sub(1).and_then(|index| all.get(index)).copied().unwrap_or(cx.me);
         match self.verb {
             Verb::Add => AdminCommand::Add(peer),
             Verb::Remove => AdminCommand::Remove(peer),
@@ -79,7 +79,7 @@ pub(super) struct Changes {
 impl<A: Application> FrontEnd<A> {
     /// Starts the schedule if this is the first front end.
     pub(super) fn start_changes(&mut self, cx: &mut Context<'_, Store<A>>) {
-        if place(cx.config, self.seat) == 0 {
+        if index(cx.config, self.seat) == 0 {
             self.await_change(cx, cx.now.as_nanos());
         }
     }
@@ -96,10 +96,10 @@ impl<A: Application> FrontEnd<A> {
 
     /// Requests the next change, and repeats the request until it is complete.
     pub(super) fn request_change(&mut self, cx: &mut Context<'_, Store<A>>, start: u64) {
-        let Some((all, errand)) = self.next_change(cx).filter(|_| self.is_due(cx, start)) else { return };
+        let Some((all, command)) = self.next_change(cx).filter(|_| self.is_due(cx, start)) else { return };
         let to = self.changes.to.or_else(|| self.routes.first()).or(all.first().copied());
         if let Some(to) = to {
-            cx.send(to, Message::Manage { ticket: start, errand });
+            cx.send(to, Message::Manage { ticket: start, errand: command });
         }
         // Unless this replica responds, the next request goes to another.
         self.changes.to = to.and_then(|to| self.routes.after(to));
@@ -114,8 +114,8 @@ impl<A: Application> FrontEnd<A> {
     fn next_change(&self, cx: &Context<'_, Store<A>>) -> Option<(Vec<PeerId>, AdminCommand)> {
         let change = *cx.config.load.as_ref()?.changes.get(self.changes.done)?;
         let all = numbers(cx, self.seat, u32::MAX);
-        let errand = change.command(cx, &all);
-        Some((all, errand))
+        let command = change.command(cx, &all);
+        Some((all, command))
     }
 
     /// Handles an admin response. Returns whether it belongs to a scheduled change.
@@ -126,8 +126,8 @@ impl<A: Application> FrontEnd<A> {
         result: Result<(), Refusal>,
         status: &Status,
     ) -> bool {
-        let Some((_, errand)) = self.next_change(cx) else { return false };
-        let is_done = match errand {
+        let Some((_, command)) = self.next_change(cx) else { return false };
+        let is_done = match command {
             AdminCommand::Add(peer) => status.members.contains(&peer),
             AdminCommand::Remove(peer) | AdminCommand::Evict(peer) => !status.members.contains(&peer),
             AdminCommand::Status | AdminCommand::Switch(_) | AdminCommand::Gossip => false,

@@ -23,7 +23,7 @@ use serde::Serialize;
 
 use self::outbox::Outbox;
 use self::route::Routes;
-use self::session::{ReplyEffect, Sessions, Who};
+use self::session::{Origin, ReplyEffect, Sessions};
 use self::synthetic_load::Clients;
 use super::retired_incarnations::RetiredIncarnations;
 use super::{Application, Config, Indication, Message, Replicas, Replies, Request, Role, Status, Store};
@@ -48,7 +48,8 @@ pub struct FrontEnd<A: Application> {
     alarm: Option<Instant>,
     alarms: u32,
     /// The greatest HLC time seen.
-    heard: u64,
+    #[serde(rename = "heard")]
+    latest_time: u64,
     /// Number of pending calls.
     waiting: usize,
     /// Numbers of answered updates and queries.
@@ -89,13 +90,13 @@ impl<A: Application> FrontEnd<A> {
     pub(super) fn new(config: &Config, seat: Seat) -> Self {
         Self {
             seat,
-            routes: Routes::new(place(config, seat) as usize),
+            routes: Routes::new(index(config, seat) as usize),
             ended: RetiredIncarnations::default(),
             sessions: Sessions::new(),
             deadlines: BTreeSet::new(),
             alarm: None,
             alarms: 0,
-            heard: 0,
+            latest_time: 0,
             waiting: 0,
             answered: [0; 2],
             changes: membership_changes::Changes::default(),
@@ -106,7 +107,7 @@ impl<A: Application> FrontEnd<A> {
     /// The calls made at this front end, for the checkers. Recorded only under a synthetic load.
     #[must_use]
     pub fn history(&self) -> &[Entry<A>] {
-        self.clients.as_ref().map_or(&[], |clients| clients.journal.entries())
+        self.clients.as_ref().map_or(&[], |clients| clients.history.entries())
     }
 
     pub(super) fn on_start(&mut self, cx: &mut Context<'_, Store<A>>) {
@@ -115,7 +116,7 @@ impl<A: Application> FrontEnd<A> {
         let front_ends = cx.config.replicas as usize..(cx.config.replicas + cx.config.front_ends) as usize;
         let all = super::numbers(cx, self.seat, u32::MAX).into_iter().enumerate();
         self.routes
-            .set_candidates(all.filter(|(place, _)| !front_ends.contains(place)).map(|(_, peer)| peer).collect());
+            .set_candidates(all.filter(|(index, _)| !front_ends.contains(index)).map(|(_, peer)| peer).collect());
         if cx.config.load.is_some() {
             self.start_clients(cx);
             self.start_changes(cx);
@@ -125,7 +126,7 @@ impl<A: Application> FrontEnd<A> {
     }
 
     pub(super) fn on_replies(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, replies: Replies<A>) {
-        self.heard = self.heard.max(replies.time);
+        self.latest_time = self.latest_time.max(replies.time);
         if let Some(replicas) = replies.replicas {
             self.routes.learn(replicas);
         }
@@ -133,16 +134,16 @@ impl<A: Application> FrontEnd<A> {
         let count = replies.replies.len();
         let (mut out, mut touched) = (Outbox::expecting(0, count), Vec::with_capacity(count));
         for reply in replies.replies {
-            let Some((place, session)) = self.sessions.known_as(reply.id.session) else { continue };
+            let Some((index, session)) = self.sessions.known_as(reply.id.session) else { continue };
             let label = replies.labels.get(reply.label as usize);
             match session.handle_reply(from, reply, label) {
-                ReplyEffect::Progress if touched.last() != Some(&place) => touched.push(place),
+                ReplyEffect::Progress if touched.last() != Some(&index) => touched.push(index),
                 ReplyEffect::Progress | ReplyEffect::Nothing => {}
                 ReplyEffect::Violation(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             }
         }
-        for place in touched {
-            self.advance_session(cx, &mut out, place);
+        for index in touched {
+            self.advance_session(cx, &mut out, index);
         }
         self.send_all(cx, out);
     }
@@ -166,21 +167,23 @@ impl<A: Application> FrontEnd<A> {
                 out = Outbox::expecting(client_calls.len(), 0);
                 let mut touched = Vec::with_capacity(client_calls.len());
                 for client_call in client_calls {
-                    let who = Who::Above(client_call.ticket);
-                    let place = self.submit(cx, &mut out, client_call, who);
-                    touched.extend(place.filter(|place| touched.last() != Some(place)));
+                    let origin = Origin::Above(client_call.ticket);
+                    let index = self.submit(cx, &mut out, client_call, origin);
+                    touched.extend(index.filter(|index| touched.last() != Some(index)));
                 }
-                for place in touched {
-                    self.advance_session(cx, &mut out, place);
+                for index in touched {
+                    self.advance_session(cx, &mut out, index);
                 }
             }
             Request::Close(handle) => {
-                if let Some(place) = self.sessions.place(handle) {
-                    self.end_session(cx, &mut out, place);
+                if let Some(index) = self.sessions.index(handle) {
+                    self.end_session(cx, &mut out, index);
                 }
             }
             Request::Status => cx.indicate(Indication::Status(Box::new(self.status()))),
-            Request::Manage { ticket, replica, errand } => cx.send(replica, Message::Manage { ticket, errand }),
+            Request::Manage { ticket, replica, errand: command } => {
+                cx.send(replica, Message::Manage { ticket, errand: command })
+            }
             // These requests are for replicas.
             Request::Switch(_) | Request::Gossip | Request::Change(_) => {}
         }
@@ -195,10 +198,10 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// Closes a session once its calls have completed.
-    fn end_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32) {
-        if let Some(session) = self.sessions.at(place) {
+    fn end_session(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, index: u32) {
+        if let Some(session) = self.sessions.at(index) {
             session.closing = true;
-            self.advance_session(cx, out, place);
+            self.advance_session(cx, out, index);
         }
     }
 
@@ -207,12 +210,12 @@ impl<A: Application> FrontEnd<A> {
         // If the clock was set back, the calls that this timer was set for are still due.
         let now = self.alarm.take().map_or(cx.now, |alarm| alarm.max(cx.now));
         let due: Vec<(Instant, u32)> = self.deadlines.range(..=(now, u32::MAX)).copied().collect();
-        for (at, place) in due {
-            self.deadlines.remove(&(at, place));
+        for (at, index) in due {
+            self.deadlines.remove(&(at, index));
             // The index may have been reused by another session.
-            if let Some(session) = self.sessions.at(place).filter(|session| session.look_at == Some(at)) {
-                session.look_at = None;
-                self.on_deadline(cx, out, place, now);
+            if let Some(session) = self.sessions.at(index).filter(|session| session.check_at == Some(at)) {
+                session.check_at = None;
+                self.on_deadline(cx, out, index, now);
             }
         }
     }
@@ -244,6 +247,6 @@ impl<A: Application> FrontEnd<A> {
 }
 
 /// Returns this front end's 0-based index among the front ends.
-fn place(config: &Config, seat: Seat) -> u32 {
+fn index(config: &Config, seat: Seat) -> u32 {
     seat.peerid.saturating_sub(config.replicas + 1)
 }

@@ -50,11 +50,11 @@ impl<A: Application> Outbox<A> {
         parts: usize,
     ) -> usize {
         let bytes = chain.bytes + chain.len * CALL_BYTES + parts * PART_BYTES;
-        let place = self.open.iter().position(|(peer, ..)| *peer == chain.to).unwrap_or_else(|| {
+        let index = self.open.iter().position(|(peer, ..)| *peer == chain.to).unwrap_or_else(|| {
             self.open.push((chain.to, empty(self.expected), 0));
             self.open.len() - 1
         });
-        let (_, message, filled) = &mut self.open[place];
+        let (_, message, filled) = &mut self.open[index];
         // A quarter is reserved for acknowledgements and for underestimates.
         if *filled > 0 && (*filled + bytes > MAX_MESSAGE_BYTES / 4 * 3 || message.calls.len() >= MAX_CALLS) {
             let full = std::mem::replace(message, empty(self.expected));
@@ -62,7 +62,7 @@ impl<A: Application> Outbox<A> {
             send(cx, sessions, chain.to, full);
         }
         *filled += bytes;
-        place
+        index
     }
 
     /// Returns the index of a label in a message, adding the label if necessary.

@@ -17,7 +17,8 @@ pub(super) struct Routes {
     /// All peers that are or may become replicas.
     all: Vec<PeerId>,
     /// Number of attempts at peers outside the known membership.
-    strangers: usize,
+    #[serde(rename = "strangers")]
+    non_member_attempts: usize,
     /// Index of the preferred replica, which differs between front ends.
     home: usize,
     /// Index of the replica in use.
@@ -31,7 +32,7 @@ pub(super) struct Routes {
 impl Routes {
     pub fn new(home: usize) -> Self {
         let (known, all, left_at) = (Replicas::default(), Vec::new(), Instant::ZERO);
-        Self { known, all, strangers: 0, home, current: home, left_at, primary: None }
+        Self { known, all, non_member_attempts: 0, home, current: home, left_at, primary: None }
     }
 
     /// Sets the peers that are or may become replicas.
@@ -43,9 +44,9 @@ impl Routes {
     /// may have been removed, and such a peer may know their successors.
     pub fn next_non_member(&mut self) -> Option<PeerId> {
         let members = &self.known.members;
-        let strangers: Vec<PeerId> = self.all.iter().copied().filter(|peer| !members.contains(peer)).collect();
-        self.strangers = self.strangers.wrapping_add(1);
-        strangers.get(self.strangers.checked_rem(strangers.len())?).copied()
+        let non_members: Vec<PeerId> = self.all.iter().copied().filter(|peer| !members.contains(peer)).collect();
+        self.non_member_attempts = self.non_member_attempts.wrapping_add(1);
+        non_members.get(self.non_member_attempts.checked_rem(non_members.len())?).copied()
     }
 
     /// Adopts this membership, unless a later one is known.
@@ -74,8 +75,8 @@ impl Routes {
 
     /// Returns the member after this one, wrapping around.
     pub fn after(&self, peer: PeerId) -> Option<PeerId> {
-        let place = self.known.members.iter().position(|&member| member == peer);
-        let next = place.map_or(0, |place| (place + 1) % self.known.members.len().max(1));
+        let index = self.known.members.iter().position(|&member| member == peer);
+        let next = index.map_or(0, |index| (index + 1) % self.known.members.len().max(1));
         self.known.members.get(next).copied()
     }
 

@@ -36,7 +36,8 @@ pub(super) struct Session<A: Application> {
     /// Updates up to this number are not resent.
     finished: u64,
     /// Whether `finished` has yet to be acknowledged to the replicas.
-    owes: bool,
+    #[serde(rename = "owes")]
+    has_pending_ack: bool,
     /// Whether the session closes after its last call.
     pub closing: bool,
     /// Reference bit for eviction: whether the session was used since the last sweep.
@@ -46,7 +47,8 @@ pub(super) struct Session<A: Application> {
     /// The calls in flight.
     pub chain: Option<Chain>,
     /// The time at which the chain is next checked for a timeout or retry, no later than its actual deadline.
-    pub look_at: Option<Instant>,
+    #[serde(rename = "look_at")]
+    pub check_at: Option<Instant>,
 }
 
 /// A pending call.
@@ -67,29 +69,32 @@ pub(super) struct Waiting<A: Application> {
     /// Dependencies beyond the session's label. Usually `None`.
     pub seen: Option<Box<Token>>,
     /// The deadline, or `None` to give up after trying every replica once.
-    pub give_up: Option<Instant>,
+    #[serde(rename = "give_up")]
+    pub expires_at: Option<Instant>,
     pub outcome: Option<Result<Option<A::Answer>, Failure>>,
     /// The answer's label, for the checkers, if a history is kept.
-    pub said: Option<Box<Timestamp>>,
+    #[serde(rename = "said")]
+    pub reply_label: Option<Box<Timestamp>>,
 }
 
 /// The origin of a call, and the index of its history entry if there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Caller {
-    pub who: Who,
+    #[serde(rename = "who")]
+    pub origin: Origin,
     pub entry: Option<u32>,
 }
 
 /// The origin of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) enum Who {
+pub(super) enum Origin {
     /// The layer above, with this ticket.
     Above(u64),
     /// The synthetic client with this number.
     Client(u32),
 }
 
-impl Who {
+impl Origin {
     /// Returns the id by which the layer above knows the call.
     pub fn ticket(self) -> u64 {
         match self {
@@ -133,8 +138,8 @@ impl<A: Application> Session<A> {
             }
         }
         let Some(chain) = &mut self.chain else { return ReplyEffect::Nothing };
-        let Some(place) = chain.find(&self.calls, &reply) else { return ReplyEffect::Nothing };
-        let call = &mut self.calls[place];
+        let Some(index) = chain.find(&self.calls, &reply) else { return ReplyEffect::Nothing };
+        let call = &mut self.calls[index];
         match reply.result {
             Ok(None) if !reply.update => return ReplyEffect::Violation("a query reply without a result"),
             Ok(answer) => {
@@ -143,11 +148,11 @@ impl<A: Application> Session<A> {
                     let _ = merge_bounded(&mut self.label, prev);
                 }
                 call.outcome = Some(Ok(answer));
-                call.said = label.filter(|_| call.caller.entry.is_some()).cloned().map(Box::new);
+                call.reply_label = label.filter(|_| call.caller.entry.is_some()).cloned().map(Box::new);
             }
             // The refusal is for an earlier attempt, which had an older timestamp.
             Err(Refusal::Past(fence)) if call.time > fence => return ReplyEffect::Nothing,
-            Err(_) if from != chain.to || chain.is_resting => return ReplyEffect::Nothing,
+            Err(_) if from != chain.to || chain.is_backing_off => return ReplyEffect::Nothing,
             Err(refusal @ (Refusal::Lost(..) | Refusal::Unknown | Refusal::Large)) => {
                 call.outcome = Some(Err(Failure::Refused(refusal)));
             }
@@ -181,13 +186,16 @@ pub(super) struct Sessions<A: Application> {
     free: Vec<u32>,
     by_handle: BySession<u32>,
     /// The eviction queue.
-    line: VecDeque<u32>,
+    #[serde(rename = "line")]
+    eviction_queue: VecDeque<u32>,
     /// The merged labels of evicted sessions, which a client that returns without a token may have seen.
     forgotten: Timestamp,
     /// Sessions with an acknowledgement to send.
-    owing: Vec<u32>,
+    #[serde(rename = "owing")]
+    pending_acks: Vec<u32>,
     /// Pending acknowledgements of closed sessions.
-    farewells: Vec<CallId>,
+    #[serde(rename = "farewells")]
+    closed_acks: Vec<CallId>,
 }
 
 impl<A: Application> Sessions<A> {
@@ -196,10 +204,10 @@ impl<A: Application> Sessions<A> {
             slots: Vec::new(),
             free: Vec::new(),
             by_handle: BySession::default(),
-            line: VecDeque::new(),
+            eviction_queue: VecDeque::new(),
             forgotten: Timestamp::new(),
-            owing: Vec::new(),
-            farewells: Vec::new(),
+            pending_acks: Vec::new(),
+            closed_acks: Vec::new(),
         }
     }
 
@@ -209,98 +217,98 @@ impl<A: Application> Sessions<A> {
 
     /// Returns the index of the client's session, opening it if necessary, or `None` if the table is full.
     pub fn open(&mut self, handle: SessionId, rng: &mut Rng) -> Option<u32> {
-        if let Some(&place) = self.by_handle.get(handle) {
-            return Some(place);
+        if let Some(&index) = self.by_handle.get(handle) {
+            return Some(index);
         }
         if self.by_handle.len() >= MAX_SESSIONS && !self.make_room() {
             return None;
         }
-        let place = self.free.pop().unwrap_or_else(|| {
+        let index = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
             self.slots.len() as u32 - 1
         });
-        debug_assert!(self.slots[place as usize].is_none(), "a free index belongs to no open session");
+        debug_assert!(self.slots[index as usize].is_none(), "a free index belongs to no open session");
         let random = u128::from(rng.next_u64()) << 64 | u128::from(rng.next_u64());
-        let id = SessionId(random & !u128::from(u32::MAX) | u128::from(place));
-        self.slots[place as usize] = Some(Box::new(Session {
+        let id = SessionId(random & !u128::from(u32::MAX) | u128::from(index));
+        self.slots[index as usize] = Some(Box::new(Session {
             handle,
             id,
             label: self.forgotten.clone(),
             time: 0,
             numbers: [0; 2],
             finished: 0,
-            owes: false,
+            has_pending_ack: false,
             closing: false,
             used: true,
             calls: VecDeque::new(),
             chain: None,
-            look_at: None,
+            check_at: None,
         }));
-        self.by_handle.insert(handle, place);
-        self.line.push_back(place);
-        Some(place)
+        self.by_handle.insert(handle, index);
+        self.eviction_queue.push_back(index);
+        Some(index)
     }
 
     /// Returns the index of an open session.
-    pub fn place(&self, handle: SessionId) -> Option<u32> {
+    pub fn index(&self, handle: SessionId) -> Option<u32> {
         self.by_handle.get(handle).copied()
     }
 
-    pub fn at(&mut self, place: u32) -> Option<&mut Session<A>> {
-        self.slots.get_mut(place as usize)?.as_deref_mut()
+    pub fn at(&mut self, index: u32) -> Option<&mut Session<A>> {
+        self.slots.get_mut(index as usize)?.as_deref_mut()
     }
 
     /// Returns the index and the session that replicas know by this id.
     pub fn known_as(&mut self, id: SessionId) -> Option<(u32, &mut Session<A>)> {
-        let place = id.0 as u32;
-        self.at(place).filter(|session| session.id == id).map(|session| (place, session))
+        let index = id.0 as u32;
+        self.at(index).filter(|session| session.id == id).map(|session| (index, session))
     }
 
     /// Returns whether the session's first call has completed.
-    pub fn has_outcome(&mut self, place: u32) -> bool {
-        let first = self.at(place).and_then(|session| session.calls.front());
+    pub fn has_outcome(&mut self, index: u32) -> bool {
+        let first = self.at(index).and_then(|session| session.calls.front());
         first.is_some_and(|call| call.outcome.is_some())
     }
 
     /// Closes a session that has no pending calls.
-    pub fn close(&mut self, place: u32) {
-        let Some(session) = self.slots.get_mut(place as usize).and_then(Option::take) else { return };
+    pub fn close(&mut self, index: u32) {
+        let Some(session) = self.slots.get_mut(index as usize).and_then(Option::take) else { return };
         debug_assert!(session.calls.is_empty(), "a session is closed only after its last call");
-        if session.owes && self.farewells.len() < MAX_CLOSED_ACKS {
-            self.farewells.push(CallId { session: session.id, number: session.finished });
+        if session.has_pending_ack && self.closed_acks.len() < MAX_CLOSED_ACKS {
+            self.closed_acks.push(CallId { session: session.id, number: session.finished });
         }
         self.by_handle.remove(session.handle);
-        self.free.push(place);
+        self.free.push(index);
         // Stale entries of the eviction queue are normally skipped when they come up. Purge them to bound its length.
-        if self.line.len() > 2 * MAX_SESSIONS.min(self.by_handle.len() + 1_024) {
+        if self.eviction_queue.len() > 2 * MAX_SESSIONS.min(self.by_handle.len() + 1_024) {
             let mut seen = vec![false; self.slots.len()];
             let slots = &self.slots;
-            self.line.retain(|&place| {
-                slots[place as usize].is_some() && !std::mem::replace(&mut seen[place as usize], true)
+            self.eviction_queue.retain(|&index| {
+                slots[index as usize].is_some() && !std::mem::replace(&mut seen[index as usize], true)
             });
         }
     }
 
     /// Records that updates up to this number will not be resent.
-    pub fn finish(&mut self, place: u32, number: u64) {
-        let Some(session) = self.slots.get_mut(place as usize).and_then(Option::as_mut) else { return };
+    pub fn finish(&mut self, index: u32, number: u64) {
+        let Some(session) = self.slots.get_mut(index as usize).and_then(Option::as_mut) else { return };
         debug_assert!(number <= session.numbers[0], "only an update that was issued is acknowledged");
         session.finished = session.finished.max(number);
-        if !std::mem::replace(&mut session.owes, true) {
-            self.owing.push(place);
+        if !std::mem::replace(&mut session.has_pending_ack, true) {
+            self.pending_acks.push(index);
         }
     }
 
     /// Removes and returns up to `most` pending acknowledgements.
     pub fn acknowledge(&mut self, most: usize) -> Vec<CallId> {
-        let from = self.farewells.len().saturating_sub(most);
-        let mut finished = self.farewells.split_off(from);
-        finished.reserve_exact(self.owing.len().min(most - finished.len()));
+        let from = self.closed_acks.len().saturating_sub(most);
+        let mut finished = self.closed_acks.split_off(from);
+        finished.reserve_exact(self.pending_acks.len().min(most - finished.len()));
         while finished.len() < most {
-            let Some(place) = self.owing.pop() else { break };
-            let session = self.slots[place as usize].as_mut().filter(|session| session.owes);
+            let Some(index) = self.pending_acks.pop() else { break };
+            let session = self.slots[index as usize].as_mut().filter(|session| session.has_pending_ack);
             if let Some(session) = session {
-                session.owes = false;
+                session.has_pending_ack = false;
                 finished.push(CallId { session: session.id, number: session.finished });
             }
         }
@@ -310,15 +318,15 @@ impl<A: Application> Sessions<A> {
     /// Evicts an idle session ("second chance", Corbató 1968). New sessions inherit its label, which preserves the
     /// session guarantees for its client.
     fn make_room(&mut self) -> bool {
-        for _ in 0..2 * self.line.len() {
-            let Some(place) = self.line.pop_front() else { return false };
-            let Some(session) = self.slots[place as usize].as_mut() else { continue };
+        for _ in 0..2 * self.eviction_queue.len() {
+            let Some(index) = self.eviction_queue.pop_front() else { return false };
+            let Some(session) = self.slots[index as usize].as_mut() else { continue };
             if session.calls.is_empty() && !session.used && merge_bounded(&mut self.forgotten, &session.label) {
-                self.close(place);
+                self.close(index);
                 return true;
             }
             session.used = false;
-            self.line.push_back(place);
+            self.eviction_queue.push_back(index);
         }
         false
     }

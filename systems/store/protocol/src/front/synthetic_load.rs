@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 
 use super::history::CallHistory;
 use super::outbox::Outbox;
-use super::session::Who;
-use super::{FrontEnd, Timer, place};
+use super::session::Origin;
+use super::{FrontEnd, Timer, index};
 use crate::{
     Application, ClientCall, ClientMigration, Config, Indication, Load, Message, Op, OpOf, Order, SessionId, Store,
     Token, numbers,
@@ -39,27 +39,31 @@ pub(super) struct Clients<A: Application> {
     /// Every client that has been at this front end, by number.
     all: BTreeMap<u32, Client>,
     /// Number of calls completed here.
-    over: u64,
-    pub journal: CallHistory<A>,
+    #[serde(rename = "over")]
+    completed: u64,
+    #[serde(rename = "journal")]
+    pub history: CallHistory<A>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Client {
-    place: Place,
+    #[serde(rename = "place")]
+    location: Location,
     /// Number of migrations so far.
     moves: u32,
     /// Number of calls made, at any front end.
     asked: u32,
     /// Number of those that have completed.
-    over: u32,
-    /// The value of `over` when the client arrived here.
+    #[serde(rename = "over")]
+    completed: u32,
+    /// The value of `completed` when the client arrived here.
     arrived: u32,
     token: Token,
 }
 
 /// The location of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Place {
+enum Location {
     /// At this front end.
     Here,
     /// Migrating to another front end, which has not acknowledged it yet.
@@ -76,62 +80,69 @@ impl<A: Application> Clients<A> {
 
     /// Returns the number of calls completed here, and the total including those still to be made here.
     fn progress(&self, load: &Load) -> (u64, u64) {
-        let here = self.all.values().filter(|client| client.place != Place::Gone);
-        let left: u64 = here.map(|client| u64::from(load.calls.saturating_sub(client.over))).sum();
-        (self.over, self.over + left)
+        let here = self.all.values().filter(|client| client.location != Location::Gone);
+        let left: u64 = here.map(|client| u64::from(load.calls.saturating_sub(client.completed))).sum();
+        (self.completed, self.completed + left)
     }
 }
 
 impl<A: Application> FrontEnd<A> {
     /// Attaches synthetic clients to this front end, if the configuration has a load.
     pub(crate) fn set_workload(&mut self, draw: Draw<A>) {
-        let journal = CallHistory::default();
-        self.clients = Some(Box::new(Clients { draw, all: BTreeMap::new(), over: 0, journal }));
+        let history = CallHistory::default();
+        self.clients = Some(Box::new(Clients { draw, all: BTreeMap::new(), completed: 0, history }));
     }
 
     /// Starts the clients, or resumes them from disk.
     pub(super) fn start_clients(&mut self, cx: &mut Context<'_, Store<A>>) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return cx.done() };
-        clients.journal = CallHistory::read(cx);
+        clients.history = CallHistory::read(cx);
         let mut found = Vec::new();
         cx.scan(PREFIX, |key, bytes| {
             let number = key.strip_prefix(PREFIX).and_then(|key| key.try_into().ok()).map(u32::from_be_bytes);
             found.extend(number.zip(postcard::from_bytes::<Client>(bytes).ok()));
         });
         clients.all.extend(found);
-        let first = place(cx.config, self.seat) * load.clients + 1;
+        let first = index(cx.config, self.seat) * load.clients + 1;
         let mut changed = Vec::new();
         for number in first..first + load.clients {
             clients.all.entry(number).or_insert_with(|| {
                 changed.push(number);
-                Client { place: Place::Here, moves: 0, asked: 0, over: 0, arrived: 0, token: Token::default() }
+                Client {
+                    location: Location::Here,
+                    moves: 0,
+                    asked: 0,
+                    completed: 0,
+                    arrived: 0,
+                    token: Token::default(),
+                }
             });
         }
         for (&number, client) in &mut clients.all {
-            if client.over < client.asked {
+            if client.completed < client.asked {
                 let call = OperationId { session: number.into(), number: client.asked.into() };
-                match clients.journal.entries().iter().rfind(|entry| entry.operation == call) {
+                match clients.history.entries().iter().rfind(|entry| entry.operation == call) {
                     // A torn write can keep a call's end in the history and lose the client's token. A call without an
                     // end has an unknown outcome.
                     Some(entry) => entry.end.iter().for_each(|end| client.token.label.merge(&end.label)),
                     // A torn write can also keep the call count and lose the history entry. That call was never sent.
-                    None => client.asked = client.over,
+                    None => client.asked = client.completed,
                 }
-                client.over = client.asked;
+                client.completed = client.asked;
                 changed.push(number);
             }
         }
-        clients.over = clients.journal.of_clients();
-        let numbers: Vec<(u32, Place, u32)> =
-            clients.all.iter().map(|(&number, client)| (number, client.place, client.moves)).collect();
+        clients.completed = clients.history.of_clients();
+        let numbers: Vec<(u32, Location, u32)> =
+            clients.all.iter().map(|(&number, client)| (number, client.location, client.moves)).collect();
         for number in changed {
             self.write_client(cx, number);
         }
-        for (number, place, moves) in numbers {
-            match place {
-                Place::Here => self.think(cx, number),
-                Place::Moving => self.resend_migration(cx, number, moves),
-                Place::Gone => {}
+        for (number, location, moves) in numbers {
+            match location {
+                Location::Here => self.think(cx, number),
+                Location::Moving => self.resend_migration(cx, number, moves),
+                Location::Gone => {}
             }
         }
         self.report(cx);
@@ -141,10 +152,10 @@ impl<A: Application> FrontEnd<A> {
     fn think(&mut self, cx: &mut Context<'_, Store<A>>, number: u32) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
-        if client.over >= load.calls {
+        if client.completed >= load.calls {
             return;
         }
-        if load.roam_after > 0 && client.over.saturating_sub(client.arrived) >= load.roam_after {
+        if load.roam_after > 0 && client.completed.saturating_sub(client.arrived) >= load.roam_after {
             return self.start_migration(cx, number);
         }
         let asked = client.asked;
@@ -161,7 +172,11 @@ impl<A: Application> FrontEnd<A> {
     ) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
-        if client.place != Place::Here || client.asked != asked || client.over != asked || asked >= load.calls {
+        if client.location != Location::Here
+            || client.asked != asked
+            || client.completed != asked
+            || asked >= load.calls
+        {
             return;
         }
         client.asked += 1;
@@ -186,8 +201,8 @@ impl<A: Application> FrontEnd<A> {
             patience: cx.config.delta,
         };
         self.write_client(cx, number);
-        if let Some(place) = self.submit(cx, out, client_call, Who::Client(number)) {
-            self.advance_session(cx, out, place);
+        if let Some(index) = self.submit(cx, out, client_call, Origin::Client(number)) {
+            self.advance_session(cx, out, index);
         }
     }
 
@@ -195,10 +210,10 @@ impl<A: Application> FrontEnd<A> {
     pub(super) fn client_answered(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, token: Token) {
         let Some(clients) = &mut self.clients else { return };
         let Some(client) = clients.all.get_mut(&number) else { return };
-        client.over = client.asked;
+        client.completed = client.asked;
         client.token.label.merge(&token.label);
         client.token.time = client.token.time.max(token.time);
-        clients.over += 1;
+        clients.completed += 1;
         self.write_client(cx, number);
         self.think(cx, number);
         self.report(cx);
@@ -212,10 +227,10 @@ impl<A: Application> FrontEnd<A> {
         client.moves += 1;
         let moves = client.moves;
         let is_alone = cx.config.front_ends < 2;
-        client.place = if is_alone { Place::Here } else { Place::Moving };
-        client.arrived = client.over;
-        if let Some(place) = self.sessions.place(handle)
-            && let Some(session) = self.sessions.at(place)
+        client.location = if is_alone { Location::Here } else { Location::Moving };
+        client.arrived = client.completed;
+        if let Some(index) = self.sessions.index(handle)
+            && let Some(session) = self.sessions.at(index)
         {
             // Its last call is still being delivered, and the session closes after that.
             session.closing = true;
@@ -228,19 +243,19 @@ impl<A: Application> FrontEnd<A> {
     pub(super) fn resend_migration(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, moves: u32) {
         let Some(clients) = &self.clients else { return };
         let Some(client) = clients.all.get(&number) else { return };
-        if client.place != Place::Moving || client.moves != moves {
+        if client.location != Location::Moving || client.moves != moves {
             return;
         }
         let Some(to) = next_front_end(cx, self.seat) else { return };
         let token = client.token.to_string();
-        cx.send(to, Message::Roam(ClientMigration { client: number, moves, calls: client.over, token }));
+        cx.send(to, Message::Roam(ClientMigration { client: number, moves, calls: client.completed, token }));
         cx.set_timer(cx.config.retry_after, crate::Timer::FrontEnd(Timer::Roam { client: number, moves }));
     }
 
     /// Handles a client that migrates here from another front end.
-    pub(crate) fn on_migration(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, roam: ClientMigration) {
+    pub(crate) fn on_migration(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, migration: ClientMigration) {
         let (Some(clients), Some(load)) = (&mut self.clients, &cx.config.load) else { return };
-        let ClientMigration { client: number, moves, calls, token } = roam;
+        let ClientMigration { client: number, moves, calls, token } = migration;
         let numbers = 1..=load.clients.saturating_mul(cx.config.front_ends);
         // A client makes at least one call before each migration.
         let is_valid = numbers.contains(&number) && moves <= calls && calls <= load.calls;
@@ -249,7 +264,8 @@ impl<A: Application> FrontEnd<A> {
         };
         let is_newer = clients.all.get(&number).is_none_or(|known| known.moves < moves);
         if is_newer {
-            let client = Client { place: Place::Here, moves, asked: calls, over: calls, arrived: calls, token };
+            let client =
+                Client { location: Location::Here, moves, asked: calls, completed: calls, arrived: calls, token };
             clients.all.insert(number, client);
             self.write_client(cx, number);
             self.think(cx, number);
@@ -262,8 +278,8 @@ impl<A: Application> FrontEnd<A> {
     pub(crate) fn on_arrived(&mut self, cx: &mut Context<'_, Store<A>>, number: u32, moves: u32) {
         let Some(clients) = &mut self.clients else { return };
         let client = clients.all.get_mut(&number);
-        if let Some(client) = client.filter(|client| client.place == Place::Moving && client.moves == moves) {
-            client.place = Place::Gone;
+        if let Some(client) = client.filter(|client| client.location == Location::Moving && client.moves == moves) {
+            client.location = Location::Gone;
             self.write_client(cx, number);
             self.report(cx);
         }
@@ -279,9 +295,9 @@ impl<A: Application> FrontEnd<A> {
     /// Reports the load's progress.
     fn report(&self, cx: &mut Context<'_, Store<A>>) {
         let (Some(clients), Some(load)) = (&self.clients, &cx.config.load) else { return };
-        let (over, all) = clients.progress(load);
-        cx.progress(TARGET, over, all);
-        if over == all {
+        let (completed, all) = clients.progress(load);
+        cx.progress(TARGET, completed, all);
+        if completed == all {
             cx.done();
         }
     }
@@ -297,6 +313,6 @@ impl Client {
 /// Returns the next front end, wrapping around.
 fn next_front_end<A: Application>(cx: &Context<'_, Store<A>>, seat: rumormill_core::Seat) -> Option<PeerId> {
     let Config { replicas, front_ends, .. } = cx.config;
-    let next = replicas + (place(cx.config, seat) + 1) % (*front_ends).max(1);
+    let next = replicas + (index(cx.config, seat) + 1) % (*front_ends).max(1);
     numbers(cx, seat, replicas + front_ends).get(next as usize).copied()
 }

@@ -170,8 +170,8 @@ impl Harness {
     fn wait(&mut self, span: Duration) -> Output {
         let until = self.peer.now + span;
         let mut all = Vec::new();
-        while let Some(place) = self.next_timer(until) {
-            let (at, timer) = self.timers.remove(place);
+        while let Some(index) = self.next_timer(until) {
+            let (at, timer) = self.timers.remove(index);
             self.peer.now = at;
             let effects = self.peer.timer(timer);
             all.extend(self.record(effects).0);
@@ -182,7 +182,7 @@ impl Harness {
 
     fn next_timer(&self, until: Instant) -> Option<usize> {
         let due = self.timers.iter().enumerate().filter(|(_, (at, _))| *at <= until);
-        due.min_by_key(|(_, (at, _))| *at).map(|(place, _)| place)
+        due.min_by_key(|(_, (at, _))| *at).map(|(index, _)| index)
     }
 }
 

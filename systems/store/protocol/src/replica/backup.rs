@@ -30,7 +30,7 @@ impl<A: Application> Replica<A> {
     /// The greatest time of any HLC timestamp that this replica has seen.
     #[must_use]
     pub fn latest_time(&self) -> u64 {
-        self.heard
+        self.latest_time
     }
 }
 
@@ -44,5 +44,5 @@ pub fn restored_disk(founders: Vec<PeerId>, time: u64, parts: Vec<(Vec<u8>, Vec<
         slices.push(slice);
     }
     let cursor = AppliedState { time, replicas: Replicas { version: 0, members: founders }, ..AppliedState::default() };
-    disk::of_checkpoint(Meta { heard: time, cursor, ..Meta::default() }, &slices)
+    disk::of_checkpoint(Meta { latest_time: time, cursor, ..Meta::default() }, &slices)
 }

@@ -29,9 +29,11 @@ pub(super) struct CallTable<A: Application> {
     expiry: BTreeSet<(u64, SessionId)>,
     /// Rows that have changed, while a checkpoint tracks changes.
     changed: BTreeSet<SessionId>,
-    is_noted: bool,
+    #[serde(rename = "is_noted")]
+    tracks_changes: bool,
     /// Acknowledgements from front ends that have not been gossiped yet.
-    news: BySession<u64>,
+    #[serde(rename = "news")]
+    pending_acks: BySession<u64>,
 }
 
 /// A session's row in the call table.
@@ -78,8 +80,8 @@ impl<A: Application> Default for CallTable<A> {
             logged: BTreeMap::new(),
             expiry: BTreeSet::new(),
             changed: BTreeSet::new(),
-            is_noted: false,
-            news: BySession::default(),
+            tracks_changes: false,
+            pending_acks: BySession::default(),
         }
     }
 }
@@ -142,21 +144,21 @@ impl<A: Application> CallTable<A> {
 
     /// Marks a call as executed and returns its session, in which the caller must [cache](Session::keep) the answer.
     /// Returns `None` for a duplicate, unless `again` is set.
-    pub(super) fn execute(&mut self, stamp: HlcTimestamp, again: bool) -> Option<&mut Session<A>> {
-        let CallId { session: id, number } = stamp.call;
+    pub(super) fn execute(&mut self, hlc: HlcTimestamp, again: bool) -> Option<&mut Session<A>> {
+        let CallId { session: id, number } = hlc.call;
         let expiry = &mut self.expiry;
         let session = self.sessions.get_or_insert_with(id, || {
-            expiry.insert((stamp.time, id));
+            expiry.insert((hlc.time, id));
             Session::default()
         });
         if !session.executed.insert(number) && !again {
             return None;
         }
-        session.newest = session.newest.max(stamp.time);
+        session.newest = session.newest.max(hlc.time);
         if !self.logged.is_empty() {
-            self.logged.remove(&stamp.call);
+            self.logged.remove(&hlc.call);
         }
-        if self.is_noted {
+        if self.tracks_changes {
             self.changed.insert(id);
         }
         Some(session)
@@ -181,36 +183,36 @@ impl<A: Application> CallTable<A> {
             if session.answers.is_empty() {
                 session.answers.shrink_to(1);
             }
-            if self.is_noted {
+            if self.tracks_changes {
                 self.changed.insert(id);
             }
-            if from_front_end && (self.news.len() < MAX_PENDING_ACKS || self.news.get(id).is_some()) {
-                self.news.insert(id, number);
+            if from_front_end && (self.pending_acks.len() < MAX_PENDING_ACKS || self.pending_acks.get(id).is_some()) {
+                self.pending_acks.insert(id, number);
             }
         }
     }
 
     /// Removes and returns the acknowledgements that are queued for gossip.
     pub(super) fn take_pending_acks(&mut self) -> Vec<CallId> {
-        let news = std::mem::take(&mut self.news);
-        news.after(None).map(|(session, &number)| CallId { session, number }).collect()
+        let pending_acks = std::mem::take(&mut self.pending_acks);
+        pending_acks.after(None).map(|(session, &number)| CallId { session, number }).collect()
     }
 
-    /// Applies the low watermark `floor`: drops sessions that have no later update, and treats gaps among the other
+    /// Applies `low_watermark`: drops sessions that have no later update, and treats gaps among the other
     /// sessions' earlier call numbers as calls that will never arrive.
-    pub(super) fn compact(&mut self, floor: u64) {
+    pub(super) fn compact(&mut self, low_watermark: u64) {
         debug_assert!(self.expiry.len() >= self.sessions.len(), "every row has an expiry time");
-        while let Some(&(time, id)) = self.expiry.first().filter(|(time, _)| *time < floor) {
+        while let Some(&(time, id)) = self.expiry.first().filter(|(time, _)| *time < low_watermark) {
             self.expiry.remove(&(time, id));
             let Some(session) = self.sessions.get_mut(id) else { continue };
-            if session.newest < floor {
+            if session.newest < low_watermark {
                 self.sessions.remove(id);
-                if self.is_noted {
+                if self.tracks_changes {
                     self.changed.insert(id);
                 }
                 continue;
             }
-            if session.executed.has_gaps() && session.mark.1 < floor {
+            if session.executed.has_gaps() && session.mark.1 < low_watermark {
                 // A session's call numbers and times increase together, so the missing calls are below the watermark.
                 session.executed.fill(session.mark.0);
                 session.mark = (session.executed.last(), session.newest);
@@ -220,9 +222,9 @@ impl<A: Application> CallTable<A> {
     }
 
     /// Starts or stops tracking changed rows.
-    pub(super) fn track_changes(&mut self, is_noted: bool) {
-        self.is_noted = is_noted;
-        if !is_noted {
+    pub(super) fn track_changes(&mut self, tracks_changes: bool) {
+        self.tracks_changes = tracks_changes;
+        if !tracks_changes {
             self.changed.clear();
         }
     }

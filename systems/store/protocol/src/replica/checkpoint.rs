@@ -55,21 +55,21 @@ impl<A: Application> Replica<A> {
     /// incarnations have retired, or if the membership has changed, so that a restart does not rely on former members.
     pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.disk.remove_obsolete_batches(cx);
-        let commands = self.consensus.cursor.index.saturating_sub(self.disk.decree);
+        let commands = self.consensus.cursor.index.saturating_sub(self.disk.applied_index);
         let log = self.disk.bytes + commands * LOG_COMMAND_BYTES;
         let is_long = log >= cx.config.checkpoint_after.max(self.disk.state.bytes);
         let is_changed = self.disk.members != self.consensus.cursor.replicas.version;
         let has_retired = self.members.ended.count() >= self.disk.retired + RETIRED_MAX;
-        if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed || has_retired) {
+        if self.active_checkpoint.is_none() && !self.has_no_state() && (is_long || is_changed || has_retired) {
             self.disk.begin_checkpoint();
-            self.saving = Some(Checkpoint::Parts(None));
+            self.active_checkpoint = Some(Checkpoint::Parts(None));
             self.continue_checkpoint(cx);
         }
     }
 
     /// Writes the next slice of the checkpoint.
     pub(super) fn continue_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(progress) = self.saving.take() else { return };
+        let Some(progress) = self.active_checkpoint.take() else { return };
         let (mut slice, most) = (Slice::default(), slice_bytes(cx.config));
         let next = match progress {
             Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
@@ -85,7 +85,7 @@ impl<A: Application> Replica<A> {
             }
         };
         self.disk.write_slice(cx, &slice);
-        self.saving = Some(next);
+        self.active_checkpoint = Some(next);
         cx.set_timer(PAUSE, crate::Timer::Replica(Timer::Save));
     }
 
@@ -133,7 +133,7 @@ impl<A: Application> Replica<A> {
 
     /// Makes the finished checkpoint the current one.
     fn commit_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>, mut slice: Slice) {
-        slice.trail = self.trail.steps().to_vec();
+        slice.history = self.history.steps().to_vec();
         self.disk.write_slice(cx, &slice);
         self.disk.end_checkpoint(cx, self.meta());
         self.stop_checkpoint();
@@ -141,7 +141,7 @@ impl<A: Application> Replica<A> {
 
     /// Stops tracking changes for a checkpoint.
     pub(super) fn stop_checkpoint(&mut self) {
-        self.saving = None;
+        self.active_checkpoint = None;
         self.changed.track_nothing();
         self.calls.track_changes(false);
     }
@@ -158,7 +158,7 @@ impl<A: Application> Replica<A> {
                 Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
                 Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
                 Checkpoint::Changes(_) => {
-                    cx.persist(disk::LOW_WATERMARK, &self.floors.own().to_be_bytes());
+                    cx.persist(disk::LOW_WATERMARK, &self.low_watermarks.own().to_be_bytes());
                     self.write_incarnation(cx);
                     return self.commit_checkpoint(cx, slice);
                 }

@@ -13,7 +13,8 @@ pub(super) struct Slice {
     parts: Vec<(Bytes, Option<Bytes>)>,
     rows: Vec<(SessionId, Option<Bytes>)>,
     /// The execution history of the whole state, if one is recorded. Only the last slice has it.
-    pub(super) trail: Vec<Executed>,
+    #[serde(rename = "trail")]
+    pub(super) history: Vec<Executed>,
     /// Approximate size of the parts and rows.
     #[serde(skip)]
     pub(super) bytes: usize,
@@ -37,7 +38,7 @@ impl Slice {
         self,
         parts: &mut BTreeMap<Vec<u8>, Vec<u8>>,
         rows: &mut BTreeMap<SessionId, Vec<u8>>,
-        trail: &mut Vec<Executed>,
+        history: &mut Vec<Executed>,
     ) {
         for (key, part) in self.parts {
             match part {
@@ -51,6 +52,6 @@ impl Slice {
                 None => drop(rows.remove(&id)),
             }
         }
-        trail.extend(self.trail);
+        history.extend(self.history);
     }
 }

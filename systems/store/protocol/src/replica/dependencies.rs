@@ -41,12 +41,12 @@ impl Waiting {
     }
 
     /// Removes and returns the waiters to wake now that an entry of the value timestamp has reached `number`.
-    pub(super) fn rise(&mut self, slot: Slot, number: u64) -> SmallVec<[Waiter; 2]> {
-        let mut risen = SmallVec::new();
+    pub(super) fn take_ready(&mut self, slot: Slot, number: u64) -> SmallVec<[Waiter; 2]> {
+        let mut woken = SmallVec::new();
         while let Some((&key, _)) = self.lacking.range((slot, 0)..=(slot, number)).next() {
-            risen.extend(self.lacking.remove(&key).unwrap_or_default());
+            woken.extend(self.lacking.remove(&key).unwrap_or_default());
         }
-        risen
+        woken
     }
 
     /// Returns each awaited stream with the highest update number awaited in it.
@@ -96,11 +96,11 @@ mod tests {
         waiting.wait((slot(1), 5), Waiter::Chain(2));
         waiting.wait((slot(1), 7), Waiter::Chain(3));
         waiting.wait((slot(2), 1), Waiter::Chain(4));
-        let risen = |waiting: &mut Waiting, replica, number| waiting.rise(slot(replica), number).into_vec();
+        let woken = |waiting: &mut Waiting, replica, number| waiting.take_ready(slot(replica), number).into_vec();
         assert_eq!(waiting.lacks().as_slice(), [(slot(2), 1), (slot(1), 7)]);
-        assert_eq!(risen(&mut waiting, 1, 4), []);
-        assert_eq!(risen(&mut waiting, 1, 6), [Waiter::Chain(1), Waiter::Chain(2)]);
-        assert_eq!(risen(&mut waiting, 1, 7), [Waiter::Chain(3)]);
+        assert_eq!(woken(&mut waiting, 1, 4), []);
+        assert_eq!(woken(&mut waiting, 1, 6), [Waiter::Chain(1), Waiter::Chain(2)]);
+        assert_eq!(woken(&mut waiting, 1, 7), [Waiter::Chain(3)]);
         assert_eq!(waiting.lacks().as_slice(), [(slot(2), 1)]);
         assert_eq!((waiting.take(), waiting.is_empty()), (vec![Waiter::Chain(4)], true));
     }

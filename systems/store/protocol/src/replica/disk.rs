@@ -46,9 +46,11 @@ pub(super) struct Meta {
     /// The updates that had been truncated from the log.
     pub(super) collected: Timestamp,
     /// The greatest HLC time seen.
-    pub(super) heard: u64,
+    #[serde(rename = "heard")]
+    pub(super) latest_time: u64,
     /// The store's low watermark: no earlier update will be executed.
-    pub(super) settled: u64,
+    #[serde(rename = "settled")]
+    pub(super) store_low_watermark: u64,
     /// The state produced by the applied log commands.
     pub(super) cursor: AppliedState,
     /// Retired incarnations, in the order of retirement.
@@ -88,7 +90,8 @@ pub(super) struct Disk {
     /// The same count for each earlier batch.
     left: BTreeMap<u64, u32>,
     /// Batches that can be deleted, because their records are in the checkpoint and have left the log.
-    spent: VecDeque<u64>,
+    #[serde(rename = "spent")]
+    obsolete: VecDeque<u64>,
     /// Bytes of records written since the last checkpoint.
     pub(super) bytes: u64,
     /// The last checkpoint.
@@ -96,7 +99,8 @@ pub(super) struct Disk {
     /// Its membership version ([`Replicas::version`](crate::Replicas::version)).
     pub(super) members: u64,
     /// Raft log index of its last applied command.
-    pub(super) decree: u64,
+    #[serde(rename = "decree")]
+    pub(super) applied_index: u64,
     /// The number of incarnations that had retired at the last checkpoint.
     pub(super) retired: u64,
     /// The checkpoint that is being written.
@@ -107,10 +111,10 @@ pub(super) struct Disk {
 pub(super) struct Image<A: Application> {
     pub(super) meta: Meta,
     pub(super) incarnation: Incarnation,
-    pub(super) floor: u64,
+    pub(super) low_watermark: u64,
     pub(super) parts: BTreeMap<Vec<u8>, Vec<u8>>,
     pub(super) rows: BTreeMap<SessionId, Vec<u8>>,
-    pub(super) trail: Vec<Executed>,
+    pub(super) history: Vec<Executed>,
     /// The records, each with its batch number.
     pub(super) records: Vec<(Arc<Packed<A>>, u64)>,
     /// The keys of slices of earlier or unfinished checkpoints.
@@ -131,8 +135,8 @@ fn key(prefix: &[u8], rest: &[u8]) -> Vec<u8> {
     [prefix, rest].concat()
 }
 
-fn slice_key(generation: u64, place: u32) -> Vec<u8> {
-    [STATE, &generation.to_be_bytes(), &place.to_be_bytes()].concat()
+fn slice_key(generation: u64, index: u32) -> Vec<u8> {
+    [STATE, &generation.to_be_bytes(), &index.to_be_bytes()].concat()
 }
 
 impl Meta {
@@ -198,7 +202,7 @@ impl Disk {
 
     /// Deletes a bounded number of obsolete batches.
     pub(super) fn remove_obsolete_batches<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
-        for batch in self.spent.drain(..self.spent.len().min(MAX_REMOVED)) {
+        for batch in self.obsolete.drain(..self.obsolete.len().min(MAX_REMOVED)) {
             cx.write_behind(key(LOG, &batch.to_be_bytes()), None);
         }
     }
@@ -220,17 +224,18 @@ impl Disk {
     pub(super) fn end_checkpoint<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
         // Close the batch first: later records must not be replayed onto the old checkpoint.
         self.write(cx);
-        (self.members, self.decree, self.retired) = (meta.cursor.replicas.version, meta.cursor.index, meta.retired());
+        (self.members, self.applied_index, self.retired) =
+            (meta.cursor.replicas.version, meta.cursor.index, meta.retired());
         cx.write(META.to_vec(), Some(encode(&Meta { slices: self.next, ..meta })));
         let before = std::mem::replace(&mut self.state, self.next);
-        (0..before.count).for_each(|place| cx.write(slice_key(before.generation, place), None));
-        let (current, spent) = (self.batch, &mut self.spent);
+        (0..before.count).for_each(|index| cx.write(slice_key(before.generation, index), None));
+        let (current, obsolete) = (self.batch, &mut self.obsolete);
         self.left.retain(|&batch, &mut left| {
-            let is_spent = left == 0 && batch < current;
-            if is_spent {
-                spent.push_back(batch);
+            let is_obsolete = left == 0 && batch < current;
+            if is_obsolete {
+                obsolete.push_back(batch);
             }
-            !is_spent
+            !is_obsolete
         });
         self.bytes = 0;
     }
@@ -262,7 +267,7 @@ pub(super) fn set_aside<A: Application>(cx: &mut Context<'_, Store<A>>) {
 
 /// The records of a disk that holds this checkpoint and nothing else.
 pub(super) fn of_checkpoint(meta: Meta, slices: &[Slice]) -> Vec<(Vec<u8>, Vec<u8>)> {
-    let mut records: Vec<_> = (0..).zip(slices).map(|(place, slice)| (slice_key(1, place), encode(slice))).collect();
+    let mut records: Vec<_> = (0..).zip(slices).map(|(index, slice)| (slice_key(1, index), encode(slice))).collect();
     let bytes = records.iter().map(|(_, slice)| slice.len() as u64).sum();
     let slices = Slices { generation: 1, count: slices.len() as u32, bytes };
     records.push((INCARNATION.to_vec(), encode(&Incarnation::default())));
@@ -291,17 +296,17 @@ pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<
     let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its state metadata is malformed")?;
     let incarnation = cx.stored(INCARNATION).ok_or("its incarnation is missing")?;
     let incarnation = postcard::from_bytes(&incarnation).map_err(|_| "its incarnation is malformed")?;
-    let floor = match cx.stored(LOW_WATERMARK).map(<[u8; 8]>::try_from) {
+    let low_watermark = match cx.stored(LOW_WATERMARK).map(<[u8; 8]>::try_from) {
         Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its low watermark is malformed")?,
         None => 0,
     };
     if !cx.stored(BARRIER).is_none_or(|barrier| consensus::is_barrier(&barrier)) {
         return Err("its last barrier is malformed");
     }
-    let (members, decree) = (meta.cursor.replicas.version, meta.cursor.index);
-    let disk = Disk { state: meta.slices, members, decree, retired: meta.retired(), ..Disk::default() };
-    let (parts, rows, trail, records) = (BTreeMap::new(), BTreeMap::new(), Vec::new(), Vec::new());
-    let mut image = Image { meta, incarnation, floor, parts, rows, trail, records, stale: Vec::new(), disk };
+    let (members, applied_index) = (meta.cursor.replicas.version, meta.cursor.index);
+    let disk = Disk { state: meta.slices, members, applied_index, retired: meta.retired(), ..Disk::default() };
+    let (parts, rows, history, records) = (BTreeMap::new(), BTreeMap::new(), Vec::new(), Vec::new());
+    let mut image = Image { meta, incarnation, low_watermark, parts, rows, history, records, stale: Vec::new(), disk };
     image.read_state(cx)?;
     image.read_log(cx)?;
     Ok(Some(image))
@@ -324,13 +329,13 @@ impl<A: Application> Image<A> {
             }
         });
         let names = slices.iter().map(|(name, _)| name.as_slice());
-        if !names.eq((0..count).map(|place| slice_key(generation, place))) {
+        if !names.eq((0..count).map(|index| slice_key(generation, index))) {
             return Err("its state is incomplete");
         }
         self.stale = others;
         for (_, bytes) in slices {
             let slice: Slice = postcard::from_bytes(&bytes).map_err(|_| "a slice of its state is malformed")?;
-            slice.apply_to(&mut self.parts, &mut self.rows, &mut self.trail);
+            slice.apply_to(&mut self.parts, &mut self.rows, &mut self.history);
         }
         Ok(())
     }

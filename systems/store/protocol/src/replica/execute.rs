@@ -43,7 +43,7 @@ impl<A: Application> Replica<A> {
     /// Appends an already validated record to the log, and executes it if possible.
     fn put(&mut self, cx: &mut Context<'_, Store<A>>, record: Arc<Packed<A>>, batch: u64) -> Option<A::Answer> {
         let (slot, number) = (record.slot, record.number);
-        self.heard = self.heard.max(record.stamp.time);
+        self.latest_time = self.latest_time.max(record.stamp.time);
         // The value may already include this record, from a checkpoint or a snapshot.
         let executed = number <= self.adopted.get(slot) && self.members.ended.covers(&self.adopted, &record.ts());
         self.log.append(Entry { record: Arc::clone(&record), executed, batch });
@@ -92,7 +92,7 @@ impl<A: Application> Replica<A> {
         if let Some(session) = self.calls.execute(record.stamp, executes_duplicates) {
             let returned = self.value.update(record.stamp, &record.update, &mut self.changed);
             session.keep(record.stamp.call.number, at, returned.clone());
-            self.trail.execute(record.stamp);
+            self.history.execute(record.stamp);
             self.counts.executed += 1;
             answer = Some(returned);
         } else {
@@ -120,12 +120,12 @@ impl<A: Application> Replica<A> {
 
     /// Wakes the waiters for up to `number` updates of a stream.
     fn wake(&mut self, slot: Slot, number: u64) {
-        for waiter in self.waiting.rise(slot, number) {
+        for waiter in self.waiting.take_ready(slot, number) {
             match waiter {
                 Waiter::Chain(number) => self.ready.chains.push_back(number),
                 Waiter::Record { slot, number } => {
-                    let stamp = self.log.get(slot, number).map(|entry| entry.record.stamp);
-                    self.ready.records.extend(stamp.map(|stamp| (stamp, slot, number)));
+                    let hlc = self.log.get(slot, number).map(|entry| entry.record.stamp);
+                    self.ready.records.extend(hlc.map(|hlc| (hlc, slot, number)));
                 }
             }
         }
@@ -216,21 +216,21 @@ impl<A: Application> Replica<A> {
 
     /// Returns whether a record is on enough disks to be executed.
     pub(super) fn is_stable(&self, cx: &Context<'_, Store<A>>, slot: Slot, number: u64) -> bool {
-        let holders = write_quorum(cx.config.ack);
+        let quorum = write_quorum(cx.config.ack);
         // A committed Raft entry is on the disks of a majority.
-        let is_agreed = slot == Slot::FORCED && holders <= self.members.replicas.members.len() / 2 + 1;
-        holders == 1 || is_agreed || number <= self.stable.get(slot)
+        let is_agreed = slot == Slot::FORCED && quorum <= self.members.replicas.members.len() / 2 + 1;
+        quorum == 1 || is_agreed || number <= self.stable.get(slot)
     }
 
     /// Executes the records that have become stable according to the timestamp table.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let holders = write_quorum(cx.config.ack);
-        if holders == 1 {
+        let quorum = write_quorum(cx.config.ack);
+        if quorum == 1 {
             return;
         }
         let held: Vec<(Slot, u64)> = self.log.held().parts().collect();
         for (slot, own) in held.into_iter().filter(|&(slot, _)| slot != Slot::RETIRED) {
-            let (before, stable) = (self.stable.get(slot), self.members.held_by(holders, slot, own));
+            let (before, stable) = (self.stable.get(slot), self.members.held_by(quorum, slot, own));
             if stable <= before {
                 continue;
             }
@@ -242,8 +242,8 @@ impl<A: Application> Replica<A> {
                 self.offer(cx, &record);
                 self.execute_ready(cx);
                 // Calls that do not wait for a result are answered once the record is stable, even if not executed.
-                for owed in self.parked.due((slot, record.number), |owed| !owed.wait) {
-                    self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(&record.ts()), Ok(None));
+                for deferred in self.parked.due((slot, record.number), |deferred| !deferred.wait) {
+                    self.reply(cx, deferred.front, (deferred.id, true), Seen::Exactly(&record.ts()), Ok(None));
                 }
             }
         }

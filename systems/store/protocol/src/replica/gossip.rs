@@ -63,7 +63,7 @@ impl<A: Application> Replica<A> {
 
     /// Gossips to every member that lacks something or has not been sent anything for a while.
     pub(super) fn gossip_round(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let (now, every, floor) = (cx.now, cx.config.gossip_every, self.floors.own());
+        let (now, every, low_watermark) = (cx.now, cx.config.gossip_every, self.low_watermarks.own());
         self.relay.sample(now, every * 2, self.log.held());
         let acks = self.calls.take_pending_acks();
         for peer in self.members.others() {
@@ -72,16 +72,17 @@ impl<A: Application> Replica<A> {
             // Unacknowledged records are presumed lost, and sending resumes from what the member last reported.
             if !row.holds.covers(&row.sent) && now.since(row.sent_at) > RESEND_AFTER.max(every * 2) {
                 row.sent.clone_from(&row.holds);
-                (row.in_flight, row.unasked) = (0, 0);
+                (row.in_flight, row.bytes_since_ack_request) = (0, 0);
             }
             let held = self.log.held();
             let has_all = ended.covers(&row.holds, held);
-            let is_current = row.told == *held && row.told_floor == floor && has_all && acks.is_empty();
-            if !is_current || now.since(row.told_at) >= every * SILENT_ROUNDS {
+            let is_current =
+                row.gossiped == *held && row.gossiped_low_watermark == low_watermark && has_all && acks.is_empty();
+            if !is_current || now.since(row.gossiped_at) >= every * SILENT_ROUNDS {
                 self.send_gossip(cx, peer, None, GossipReason::Round, acks.clone());
             }
         }
-        self.told_of = self.counts.taken;
+        self.accepted_at_last_gossip = self.counts.taken;
     }
 
     /// Gossips to all other members at once, on request.
@@ -99,19 +100,19 @@ impl<A: Application> Replica<A> {
         for peer in self.members.others() {
             self.send_gossip(cx, peer, None, why, acks.clone());
         }
-        self.told_of = self.counts.taken;
+        self.accepted_at_last_gossip = self.counts.taken;
     }
 
     /// Gossips new updates before the next round if there are many, or if calls wait for them to be replicated.
     pub(super) fn gossip_eagerly(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let unsent = self.counts.taken - self.told_of;
+        let unsent = self.counts.taken - self.accepted_at_last_gossip;
         if unsent == 0 || (unsent < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
             return;
         }
         for peer in self.members.others() {
             self.send_gossip(cx, peer, None, GossipReason::Updates, Vec::new());
         }
-        self.told_of = self.counts.taken;
+        self.accepted_at_last_gossip = self.counts.taken;
     }
 
     /// Handles a replica's request for the updates that it lacks.
@@ -181,22 +182,27 @@ impl<A: Application> Replica<A> {
                 return;
             }
             let Some(row) = self.members.row(peer) else { return };
-            row.unasked += bytes;
-            let is_asked = !records.is_empty() && (is_waited_for || row.unasked >= ACK_AFTER_BYTES);
+            row.bytes_since_ack_request += bytes;
+            let is_asked = !records.is_empty() && (is_waited_for || row.bytes_since_ack_request >= ACK_AFTER_BYTES);
             if is_asked {
-                (row.in_flight, row.unasked) = (row.in_flight + 1, 0);
+                (row.in_flight, row.bytes_since_ack_request) = (row.in_flight + 1, 0);
             }
             let is_last = complete || records.is_empty() || row.in_flight >= WINDOW;
             let answer = is_asked || why == GossipReason::Hello || !complete && is_last;
-            row.record_sent(cx.now, (&upto, self.log.held()), (!records.is_empty(), complete), self.floors.own());
+            row.record_sent(
+                cx.now,
+                (&upto, self.log.held()),
+                (!records.is_empty(), complete),
+                self.low_watermarks.own(),
+            );
             let gossip = Gossip {
-                from: self.line,
+                from: self.own_slot,
                 upto: upto.clone(),
                 since: since.clone(),
                 held: self.log.held().clone(),
                 value: self.value_timestamp.clone(),
-                floor: self.floors.own(),
-                time: self.heard,
+                floor: self.low_watermarks.own(),
+                time: self.latest_time,
                 answer,
                 records,
                 finished: std::mem::take(&mut finished),
@@ -237,7 +243,7 @@ impl<A: Application> Replica<A> {
         if self.is_stopped() || matches!(why, GossipReason::Asked | GossipReason::Hello) {
             return all;
         }
-        let is_own = |slot: Slot| slot == self.line || slot == Slot::FORCED || slot == Slot::RETIRED;
+        let is_own = |slot: Slot| slot == self.own_slot || slot == Slot::FORCED || slot == Slot::RETIRED;
         for (slot, count) in held.parts().filter(|&(slot, _)| !is_own(slot) && self.members.ended.get(slot).is_none()) {
             all.set(slot, count.min(self.relay.held.get(slot).max(since.get(slot))));
         }
@@ -265,7 +271,7 @@ impl<A: Application> Replica<A> {
         }
         row.record_report(&gossip.held, &gossip.value);
         self.counts.gossip_received += 1;
-        self.heard = self.heard.max(gossip.time);
+        self.latest_time = self.latest_time.max(gossip.time);
         self.calls.finish(&gossip.finished, false);
         if self.has_no_state() || !self.takes_records() {
             return;
@@ -296,7 +302,7 @@ impl<A: Application> Replica<A> {
         }
         // Only this replica appends to its own stream, and a retired stream does not grow.
         let has_ended = self.members.ended.get(record.slot).is_some_and(|ended| record.number > ended.last);
-        if record.slot == self.line || has_ended {
+        if record.slot == self.own_slot || has_ended {
             return;
         }
         if self.take(cx, record) == Err(AppendError::TooManyStreams) {
@@ -314,7 +320,7 @@ impl<A: Application> Replica<A> {
         let mut upto = upto.clone();
         ended.expand(&mut upto, ended.after(self.executed_retirements()));
         // Ordered updates and retirements arrive through the consensus log.
-        let is_gossiped = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::RETIRED;
+        let is_gossiped = |slot: Slot| slot != self.own_slot && slot != Slot::FORCED && slot != Slot::RETIRED;
         let is_lacking = |&(slot, count): &(Slot, u64)| is_gossiped(slot) && !ended.covers_entry(held, slot, count);
         let mut short = upto.parts().filter(is_lacking).peekable();
         if short.peek().is_none() {
@@ -377,7 +383,7 @@ impl Row {
         now: Instant,
         (upto, held): (&Timestamp, &Timestamp),
         (updates, complete): (bool, bool),
-        floor: u64,
+        low_watermark: u64,
     ) {
         if updates {
             self.sent.merge(upto);
@@ -386,8 +392,8 @@ impl Row {
             self.sent_at = now;
         }
         self.more = !complete;
-        self.told.clone_from(held);
-        (self.told_at, self.told_floor) = (now, floor);
+        self.gossiped.clone_from(held);
+        (self.gossiped_at, self.gossiped_low_watermark) = (now, low_watermark);
     }
 
     /// Merges the replica and value timestamps that the member reported.

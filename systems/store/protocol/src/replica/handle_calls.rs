@@ -9,7 +9,7 @@ use super::Replica;
 use super::call_table::Known;
 use super::log::MAX_LOG;
 use super::outbox::Seen;
-use super::parked::{Chain, Owed};
+use super::parked::{Chain, DeferredAnswer};
 use crate::{
     Ack, Application, Call, Calls, HlcTimestamp, Indication, InjectedBug, Op, Order, Ordered, Packed, Record, Refusal,
     RetiredIncarnation, Service, SessionId, Slot, Store, Timestamp,
@@ -176,7 +176,7 @@ impl<A: Application> Replica<A> {
             }
         }
         // Only this replica appends to its own stream, so an update beyond its end has not been accepted anywhere.
-        (prev.get(self.line) > self.log.held().get(self.line)).then_some(Refusal::Unknown)
+        (prev.get(self.own_slot) > self.log.held().get(self.own_slot)).then_some(Refusal::Unknown)
     }
 
     fn query(&mut self, cx: &mut Context<'_, Store<A>>, arrival: Arrival<A>) -> ChainProgress {
@@ -212,14 +212,14 @@ impl<A: Application> Replica<A> {
         // An update that is accepted after a barrier must follow that barrier's immediate updates at every replica.
         prev.raise(Slot::FORCED, self.consensus.cursor.fenced);
         let Call { id, time, order, wait, op: Op::Update(update), .. } = call else { return ChainProgress::Seen(prev) };
-        let (slot, number) = (self.line, self.log.held().get(self.line) + 1);
+        let (slot, number) = (self.own_slot, self.log.held().get(self.own_slot) + 1);
         debug_assert!(prev.get(slot) < number, "an update does not depend on itself or its successors");
         debug_assert!(
-            time >= self.floors.store() || cx.config.flaw == Some(InjectedBug::DeltaTooShort),
+            time >= self.low_watermarks.store() || cx.config.flaw == Some(InjectedBug::DeltaTooShort),
             "no update is accepted below the store's low watermark"
         );
-        let stamp = HlcTimestamp { time, call: id };
-        let record = Record { prev: prev.clone(), slot, number, stamp, order, update };
+        let hlc = HlcTimestamp { time, call: id };
+        let record = Record { prev: prev.clone(), slot, number, stamp: hlc, order, update };
         let executed = self.take(cx, Arc::new(Packed::new(record))).unwrap_or_default();
         self.counts.taken += 1;
         prev.raise(slot, number);
@@ -231,7 +231,7 @@ impl<A: Application> Replica<A> {
                 };
                 self.reply(cx, front, (id, true), seen, Ok(wait.then_some(answer)));
             }
-            None => self.answer_later(cx, (slot, number), &prev, Owed { front, id, wait }),
+            None => self.answer_later(cx, (slot, number), &prev, DeferredAnswer { front, id, wait }),
         }
         ChainProgress::Seen(prev)
     }
@@ -258,8 +258,8 @@ impl<A: Application> Replica<A> {
             return self.refuse(cx, front, &call, refusal);
         }
         if let (Order::Forced, Op::Update(update)) = (call.order, call.op) {
-            let owed = Owed { front, id: call.id, wait: call.wait };
-            self.force(cx, Ordered { call: call.id, prev, time: call.time, update }, owed);
+            let deferred = DeferredAnswer { front, id: call.id, wait: call.wait };
+            self.force(cx, Ordered { call: call.id, prev, time: call.time, update }, deferred);
         }
         // A front end sends no further calls of the session until this one is answered.
         ChainProgress::Refused(Refusal::Overloaded)
@@ -300,7 +300,7 @@ impl<A: Application> Replica<A> {
                 if let Some(entry) = self.log.get(slot, number) {
                     let ts = self.without_lost(entry.record.ts());
                     prev.merge(&ts);
-                    self.answer_later(cx, (slot, number), &ts, Owed { front, id: call.id, wait: call.wait });
+                    self.answer_later(cx, (slot, number), &ts, DeferredAnswer { front, id: call.id, wait: call.wait });
                 }
             }
         }
@@ -311,7 +311,7 @@ impl<A: Application> Replica<A> {
     /// updates that are not executed here, and the acknowledgement, which never will be.
     fn overstated_timestamp(&self) -> Timestamp {
         let mut held = self.log.held().clone();
-        held.raise(self.line, held.get(self.line) + 1);
+        held.raise(self.own_slot, held.get(self.own_slot) + 1);
         held
     }
 
@@ -323,17 +323,23 @@ impl<A: Application> Replica<A> {
     }
 
     /// Answers a call whose record is logged but not executed. Only a stable one that needs no result is answered now.
-    pub(super) fn answer_later(&mut self, cx: &mut Context<'_, Store<A>>, at: (Slot, u64), ts: &Timestamp, owed: Owed) {
-        if !owed.wait && self.is_stable(cx, at.0, at.1) {
-            self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(ts), Ok(None));
+    pub(super) fn answer_later(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        at: (Slot, u64),
+        ts: &Timestamp,
+        deferred: DeferredAnswer,
+    ) {
+        if !deferred.wait && self.is_stable(cx, at.0, at.1) {
+            self.reply(cx, deferred.front, (deferred.id, true), Seen::Exactly(ts), Ok(None));
         } else {
-            self.parked.defer_answer(at, owed);
+            self.parked.defer_answer(at, deferred);
         }
     }
 
     /// Sends the answers that were waiting for a record to be executed.
     pub(super) fn send_deferred_answers(&mut self, cx: &mut Context<'_, Store<A>>, record: &Record<A>) {
-        for Owed { front, id, wait } in self.parked.due((record.slot, record.number), |_| true) {
+        for DeferredAnswer { front, id, wait } in self.parked.due((record.slot, record.number), |_| true) {
             let answer = match self.calls.find(id) {
                 Known::Executed(Some(kept)) if wait => Some(kept.answer.clone()),
                 _ => None,
@@ -350,7 +356,7 @@ impl<A: Application> Replica<A> {
             return Some(Refusal::Early);
         }
         // Injected bug: late calls are accepted.
-        let late = time.saturating_add(delta) < now || time < self.floors.own();
+        let late = time.saturating_add(delta) < now || time < self.low_watermarks.own();
         (late && cx.config.flaw != Some(InjectedBug::DeltaTooShort)).then_some(Refusal::Late)
     }
 
@@ -363,7 +369,7 @@ impl<A: Application> Replica<A> {
 
     fn capacity_refusal(&self, session: SessionId) -> Option<Refusal> {
         let full = self.log.len() >= MAX_LOG
-            || !self.log.has_room(self.line)
+            || !self.log.has_room(self.own_slot)
             || self.parked.is_full()
             || !self.calls.has_room(session);
         full.then_some(Refusal::Overloaded)
@@ -391,7 +397,7 @@ impl<A: Application> Replica<A> {
         result: Result<Option<A::Answer>, Refusal>,
     ) {
         if self.outbox.answer(front, call, seen, result) {
-            self.outbox.send(cx, &self.value_timestamp, self.heard);
+            self.outbox.send(cx, &self.value_timestamp, self.latest_time);
         }
     }
 }

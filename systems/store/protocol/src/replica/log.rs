@@ -26,7 +26,8 @@ pub(super) struct Log<A: Application> {
     /// The truncated prefix of each stream.
     collected: Timestamp,
     /// The remaining records of each stream.
-    lines: BTreeMap<Slot, VecDeque<Entry<A>>>,
+    #[serde(rename = "lines")]
+    streams: BTreeMap<Slot, VecDeque<Entry<A>>>,
     len: usize,
 }
 
@@ -66,7 +67,7 @@ impl<A: Application> Log<A> {
             replica_timestamp: collected.clone(),
             executed: collected.clone(),
             collected,
-            lines: BTreeMap::new(),
+            streams: BTreeMap::new(),
             len: 0,
         }
     }
@@ -106,7 +107,7 @@ impl<A: Application> Log<A> {
 
     /// Drops a retired stream's entry from the timestamps. Returns false, and does nothing, if it still has records.
     pub(super) fn drop_stream(&mut self, slot: Slot) -> bool {
-        let is_empty = !self.lines.contains_key(&slot);
+        let is_empty = !self.streams.contains_key(&slot);
         if is_empty {
             for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
                 timestamp.set(slot, 0);
@@ -117,7 +118,7 @@ impl<A: Application> Log<A> {
 
     /// Returns the streams that have records in the log.
     pub(super) fn slots(&self) -> impl Iterator<Item = Slot> {
-        self.lines.keys().copied()
+        self.streams.keys().copied()
     }
 
     /// Checks that a record can be appended.
@@ -143,21 +144,21 @@ impl<A: Application> Log<A> {
         if entry.executed && self.executed.get(slot) == number - 1 {
             self.executed.raise(slot, number);
         }
-        self.lines.entry(slot).or_default().push_back(entry);
+        self.streams.entry(slot).or_default().push_back(entry);
         self.len += 1;
     }
 
     pub(super) fn get(&self, slot: Slot, number: u64) -> Option<&Entry<A>> {
-        let place = number.checked_sub(self.collected.get(slot).saturating_add(1))?;
-        self.lines.get(&slot)?.get(usize::try_from(place).ok()?)
+        let index = number.checked_sub(self.collected.get(slot).saturating_add(1))?;
+        self.streams.get(&slot)?.get(usize::try_from(index).ok()?)
     }
 
     /// Marks a record as executed. Returns false if it already was, or is not in the log.
     pub(super) fn execute(&mut self, slot: Slot, number: u64) -> bool {
         let first = self.collected.get(slot).saturating_add(1);
-        let place = number.checked_sub(first).and_then(|place| usize::try_from(place).ok());
-        let Some((stream, place)) = self.lines.get_mut(&slot).zip(place) else { return false };
-        if stream.get_mut(place).is_none_or(|entry| std::mem::replace(&mut entry.executed, true)) {
+        let index = number.checked_sub(first).and_then(|index| usize::try_from(index).ok());
+        let Some((stream, index)) = self.streams.get_mut(&slot).zip(index) else { return false };
+        if stream.get_mut(index).is_none_or(|entry| std::mem::replace(&mut entry.executed, true)) {
             return false;
         }
         let mut done = self.executed.get(slot);
@@ -173,7 +174,7 @@ impl<A: Application> Log<A> {
 
     /// Truncates the executed records that all members hold, as `known` reports per stream. Calls `gone` for each.
     pub(super) fn collect(&mut self, known: impl Fn(Slot) -> u64, mut gone: impl FnMut(&Entry<A>)) {
-        for (&slot, stream) in &mut self.lines {
+        for (&slot, stream) in &mut self.streams {
             debug_assert!(
                 slot == Slot::RETIRED
                     || self.collected.get(slot) + stream.len() as u64 == self.replica_timestamp.get(slot),
@@ -194,25 +195,25 @@ impl<A: Application> Log<A> {
                 stream.shrink_to(stream.len() * 2);
             }
         }
-        self.lines.retain(|_, stream| !stream.is_empty());
+        self.streams.retain(|_, stream| !stream.is_empty());
     }
 
     /// Returns the records between two timestamps, merging the streams by HLC timestamp and preserving the order within
     /// each. HLC order extends the causal order, so a receiver can execute most of them on arrival.
     pub(super) fn between<'a>(&'a self, since: &Timestamp, upto: &Timestamp) -> Between<'a, A> {
-        let heads = self.lines.iter().map(|(&slot, stream)| {
-            let place = |timestamp: &Timestamp| {
-                let place = timestamp.get(slot).saturating_sub(self.collected.get(slot));
-                usize::try_from(place).unwrap_or(usize::MAX).min(stream.len())
+        let heads = self.streams.iter().map(|(&slot, stream)| {
+            let index = |timestamp: &Timestamp| {
+                let index = timestamp.get(slot).saturating_sub(self.collected.get(slot));
+                usize::try_from(index).unwrap_or(usize::MAX).min(stream.len())
             };
-            stream.range(place(since).min(place(upto))..place(upto))
+            stream.range(index(since).min(index(upto))..index(upto))
         });
         Between { heads: heads.map(Iterator::peekable).collect() }
     }
 
     /// Returns all records, stream by stream.
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry<A>> {
-        self.lines.values().flatten()
+        self.streams.values().flatten()
     }
 
     /// Returns the records of one stream numbered `from` to `to`, inclusive.
@@ -234,9 +235,9 @@ impl<'a, A: Application> Iterator for Between<'a, A> {
         if let [stream] = &mut self.heads[..] {
             return stream.next();
         }
-        let stamped = |stream: &mut Peekable<Iter<'a, Entry<A>>>| stream.peek().map(|entry| entry.record.stamp);
-        let stamps = self.heads.iter_mut().enumerate().filter_map(|(place, stream)| Some((stamped(stream)?, place)));
-        let (_, least) = stamps.min()?;
+        let next_hlc = |stream: &mut Peekable<Iter<'a, Entry<A>>>| stream.peek().map(|entry| entry.record.stamp);
+        let hlcs = self.heads.iter_mut().enumerate().filter_map(|(index, stream)| Some((next_hlc(stream)?, index)));
+        let (_, least) = hlcs.min()?;
         self.heads[least].next()
     }
 }

@@ -24,8 +24,9 @@ pub(super) struct LowWatermarks {
     /// This replica accepts no update before this time.
     own: u64,
     /// A value of `own` for which all earlier updates that this replica accepted are executed.
-    settled: u64,
-    /// The next value of `settled`, and the updates that must be executed first.
+    #[serde(rename = "settled")]
+    own_executed: u64,
+    /// The next value of `own_executed`, and the updates that must be executed first.
     next: Option<(u64, Timestamp)>,
     /// The store's low watermark: no earlier update will be executed here.
     store: u64,
@@ -51,14 +52,14 @@ impl LowWatermarks {
     pub(super) fn adopt(&mut self, store: u64) {
         self.store = self.store.max(store);
         self.own = self.own.max(store);
-        (self.settled, self.next) = (0, None);
+        (self.own_executed, self.next) = (0, None);
     }
 }
 
-/// Raises `floor` to the `reported` watermark once the updates reported with it are executed. Until then the
+/// Raises `low_watermark` to the `reported` watermark once the updates reported with it are executed. Until then the
 /// report waits in `next`.
 fn advance(
-    floor: &mut u64,
+    low_watermark: &mut u64,
     next: &mut Option<(u64, Timestamp)>,
     reported: Option<(u64, &Timestamp)>,
     covers: impl Fn(&Timestamp) -> bool,
@@ -66,12 +67,12 @@ fn advance(
     if let Some((time, needs)) = next
         && covers(needs)
     {
-        *floor = (*floor).max(*time);
+        *low_watermark = (*low_watermark).max(*time);
         *next = None;
     }
-    let Some((time, needs)) = reported.filter(|(time, _)| time > floor) else { return };
+    let Some((time, needs)) = reported.filter(|(time, _)| time > low_watermark) else { return };
     if covers(needs) {
-        *floor = time;
+        *low_watermark = time;
         *next = None;
     } else if next.is_none() {
         *next = Some((time, needs.clone()));
@@ -80,12 +81,12 @@ fn advance(
 
 impl<A: Application> Replica<A> {
     /// Handles a member's low watermark and the replica timestamp that came with it.
-    pub(super) fn on_low_watermark(&mut self, from: PeerId, floor: u64, holds: &Timestamp) {
+    pub(super) fn on_low_watermark(&mut self, from: PeerId, low_watermark: u64, holds: &Timestamp) {
         let executed = self.log.executed();
         let Members { ended, rows, .. } = &mut self.members;
         if let Some(row) = rows.get_mut(&from) {
             let covers = |needs: &Timestamp| ended.covers(executed, needs);
-            advance(&mut row.floor, &mut row.next_floor, Some((floor, holds)), covers);
+            advance(&mut row.low_watermark, &mut row.next_low_watermark, Some((low_watermark, holds)), covers);
         }
     }
 
@@ -94,24 +95,25 @@ impl<A: Application> Replica<A> {
         // Injected bug: calls are forgotten almost at once.
         let short = cx.config.flaw == Some(InjectedBug::DeltaTooShort);
         let delta = if short { Duration::ZERO } else { cx.config.delta };
-        let floor = cx.now.as_nanos().saturating_sub(nanos(delta)).min(self.floor_limit.unwrap_or(u64::MAX));
-        if floor > self.floors.own.saturating_add(nanos(delta / STEPS)) {
-            self.floors.own = floor;
-            cx.persist(disk::LOW_WATERMARK, &floor.to_be_bytes());
+        let low_watermark =
+            cx.now.as_nanos().saturating_sub(nanos(delta)).min(self.low_watermark_limit.unwrap_or(u64::MAX));
+        if low_watermark > self.low_watermarks.own.saturating_add(nanos(delta / STEPS)) {
+            self.low_watermarks.own = low_watermark;
+            cx.persist(disk::LOW_WATERMARK, &low_watermark.to_be_bytes());
         }
     }
 
     /// Drops state that was kept only for updates below the low watermark.
     pub(super) fn compact_state(&mut self) {
         let executed = self.log.executed();
-        let LowWatermarks { own, settled, next, store } = &mut self.floors;
+        let LowWatermarks { own, own_executed, next, store } = &mut self.low_watermarks;
         let ended = &self.members.ended;
         let covers = |needs: &Timestamp| ended.covers(executed, needs);
-        advance(settled, next, Some((*own, self.log.held())), covers);
+        advance(own_executed, next, Some((*own, self.log.held())), covers);
         for row in self.members.rows.values_mut() {
-            advance(&mut row.floor, &mut row.next_floor, None, covers);
+            advance(&mut row.low_watermark, &mut row.next_low_watermark, None, covers);
         }
-        *store = (*store).max(self.members.low_watermark(*settled));
+        *store = (*store).max(self.members.low_watermark(*own_executed));
         debug_assert!(*store <= *own, "the store's low watermark never exceeds this replica's");
         self.calls.compact(*store);
         self.value.settle(*store, &mut self.changed);
@@ -133,15 +135,15 @@ mod tests {
     #[test]
     fn a_low_watermark_applies_once_its_updates_are_executed() {
         let clock = |count| -> Timestamp { [(Slot::FORCED, count)].into_iter().collect() };
-        let (mut floor, mut next) = (0, None);
-        advance(&mut floor, &mut next, Some((10, &clock(5))), |needs| clock(4).covers(needs));
-        assert_eq!(floor, 0, "an update older than 10 may still be in flight");
-        advance(&mut floor, &mut next, Some((20, &clock(9))), |needs| clock(4).covers(needs));
-        advance(&mut floor, &mut next, None, |needs| clock(5).covers(needs));
-        assert_eq!(floor, 10, "a later pending watermark does not displace the earlier one");
-        advance(&mut floor, &mut next, Some((20, &clock(9))), |needs| clock(9).covers(needs));
-        assert_eq!((floor, next.is_none()), (20, true));
-        advance(&mut floor, &mut next, Some((15, &clock(1))), |needs| clock(9).covers(needs));
-        assert_eq!(floor, 20, "an old message does no harm");
+        let (mut low_watermark, mut next) = (0, None);
+        advance(&mut low_watermark, &mut next, Some((10, &clock(5))), |needs| clock(4).covers(needs));
+        assert_eq!(low_watermark, 0, "an update older than 10 may still be in flight");
+        advance(&mut low_watermark, &mut next, Some((20, &clock(9))), |needs| clock(4).covers(needs));
+        advance(&mut low_watermark, &mut next, None, |needs| clock(5).covers(needs));
+        assert_eq!(low_watermark, 10, "a later pending watermark does not displace the earlier one");
+        advance(&mut low_watermark, &mut next, Some((20, &clock(9))), |needs| clock(9).covers(needs));
+        assert_eq!((low_watermark, next.is_none()), (20, true));
+        advance(&mut low_watermark, &mut next, Some((15, &clock(1))), |needs| clock(9).covers(needs));
+        assert_eq!(low_watermark, 20, "an old message does no harm");
     }
 }

@@ -47,7 +47,8 @@ use rumormill_raft_protocol as raft;
 pub struct Replica<A: Application> {
     seat: Seat,
     /// The update stream of this incarnation. Every start begins a new one.
-    line: Slot,
+    #[serde(rename = "line")]
+    own_slot: Slot,
     members: timestamp_table::Members,
     log: log::Log<A>,
     /// The executed updates.
@@ -68,26 +69,33 @@ pub struct Replica<A: Application> {
     #[serde(skip)]
     outbox: outbox::Outbox<A>,
     relay: gossip::Relay,
-    floors: low_watermark::LowWatermarks,
+    #[serde(rename = "floors")]
+    low_watermarks: low_watermark::LowWatermarks,
     /// Upper bound on the low watermark, because calls with this time may still be ordered.
-    floor_limit: Option<u64>,
+    #[serde(rename = "floor_limit")]
+    low_watermark_limit: Option<u64>,
     /// The greatest HLC time seen.
-    heard: u64,
+    #[serde(rename = "heard")]
+    latest_time: u64,
     disk: disk::Disk,
     /// The progress of the current checkpoint, if one is being written.
-    saving: Option<checkpoint::Checkpoint>,
+    #[serde(rename = "saving")]
+    active_checkpoint: Option<checkpoint::Checkpoint>,
     service: Service,
     /// Whether the disk cannot be decoded. It is left untouched until another replica shows that it has a state.
     is_unreadable: bool,
     /// Whether the state includes updates that the members have agreed are lost, so that it must be replaced.
     is_tainted: bool,
     recovery: Option<snapshot_install::Recovery<A>>,
-    giving: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
+    #[serde(rename = "giving")]
+    outgoing_snapshot: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
     consensus: consensus::ConsensusGroup<A>,
     /// The value of `counts.taken` at the last gossip to the other members.
-    told_of: u64,
+    #[serde(rename = "told_of")]
+    accepted_at_last_gossip: u64,
     /// The execution history, for the checkers.
-    trail: ExecutionHistory,
+    #[serde(rename = "trail")]
+    history: ExecutionHistory,
     counts: status::Counts,
     measured: status::Measured,
 }
@@ -128,7 +136,7 @@ impl<A: Application> Replica<A> {
         changed.track_nothing();
         Self {
             seat,
-            line: Slot { replica: PeerId(u64::from(seat.peerid)), incarnation: 0 },
+            own_slot: Slot { replica: PeerId(u64::from(seat.peerid)), incarnation: 0 },
             members: timestamp_table::Members::default(),
             log: log::Log::default(),
             value_timestamp: Timestamp::new(),
@@ -142,19 +150,19 @@ impl<A: Application> Replica<A> {
             parked: parked::Parked::default(),
             outbox: outbox::Outbox::default(),
             relay: gossip::Relay::default(),
-            floors: low_watermark::LowWatermarks::default(),
-            floor_limit: None,
-            heard: 0,
+            low_watermarks: low_watermark::LowWatermarks::default(),
+            low_watermark_limit: None,
+            latest_time: 0,
             disk: disk::Disk::default(),
-            saving: None,
+            active_checkpoint: None,
             service: Service::default(),
             is_unreadable: false,
             is_tainted: false,
             recovery: None,
-            giving: None,
+            outgoing_snapshot: None,
             consensus: consensus::ConsensusGroup::default(),
-            told_of: 0,
-            trail: ExecutionHistory::default(),
+            accepted_at_last_gossip: 0,
+            history: ExecutionHistory::default(),
             counts: status::Counts::default(),
             measured: status::Measured::default(),
         }
@@ -204,13 +212,13 @@ impl<A: Application> Replica<A> {
     /// Returns whether this replica considers itself a member of the store.
     #[must_use]
     pub fn is_member(&self) -> bool {
-        self.members.replicas.members.contains(&self.line.replica)
+        self.members.replicas.members.contains(&self.own_slot.replica)
     }
 
     /// Returns the execution history of the current state. It is recorded only under a synthetic load.
     #[must_use]
     pub fn executed(&self) -> &[Executed] {
-        self.trail.steps()
+        self.history.steps()
     }
 
     /// Returns whether the replica has lost its disk and not caught up yet.
@@ -284,9 +292,9 @@ impl<A: Application> Replica<A> {
             Request::Switch(service) => drop(self.manage(cx, AdminCommand::Switch(service))),
             Request::Gossip => drop(self.manage(cx, AdminCommand::Gossip)),
             Request::Status => cx.indicate(Indication::Status(Box::new(self.status_now(cx)))),
-            Request::Change(errand) => {
-                let result = self.manage(cx, errand);
-                cx.indicate(Indication::Changed { errand, result });
+            Request::Change(command) => {
+                let result = self.manage(cx, command);
+                cx.indicate(Indication::Changed { errand: command, result });
             }
             // These requests are for front ends.
             Request::Calls(_) | Request::Close(_) | Request::Manage { .. } => {}
@@ -298,8 +306,8 @@ impl<A: Application> Replica<A> {
     ///
     /// # Errors
     /// If this replica refuses the command. Another one may accept it.
-    pub(super) fn manage(&mut self, cx: &mut Context<'_, Store<A>>, errand: AdminCommand) -> Result<(), Refusal> {
-        match errand {
+    pub(super) fn manage(&mut self, cx: &mut Context<'_, Store<A>>, command: AdminCommand) -> Result<(), Refusal> {
+        match command {
             AdminCommand::Status => {}
             AdminCommand::Switch(service) => {
                 self.measure_service(cx, service);
@@ -312,7 +320,7 @@ impl<A: Application> Replica<A> {
             }
             AdminCommand::Gossip => self.gossip_now(cx),
             AdminCommand::Add(_) | AdminCommand::Remove(_) | AdminCommand::Evict(_) => {
-                return self.change_members(cx, errand);
+                return self.change_members(cx, command);
             }
         }
         Ok(())
@@ -324,9 +332,9 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         from: PeerId,
         ticket: u64,
-        errand: AdminCommand,
+        command: AdminCommand,
     ) {
-        let result = self.manage(cx, errand);
+        let result = self.manage(cx, command);
         let status = Box::new(self.status_now(cx));
         cx.send(from, Message::Told { ticket, result, status });
         self.finish(cx);
@@ -339,7 +347,7 @@ impl<A: Application> Replica<A> {
         self.consensus_tick(cx);
         self.raise_low_watermark(cx);
         self.compact_state();
-        self.expire(cx, self.floors.own());
+        self.expire(cx, self.low_watermarks.own());
         self.gossip_round(cx);
         self.expire_snapshot(cx.now);
         self.replace_tainted_state(cx);
@@ -355,7 +363,7 @@ impl<A: Application> Replica<A> {
         }
         self.write(cx);
         self.pull(cx);
-        self.outbox.send(cx, &self.value_timestamp, self.heard);
+        self.outbox.send(cx, &self.value_timestamp, self.latest_time);
         self.gossip_eagerly(cx);
         self.report(cx);
         self.measure_change(cx);

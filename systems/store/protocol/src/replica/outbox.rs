@@ -126,8 +126,8 @@ impl<A: Application> Outbox<A> {
     /// Sends all pending answers.
     pub(super) fn send(&mut self, cx: &mut Context<'_, Store<A>>, value: &Timestamp, time: u64) {
         while let Some((front, mut draft)) = self.pending.pop_first() {
-            if let Some(place) = draft.value {
-                draft.labels[place as usize].clone_from(value);
+            if let Some(index) = draft.value {
+                draft.labels[index as usize].clone_from(value);
             }
             let PendingReplies { labels, replies, replicas, ended, .. } = draft;
             let ended = ended.into_values().collect();
@@ -153,9 +153,9 @@ impl<A: Application> PendingReplies<A> {
                 if self.shared.len() <= from {
                     self.shared.resize(from + 1, None);
                 }
-                if let Some(place) = self.shared[from] {
-                    self.labels[place as usize].merge(ts);
-                    return place;
+                if let Some(index) = self.shared[from] {
+                    self.labels[index as usize].merge(ts);
+                    return index;
                 }
                 self.shared[from] = Some(next);
                 self.push(ts)

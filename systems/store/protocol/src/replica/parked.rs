@@ -22,7 +22,8 @@ pub(super) struct Parked<A: Application> {
     /// Total number of calls in the chains.
     calls: usize,
     /// Deferred answers, by the record that they wait for.
-    owed: BTreeMap<(Slot, u64), SmallVec<[Owed; 1]>>,
+    #[serde(rename = "owed")]
+    deferred: BTreeMap<(Slot, u64), SmallVec<[DeferredAnswer; 1]>>,
 }
 
 /// Calls of one session, the first of which is a query with missing dependencies.
@@ -38,7 +39,7 @@ pub(super) struct Chain<A: Application> {
 
 /// A deferred answer, which waits for a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Owed {
+pub(super) struct DeferredAnswer {
     pub(super) front: PeerId,
     pub(super) id: CallId,
     /// Whether the answer must include the update's result.
@@ -47,15 +48,15 @@ pub(super) struct Owed {
 
 impl<A: Application> Default for Parked<A> {
     fn default() -> Self {
-        let (chains, sessions, owed) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self { chains, sessions, next: 0, calls: 0, owed }
+        let (chains, sessions, deferred) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        Self { chains, sessions, next: 0, calls: 0, deferred }
     }
 }
 
 impl<A: Application> Parked<A> {
     /// Returns the number of waiting calls.
     pub(super) fn len(&self) -> usize {
-        self.calls + self.owed.len()
+        self.calls + self.deferred.len()
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -102,28 +103,32 @@ impl<A: Application> Parked<A> {
     }
 
     /// Defers an answer until the record at this position is executed or stable.
-    pub(super) fn defer_answer(&mut self, at: (Slot, u64), owed: Owed) {
-        let waiting = self.owed.entry(at).or_default();
-        if !waiting.contains(&owed) {
-            waiting.push(owed);
+    pub(super) fn defer_answer(&mut self, at: (Slot, u64), deferred: DeferredAnswer) {
+        let waiting = self.deferred.entry(at).or_default();
+        if !waiting.contains(&deferred) {
+            waiting.push(deferred);
         }
     }
 
     /// Drops all deferred answers.
     pub(super) fn clear_deferred(&mut self) {
-        self.owed.clear();
+        self.deferred.clear();
     }
 
     /// Removes and returns the answers that wait for this record and satisfy `which`.
-    pub(super) fn due(&mut self, at: (Slot, u64), which: impl Fn(&Owed) -> bool) -> SmallVec<[Owed; 1]> {
-        if self.owed.is_empty() {
+    pub(super) fn due(
+        &mut self,
+        at: (Slot, u64),
+        which: impl Fn(&DeferredAnswer) -> bool,
+    ) -> SmallVec<[DeferredAnswer; 1]> {
+        if self.deferred.is_empty() {
             return SmallVec::new();
         }
-        let Some(mut waiting) = self.owed.remove(&at) else { return SmallVec::new() };
+        let Some(mut waiting) = self.deferred.remove(&at) else { return SmallVec::new() };
         let due = waiting.iter().copied().filter(&which).collect();
-        waiting.retain(|owed| !which(owed));
+        waiting.retain(|deferred| !which(deferred));
         if !waiting.is_empty() {
-            self.owed.insert(at, waiting);
+            self.deferred.insert(at, waiting);
         }
         due
     }

@@ -14,8 +14,8 @@ pub(super) struct RangeSet(SmallVec<[(u64, u64); 1]>);
 impl RangeSet {
     #[inline]
     pub(super) fn contains(&self, number: u64) -> bool {
-        let place = self.0.partition_point(|&(_, last)| last < number);
-        self.0.get(place).is_some_and(|&(first, _)| first <= number)
+        let index = self.0.partition_point(|&(_, last)| last < number);
+        self.0.get(index).is_some_and(|&(first, _)| first <= number)
     }
 
     /// Inserts a number and returns whether it was new.
@@ -27,20 +27,20 @@ impl RangeSet {
             *last = number;
             return true;
         }
-        let place = self.0.partition_point(|&(_, last)| last < number);
-        if self.0.get(place).is_some_and(|&(first, _)| first <= number) {
+        let index = self.0.partition_point(|&(_, last)| last < number);
+        if self.0.get(index).is_some_and(|&(first, _)| first <= number) {
             return false;
         }
-        let joins_left = place > 0 && self.0[place - 1].1 + 1 == number;
-        let joins_right = self.0.get(place).is_some_and(|&(first, _)| number + 1 == first);
+        let joins_left = index > 0 && self.0[index - 1].1 + 1 == number;
+        let joins_right = self.0.get(index).is_some_and(|&(first, _)| number + 1 == first);
         match (joins_left, joins_right) {
             (true, true) => {
-                self.0[place - 1].1 = self.0[place].1;
-                self.0.remove(place);
+                self.0[index - 1].1 = self.0[index].1;
+                self.0.remove(index);
             }
-            (true, false) => self.0[place - 1].1 = number,
-            (false, true) => self.0[place].0 = number,
-            (false, false) => self.0.insert(place, (number, number)),
+            (true, false) => self.0[index - 1].1 = number,
+            (false, true) => self.0[index].0 = number,
+            (false, false) => self.0.insert(index, (number, number)),
         }
         true
     }

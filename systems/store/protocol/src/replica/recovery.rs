@@ -29,8 +29,8 @@ impl<A: Application> Replica<A> {
         if founders.contains(&cx.me) && !was_removed {
             self.members = Members::founders(cx.me, founders.clone());
         }
-        self.line = Slot { replica: cx.me, incarnation: 0 };
-        self.trail = ExecutionHistory::of(cx.config.load.is_some(), Vec::new());
+        self.own_slot = Slot { replica: cx.me, incarnation: 0 };
+        self.history = ExecutionHistory::of(cx.config.load.is_some(), Vec::new());
         let consensus = self.consensus_is_readable(cx);
         let image = if consensus == Some(false) { Err("its Raft log is malformed") } else { disk::read::<A>(cx) };
         let members =
@@ -121,7 +121,7 @@ impl<A: Application> Replica<A> {
         *self = Self {
             seat: self.seat,
             members: std::mem::take(&mut self.members),
-            trail: ExecutionHistory::of(cx.config.load.is_some(), Vec::new()),
+            history: ExecutionHistory::of(cx.config.load.is_some(), Vec::new()),
             ..Self::new(cx.config, self.seat)
         };
         self.consensus.cursor.replicas.members = numbers(cx, self.seat, cx.config.replicas);
@@ -133,15 +133,15 @@ impl<A: Application> Replica<A> {
     fn restore(&mut self, cx: &mut Context<'_, Store<A>>, mut image: Image<A>) -> Result<(), &'static str> {
         self.disk = image.disk();
         let stale = std::mem::take(&mut image.stale);
-        let Image { meta, incarnation: stored, floor, parts, rows, trail, records, .. } = image;
-        self.trail = ExecutionHistory::of(cx.config.load.is_some(), trail);
+        let Image { meta, incarnation: stored, low_watermark, parts, rows, history, records, .. } = image;
+        self.history = ExecutionHistory::of(cx.config.load.is_some(), history);
         for (key, part) in parts {
             self.value.restore(&key, &part).map_err(|_| "a part of the state is malformed")?;
         }
         for (id, row) in rows {
             self.calls.restore(id, &row)?;
         }
-        self.line.incarnation = stored.incarnation;
+        self.own_slot.incarnation = stored.incarnation;
         self.is_tainted = cx.stored(disk::TAINTED).is_some();
         if stored.fenced {
             self.stay_fenced();
@@ -149,8 +149,8 @@ impl<A: Application> Replica<A> {
         self.consensus.cursor = meta.cursor;
         self.adopt_members(cx, self.consensus.cursor.replicas.clone());
         meta.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
-        self.floors = LowWatermarks::restored(floor, meta.settled);
-        self.heard = meta.heard;
+        self.low_watermarks = LowWatermarks::restored(low_watermark, meta.store_low_watermark);
+        self.latest_time = meta.latest_time;
         self.log = Log::after(meta.collected);
         (self.value_timestamp, self.adopted) = (meta.value.clone(), meta.value);
         for (record, batch) in records {
@@ -193,7 +193,7 @@ impl<A: Application> Replica<A> {
     }
 
     fn incarnation(&self) -> Incarnation {
-        Incarnation { incarnation: self.line.incarnation, fenced: self.is_fenced() }
+        Incarnation { incarnation: self.own_slot.incarnation, fenced: self.is_fenced() }
     }
 
     /// Returns the checkpoint metadata of the current state. It must be written together with that state.
@@ -201,8 +201,8 @@ impl<A: Application> Replica<A> {
         Meta {
             value: self.value_timestamp.clone(),
             collected: self.log.collected().clone(),
-            heard: self.heard,
-            settled: self.floors.store(),
+            latest_time: self.latest_time,
+            store_low_watermark: self.low_watermarks.store(),
             cursor: self.consensus.cursor.clone(),
             ended: self.members.ended.iter().collect(),
             slices: self.disk.state,

@@ -32,11 +32,13 @@ pub(super) struct Recovery<A: Application> {
     /// Whether it lost its disk, and therefore accepts no calls until it has caught up.
     pub(super) fenced: bool,
     /// The snapshot being received, if any.
-    taking: Option<Box<IncomingSnapshot<A>>>,
+    #[serde(rename = "taking")]
+    incoming: Option<Box<IncomingSnapshot<A>>>,
     /// Whether the replica has a state.
     installed: bool,
     /// The members that it has caught up with since installing that state.
-    met: BTreeSet<PeerId>,
+    #[serde(rename = "met")]
+    caught_up_with: BTreeSet<PeerId>,
     /// Number of snapshots requested.
     attempts: u32,
 }
@@ -64,7 +66,7 @@ struct IncomingSnapshot<A: Application> {
 impl<A: Application> Recovery<A> {
     /// Returns the replica from which the snapshot is requested.
     pub(super) fn source(&self) -> Option<PeerId> {
-        self.taking.as_ref().map(|taking| taking.from)
+        self.incoming.as_ref().map(|incoming| incoming.from)
     }
 }
 
@@ -83,7 +85,7 @@ impl<A: Application> Replica<A> {
     }
 
     pub(super) fn is_receiving(&self) -> bool {
-        self.recovery.as_ref().is_some_and(|recovery| recovery.taking.is_some())
+        self.recovery.as_ref().is_some_and(|recovery| recovery.incoming.is_some())
     }
 
     /// Returns whether this replica must catch up before it accepts calls.
@@ -93,7 +95,8 @@ impl<A: Application> Replica<A> {
 
     /// Starts recovery with an empty disk in an existing store. A non-member waits until it is added.
     pub(super) fn recover(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let recovery = Recovery { fenced: true, taking: None, installed: false, met: BTreeSet::new(), attempts: 0 };
+        let recovery =
+            Recovery { fenced: true, incoming: None, installed: false, caught_up_with: BTreeSet::new(), attempts: 0 };
         self.recovery = Some(recovery);
         let others = self.members.others();
         if let Some(&from) = cx.rng.choose(&others) {
@@ -103,28 +106,28 @@ impl<A: Application> Replica<A> {
 
     /// Keeps the replica fenced after a restart, if it had installed a snapshot but not caught up with enough members.
     pub(super) fn stay_fenced(&mut self) {
-        let (met, attempts) = (BTreeSet::new(), 0);
-        self.recovery = Some(Recovery { fenced: true, taking: None, installed: true, met, attempts });
+        let (caught_up_with, attempts) = (BTreeSet::new(), 0);
+        self.recovery = Some(Recovery { fenced: true, incoming: None, installed: true, caught_up_with, attempts });
     }
 
     /// Requests a snapshot from `from`, which has truncated records that this replica lacks.
     pub(super) fn fall_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
         let recovery = self.recovery.get_or_insert_with(|| Recovery {
             fenced: false,
-            taking: None,
+            incoming: None,
             installed: true,
-            met: BTreeSet::new(),
+            caught_up_with: BTreeSet::new(),
             attempts: 0,
         });
-        if recovery.taking.is_none() {
+        if recovery.incoming.is_none() {
             self.want_snapshot(cx, from);
         }
     }
 
     fn want_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
         let Some(recovery) = &mut self.recovery else { return };
-        let is_first = recovery.taking.is_none();
-        recovery.taking = Some(Box::new(IncomingSnapshot::of(from, cx.rng.next_u64(), cx.now)));
+        let is_first = recovery.incoming.is_none();
+        recovery.incoming = Some(Box::new(IncomingSnapshot::of(from, cx.rng.next_u64(), cx.now)));
         recovery.attempts += 1;
         self.request_chunk(cx);
         if is_first {
@@ -133,21 +136,21 @@ impl<A: Application> Replica<A> {
     }
 
     fn request_chunk(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(taking) = self.recovery.as_mut().and_then(|recovery| recovery.taking.as_mut()) else { return };
-        (taking.asked_at, taking.asked) = (cx.now, taking.asked + 1);
-        let (snapshot, place) = (taking.snapshot, taking.place.clone());
-        cx.send(taking.from, Message::WantPiece { from: self.line, snapshot, place });
+        let Some(incoming) = self.recovery.as_mut().and_then(|recovery| recovery.incoming.as_mut()) else { return };
+        (incoming.asked_at, incoming.asked) = (cx.now, incoming.asked + 1);
+        let (snapshot, place) = (incoming.snapshot, incoming.place.clone());
+        cx.send(incoming.from, Message::WantPiece { from: self.own_slot, snapshot, place });
     }
 
     /// Repeats an unanswered chunk request, or picks a new source after [`MAX_UNANSWERED`] attempts.
     pub(super) fn retry_snapshot(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(recovery) = &self.recovery else { return };
-        let Some(taking) = recovery.taking.as_deref() else { return };
+        let Some(incoming) = recovery.incoming.as_deref() else { return };
         cx.set_timer(RETRY_EVERY, crate::Timer::Replica(Timer::Recover));
-        if cx.now.since(taking.asked_at) < RETRY_EVERY {
+        if cx.now.since(incoming.asked_at) < RETRY_EVERY {
             return;
         }
-        if taking.asked < MAX_UNANSWERED {
+        if incoming.asked < MAX_UNANSWERED {
             self.request_chunk(cx);
             return;
         }
@@ -159,31 +162,31 @@ impl<A: Application> Replica<A> {
 
     pub(super) fn receive_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, chunk: SnapshotChunk<A>) {
         let Some(recovery) = &mut self.recovery else { return };
-        let Some(taking) = recovery.taking.as_deref_mut() else { return };
-        if (taking.from, taking.snapshot, &taking.place) != (from, chunk.snapshot, &chunk.place) {
+        let Some(incoming) = recovery.incoming.as_deref_mut() else { return };
+        if (incoming.from, incoming.snapshot, &incoming.place) != (from, chunk.snapshot, &chunk.place) {
             return;
         }
-        if let Err(why) = taking.add(chunk.content) {
+        if let Err(why) = incoming.add(chunk.content) {
             cx.indicate(Indication::Misbehaved { peer: from, why });
             return;
         }
-        let (held, collected) = (&taking.head.held, self.log.collected());
+        let (held, collected) = (&incoming.head.held, self.log.collected());
         // Raft delivers each ordered update once, so one that the snapshot lacks would never arrive again.
         let is_outdated = held.get(Slot::FORCED) < collected.get(Slot::FORCED)
             || recovery.attempts < MAX_REJECTED_SNAPSHOTS && !self.members.ended.covers(held, collected);
-        if is_outdated && taking.place == Place::Head {
+        if is_outdated && incoming.place == Place::Head {
             // Another replica may have a newer state. The retry timer picks a new source.
-            taking.asked = MAX_UNANSWERED;
+            incoming.asked = MAX_UNANSWERED;
             return;
         }
-        (taking.place, taking.asked) = (chunk.next, 0);
-        if taking.place == Place::End {
+        (incoming.place, incoming.asked) = (chunk.next, 0);
+        if incoming.place == Place::End {
             self.request_chunk(cx);
             if is_outdated {
                 // During the transfer, this replica truncated records that the snapshot lacks. If it is still behind,
                 // the next gossip shows that.
                 self.recovery.take_if(|recovery| !recovery.fenced);
-                self.recovery.iter_mut().for_each(|recovery| recovery.taking = None);
+                self.recovery.iter_mut().for_each(|recovery| recovery.incoming = None);
             } else {
                 self.install(cx);
             }
@@ -195,18 +198,18 @@ impl<A: Application> Replica<A> {
     /// Replaces the state with the complete snapshot, then replays the records that only the old log has.
     fn install(&mut self, cx: &mut Context<'_, Store<A>>) {
         let Some(recovery) = &mut self.recovery else { return };
-        let Some(taking) = recovery.taking.take() else { return };
-        (recovery.installed, recovery.met) = (true, BTreeSet::new());
+        let Some(incoming) = recovery.incoming.take() else { return };
+        (recovery.installed, recovery.caught_up_with) = (true, BTreeSet::new());
         let fenced = recovery.fenced;
-        let IncomingSnapshot { head, value, calls, records, .. } = *taking;
+        let IncomingSnapshot { head, value, calls, records, .. } = *incoming;
         let old = std::mem::replace(&mut self.log, Log::after(head.executed));
         (self.value, self.calls) = (value, calls);
         self.is_tainted = false;
         self.stop_checkpoint();
-        self.trail.replace(head.trail);
+        self.history.replace(head.trail);
         (self.value_timestamp, self.adopted) = (head.value.clone(), head.value);
-        self.heard = self.heard.max(head.time);
-        self.floors.adopt(head.floor);
+        self.latest_time = self.latest_time.max(head.time);
+        self.low_watermarks.adopt(head.floor);
         head.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
         self.adopt_snapshot_metadata(cx, &head.seal);
         self.disk = self.disk.emptied();
@@ -223,7 +226,7 @@ impl<A: Application> Replica<A> {
             }
         }
         self.advance_retired();
-        if self.log.held().get(self.line) < old.held().get(self.line) {
+        if self.log.held().get(self.own_slot) < old.held().get(self.own_slot) {
             // The new log lacks sequence numbers that this replica has already used, so it must not continue its
             // stream.
             self.begin_incarnation(cx);
@@ -241,7 +244,7 @@ impl<A: Application> Replica<A> {
     /// members that it has caught up with intersect every write quorum that may have included it.
     pub(super) fn on_caught_up_with(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) {
         if let Some(recovery) = &mut self.recovery {
-            recovery.met.insert(peer);
+            recovery.caught_up_with.insert(peer);
             self.lift_fence(cx);
         }
     }
@@ -252,12 +255,12 @@ impl<A: Application> Replica<A> {
         let is_admitted = is_in_group && self.is_member();
         let Some(recovery) = self.recovery.as_ref().filter(|recovery| !recovery.fenced || is_admitted) else { return };
         let others = self.members.others().len();
-        // A write quorum that included this replica has `holders - 1` of the others, so this many must intersect it.
+        // A write quorum that included this replica has `quorum - 1` of the others, so this many must intersect it.
         let needed = match write_quorum(cx.config.ack) {
             1 => 1,
-            holders => (others + 2).saturating_sub(holders),
+            quorum => (others + 2).saturating_sub(quorum),
         };
-        if recovery.installed && recovery.taking.is_none() && recovery.met.len() >= needed.min(others) {
+        if recovery.installed && recovery.incoming.is_none() && recovery.caught_up_with.len() >= needed.min(others) {
             self.recovery = None;
             self.write_incarnation(cx);
         }
@@ -266,7 +269,7 @@ impl<A: Application> Replica<A> {
     /// Begins a new incarnation, with its own update stream.
     pub(super) fn begin_incarnation(&mut self, cx: &mut Context<'_, Store<A>>) {
         let drawn = rumormill_core::rng::mix(cx.rng.next_u64() ^ cx.now.as_nanos()) as u32;
-        self.line = Slot { replica: cx.me, incarnation: drawn.max(1) };
+        self.own_slot = Slot { replica: cx.me, incarnation: drawn.max(1) };
     }
 }
 

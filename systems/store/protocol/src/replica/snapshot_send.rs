@@ -56,16 +56,20 @@ impl<A: Application> Replica<A> {
         if *place == Place::Head {
             let is_busy =
                 |outgoing: &OutgoingSnapshot<A>| outgoing.to != to && cx.now.since(outgoing.asked_at) < KEPT_FOR;
-            if self.giving.as_deref().is_some_and(is_busy) {
+            if self.outgoing_snapshot.as_deref().is_some_and(is_busy) {
                 return;
             }
             // A duplicate request must not take a new snapshot, whose chunks would not match the first one's.
-            if self.giving.as_deref().is_none_or(|outgoing| (outgoing.to, outgoing.snapshot) != (to, snapshot)) {
-                self.giving = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
+            if self
+                .outgoing_snapshot
+                .as_deref()
+                .is_none_or(|outgoing| (outgoing.to, outgoing.snapshot) != (to, snapshot))
+            {
+                self.outgoing_snapshot = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
             }
         }
         let Some(outgoing) =
-            self.giving.as_deref_mut().filter(|outgoing| (outgoing.to, outgoing.snapshot) == (to, snapshot))
+            self.outgoing_snapshot.as_deref_mut().filter(|outgoing| (outgoing.to, outgoing.snapshot) == (to, snapshot))
         else {
             return;
         };
@@ -73,13 +77,13 @@ impl<A: Application> Replica<A> {
         if let Some((content, next)) = outgoing.chunk_at(place) {
             cx.send(to, Message::Piece(SnapshotChunk { snapshot, place: place.clone(), next, content }));
         } else {
-            self.giving = None;
+            self.outgoing_snapshot = None;
         }
     }
 
     /// Drops an outgoing snapshot that is no longer being requested.
     pub(super) fn expire_snapshot(&mut self, now: Instant) {
-        self.giving.take_if(|outgoing| now.since(outgoing.asked_at) >= KEPT_FOR);
+        self.outgoing_snapshot.take_if(|outgoing| now.since(outgoing.asked_at) >= KEPT_FOR);
     }
 
     /// Takes a snapshot of the current state, to be sent to this replica.
@@ -88,11 +92,11 @@ impl<A: Application> Replica<A> {
             value: self.value_timestamp.clone(),
             executed: self.log.executed().clone(),
             held: self.log.held().clone(),
-            floor: self.floors.store(),
-            time: self.heard,
+            floor: self.low_watermarks.store(),
+            time: self.latest_time,
             seal: self.snapshot_metadata(),
             ended: self.members.ended.iter().collect(),
-            trail: self.trail.updates(),
+            trail: self.history.updates(),
         };
         let records = self.log.between(&head.executed, &head.held).map(|entry| Arc::clone(&entry.record)).collect();
         OutgoingSnapshot {

@@ -29,7 +29,8 @@ pub(super) struct Measured {
     /// Whether the replica was last reported as a non-member.
     outside: bool,
     /// Number of activations since the last gossip round that reported changes.
-    told: u32,
+    #[serde(rename = "told")]
+    reports: u32,
     /// The last reported progress: done and total.
     spread: Option<(u64, u64)>,
 }
@@ -43,9 +44,9 @@ const TARGET: &str = "spread";
 
 /// Formats a slot with the replica's peer number, which users know. Falls back to the peer id.
 fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot) -> String {
-    let place = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
-    match place {
-        Some(place) if slot != Slot::FORCED => format!("{:?}", Slot { replica: PeerId(place as u64 + 1), ..slot }),
+    let index = numbers(cx, seat, u32::MAX).iter().position(|&peer| peer == slot.replica);
+    match index {
+        Some(index) if slot != Slot::FORCED => format!("{:?}", Slot { replica: PeerId(index as u64 + 1), ..slot }),
         _ => format!("{slot:?}"),
     }
 }
@@ -96,8 +97,8 @@ impl<A: Application> Replica<A> {
 
     /// Traces changed metrics at the end of an activation, up to the limit per gossip round.
     pub(super) fn measure_change(&mut self, cx: &mut Context<'_, Store<A>>) {
-        if self.measured.told < MAX_REPORTS_PER_ROUND && self.measure(cx) {
-            self.measured.told += 1;
+        if self.measured.reports < MAX_REPORTS_PER_ROUND && self.measure(cx) {
+            self.measured.reports += 1;
         }
     }
 
@@ -113,7 +114,7 @@ impl<A: Application> Replica<A> {
     /// Traces changed metrics at a gossip round, and resets the limit.
     pub(super) fn measure_round(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.measure(cx);
-        self.measured.told = 0;
+        self.measured.reports = 0;
     }
 
     /// Traces changed metrics and returns whether there were any.
@@ -127,21 +128,21 @@ impl<A: Application> Replica<A> {
             cx.measure("member", u64::from(!outside));
             is_new = true;
         }
-        for (name, told, now) in
+        for (name, reported, now) in
             [("replica timestamp", &mut measured.held, &held), ("value timestamp", &mut measured.value, &value)]
         {
             // A retired stream's entry has been dropped, and is reported as 0.
-            let gone = told.parts().filter(|&(slot, _)| now.get(slot) == 0).map(|(slot, _)| (slot, 0));
-            for (slot, count) in now.parts().filter(|&(slot, count)| told.get(slot) != count).chain(gone) {
+            let gone = reported.parts().filter(|&(slot, _)| now.get(slot) == 0).map(|(slot, _)| (slot, 0));
+            for (slot, count) in now.parts().filter(|&(slot, count)| reported.get(slot) != count).chain(gone) {
                 cx.measure(&format!("{name} {}", by_number(cx, self.seat, slot)), count);
                 is_new = true;
             }
-            told.clone_from(now);
+            reported.clone_from(now);
         }
-        for (name, told, now) in
+        for (name, reported, now) in
             [("log", &mut measured.log, self.log.len()), ("calls", &mut measured.calls, self.calls.len())]
         {
-            if told.replace(now) != Some(now) {
+            if reported.replace(now) != Some(now) {
                 cx.measure(name, now as u64);
                 is_new = true;
             }

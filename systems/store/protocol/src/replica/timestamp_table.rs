@@ -41,21 +41,27 @@ pub(super) struct Row {
     /// Number of outstanding acknowledgement requests.
     pub(super) in_flight: u32,
     /// Bytes of records sent since the last acknowledgement request.
-    pub(super) unasked: usize,
+    #[serde(rename = "unasked")]
+    pub(super) bytes_since_ack_request: usize,
     /// Whether the last message left records unsent.
     pub(super) more: bool,
     /// This replica's timestamp in the last message to the member.
-    pub(super) told: Timestamp,
+    #[serde(rename = "told")]
+    pub(super) gossiped: Timestamp,
     /// The time of that message.
-    pub(super) told_at: Instant,
+    #[serde(rename = "told_at")]
+    pub(super) gossiped_at: Instant,
     /// The low watermark in that message.
-    pub(super) told_floor: u64,
+    #[serde(rename = "told_floor")]
+    pub(super) gossiped_low_watermark: u64,
     /// The time of the last pull request to the member.
     pub(super) pulled_at: Option<Instant>,
     /// The member's low watermark, once all earlier updates that it accepted are executed here.
-    pub(super) floor: u64,
-    /// The next value of `floor`, and the updates that must be executed first.
-    pub(super) next_floor: Option<(u64, Timestamp)>,
+    #[serde(rename = "floor")]
+    pub(super) low_watermark: u64,
+    /// The next value of `low_watermark`, and the updates that must be executed first.
+    #[serde(rename = "next_floor")]
+    pub(super) next_low_watermark: Option<(u64, Timestamp)>,
     /// The time of its last message.
     pub(super) heard_at: Instant,
 }
@@ -91,13 +97,13 @@ impl Members {
         self.rows.values().map(|row| row.held_of(slot, ended)).min().unwrap_or(u64::MAX)
     }
 
-    /// Returns the length of the stream's prefix that at least `holders` members hold, given that this one holds `own`.
-    pub(super) fn held_by(&self, holders: usize, slot: Slot, own: u64) -> u64 {
+    /// Returns the length of the stream's prefix that at least `quorum` members hold, given that this one holds `own`.
+    pub(super) fn held_by(&self, quorum: usize, slot: Slot, own: u64) -> u64 {
         let ended = self.ended.get(slot);
         let mut held: SmallVec<[u64; 8]> = self.rows.values().map(|row| row.held_of(slot, ended)).collect();
         held.push(own);
         held.sort_unstable_by(|one, other| other.cmp(one));
-        holders.checked_sub(1).and_then(|place| held.get(place)).copied().unwrap_or(0)
+        quorum.checked_sub(1).and_then(|index| held.get(index)).copied().unwrap_or(0)
     }
 
     /// Returns the length of the stream's longest prefix that any other member has reported.
@@ -124,7 +130,7 @@ impl Members {
 
     /// The minimum of all members' low watermarks.
     pub(super) fn low_watermark(&self, own: u64) -> u64 {
-        self.rows.values().map(|row| row.floor).fold(own, u64::min)
+        self.rows.values().map(|row| row.low_watermark).fold(own, u64::min)
     }
 }
 
@@ -141,11 +147,11 @@ impl Row {
     /// Incarnations are unordered, and a delayed message can make an old one look like the newest. A past incarnation
     /// therefore counts as dead only while its successor is heard from at least once per `timeout`.
     pub(super) fn observe_incarnation(&mut self, incarnation: u32, now: Instant, timeout: Duration) -> bool {
-        if let Some(place) = self.past.iter().position(|past| *past == incarnation) {
+        if let Some(index) = self.past.iter().position(|past| *past == incarnation) {
             if now.since(self.heard_at) < timeout {
                 return false;
             }
-            self.past.remove(place);
+            self.past.remove(index);
         }
         if self.incarnation != Some(incarnation)
             && let Some(over) = self.incarnation.replace(incarnation)
@@ -154,8 +160,8 @@ impl Row {
                 self.past.remove(0);
             }
             self.past.push(over);
-            let (past, floor) = (std::mem::take(&mut self.past), self.floor);
-            *self = Self { incarnation: Some(incarnation), past, floor, ..Self::default() };
+            let (past, low_watermark) = (std::mem::take(&mut self.past), self.low_watermark);
+            *self = Self { incarnation: Some(incarnation), past, low_watermark, ..Self::default() };
         }
         self.heard_at = now;
         true
@@ -186,7 +192,7 @@ mod tests {
     fn the_known_prefix_of_a_stream_is_the_minimum_over_all_members() {
         let mut members = three();
         assert_eq!((members.known(slot(1)), members.known(slot(2))), (5, 0));
-        assert_eq!([1, 2, 3, 4].map(|holders| members.held_by(holders, slot(1), 11)), [11, 9, 5, 0]);
+        assert_eq!([1, 2, 3, 4].map(|quorum| members.held_by(quorum, slot(1), 11)), [11, 9, 5, 0]);
         members.change(PeerId(1), Replicas { version: 1, members: vec![PeerId(1), PeerId(3)] });
         assert_eq!((members.known(slot(1)), members.others().as_slice()), (9, [PeerId(3)].as_slice()));
         members.change(PeerId(1), Replicas { version: 2, members: vec![PeerId(1)] });
@@ -197,10 +203,10 @@ mod tests {
     fn a_new_incarnation_resets_the_row_and_an_earlier_one_is_ignored() {
         let mut members = three();
         let row = members.row(PeerId(2)).unwrap();
-        row.floor = 7;
+        row.low_watermark = 7;
         assert!(row.observe_incarnation(99, Instant::ZERO, TIMEOUT));
         assert!(row.holds.is_empty());
-        assert_eq!(row.floor, 7, "the low watermark is kept");
+        assert_eq!(row.low_watermark, 7, "the low watermark is kept");
         assert!(!row.observe_incarnation(0, Instant::ZERO, TIMEOUT), "a delayed message of its earlier incarnation");
         let at = |ms| Instant::ZERO + Duration::from_millis(ms);
         assert!(row.observe_incarnation(99, at(900), TIMEOUT));

@@ -85,10 +85,10 @@ impl Cell {
     }
 
     /// Inserts a write in timestamp order, without changing the visible value.
-    pub(super) fn record(&mut self, stamp: HlcTimestamp, action: Action, value: Option<&Bytes>) {
+    pub(super) fn record(&mut self, hlc: HlcTimestamp, action: Action, value: Option<&Bytes>) {
         let base = &self.seen;
         let tail = self.tail.get_or_insert_with(|| Box::new(Tail { base: base.clone(), ..Tail::default() }));
-        tail.record(stamp, action, value);
+        tail.record(hlc, action, value);
     }
 
     /// Computes the value that the cell's writes produce if all of them are effective.
@@ -110,9 +110,9 @@ impl Cell {
     /// Drops the writes in this time range and returns whether there were any.
     pub(super) fn drop_range(&mut self, from: u64, to: u64) -> bool {
         let Some(tail) = &mut self.tail else { return false };
-        let stamps: Vec<HlcTimestamp> = tail.between(from, to).map(|(stamp, _)| stamp).collect();
-        for &stamp in &stamps {
-            tail.ops.remove(stamp);
+        let stamps: Vec<HlcTimestamp> = tail.between(from, to).map(|(hlc, _)| hlc).collect();
+        for &hlc in &stamps {
+            tail.ops.remove(hlc);
         }
         tail.recount();
         if tail.ops.is_empty() {
@@ -121,29 +121,29 @@ impl Cell {
         !stamps.is_empty()
     }
 
-    /// Removes and returns up to `most` of the oldest writes before `floor`. The caller must store their result with
-    /// [`Cell::set_base`] and then call [`Cell::close`].
-    pub(super) fn take_before(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
+    /// Removes and returns up to `most` of the oldest writes before `low_watermark`. The caller must store their
+    /// result with [`Cell::set_base`] and then call [`Cell::close`].
+    pub(super) fn take_before(&mut self, low_watermark: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let mut old = Vec::new();
         let Some(tail) = &mut self.tail else { return old };
         while old.len() < most
-            && let Some((stamp, action)) = tail.ops.pop_before(floor)
+            && let Some((hlc, action)) = tail.ops.pop_before(low_watermark)
         {
-            tail.uncount(stamp, action);
-            old.push((stamp, action));
+            tail.uncount(hlc, action);
+            old.push((hlc, action));
         }
         old
     }
 
-    /// Compacts up to `most` writes before the low watermark `floor` and returns them. All of the cell's writes must be
+    /// Compacts up to `most` writes before `low_watermark` and returns them. All of the cell's writes must be
     /// effective.
-    pub(super) fn compact(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
-        let old = self.take_before(floor, most);
+    pub(super) fn compact(&mut self, low_watermark: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
+        let old = self.take_before(low_watermark, most);
         let Some(tail) = &mut self.tail else { return old };
         let mut cell = Self::compacted(tail.base.take());
-        for (stamp, action) in &old {
+        for (hlc, action) in &old {
             // A write that fails has no effect, just as when it was first applied.
-            let _ = cell.apply(*action, tail.value_at(*stamp));
+            let _ = cell.apply(*action, tail.value_at(*hlc));
         }
         tail.base = cell.seen;
         self.close();
@@ -163,22 +163,22 @@ impl Cell {
 impl Tail {
     /// Returns the writes with times in `from..to`.
     pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (HlcTimestamp, Action)> {
-        self.ops.since(first_timestamp_at(from)).take_while(move |(stamp, _)| stamp.time < to)
+        self.ops.since(first_timestamp_at(from)).take_while(move |(hlc, _)| hlc.time < to)
     }
 
     /// Returns the value that this write put, if it is the newest put.
-    pub(super) fn value_at(&self, stamp: HlcTimestamp) -> Option<&Bytes> {
-        self.newest.as_ref().filter(|(newest, _)| *newest == stamp).and_then(|(_, value)| value.as_ref())
+    pub(super) fn value_at(&self, hlc: HlcTimestamp) -> Option<&Bytes> {
+        self.newest.as_ref().filter(|(newest, _)| *newest == hlc).and_then(|(_, value)| value.as_ref())
     }
 
-    fn record(&mut self, stamp: HlcTimestamp, action: Action, value: Option<&Bytes>) {
-        self.ops.insert(stamp, action);
-        let is_newer = self.newest.as_ref().is_none_or(|(newest, _)| *newest <= stamp);
+    fn record(&mut self, hlc: HlcTimestamp, action: Action, value: Option<&Bytes>) {
+        self.ops.insert(hlc, action);
+        let is_newer = self.newest.as_ref().is_none_or(|(newest, _)| *newest <= hlc);
         match action {
             Action::Add(by) if is_newer => self.count(by),
             Action::Put | Action::Remove if is_newer => {
                 let value = (action == Action::Put).then(|| value.cloned().unwrap_or_default());
-                self.newest = Some((stamp, value));
+                self.newest = Some((hlc, value));
                 self.count_all();
             }
             _ => {}
@@ -192,7 +192,7 @@ impl Tail {
         {
             // Either all writes up to `newest` were removed, or the next recorded write replaces `newest`.
             let rest = self.ops.iter().rev().find(|(_, action)| !matches!(action, Action::Add(_)));
-            self.newest = rest.map(|(stamp, action)| (stamp, (action == Action::Put).then(Bytes::new)));
+            self.newest = rest.map(|(hlc, action)| (hlc, (action == Action::Put).then(Bytes::new)));
         }
         self.count_all();
     }
@@ -215,8 +215,8 @@ impl Tail {
         self.minus -= i128::from(by.min(0));
     }
 
-    fn uncount(&mut self, stamp: HlcTimestamp, action: Action) {
-        let counts = self.newest.as_ref().is_none_or(|(newest, _)| *newest < stamp);
+    fn uncount(&mut self, hlc: HlcTimestamp, action: Action) {
+        let counts = self.newest.as_ref().is_none_or(|(newest, _)| *newest < hlc);
         if let (Action::Add(by), true) = (action, counts) {
             self.adds -= 1;
             self.plus -= i128::from(by.max(0));

@@ -10,11 +10,11 @@ use crate::HlcTimestamp;
 /// the changed parts and returns the number of writes compacted.
 pub(super) fn compact(
     entry: &mut Entry,
-    floor: u64,
-    most: usize,
+    low_watermark: u64,
+    limit: usize,
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
-    if entry.born.take_if(|born| born.time < floor).is_some() {
+    if entry.last_reset.take_if(|last_reset| last_reset.time < low_watermark).is_some() {
         // Skip plain strings, which would all be written twice. A stale timestamp on disk is harmless, because every
         // future update is newer.
         if entry.later.is_some() || entry.kind != Kind::String {
@@ -22,9 +22,9 @@ pub(super) fn compact(
         }
     }
     if entry.sole_kind().is_some() {
-        compact_cells(entry, floor, most, changed)
+        compact_cells(entry, low_watermark, limit, changed)
     } else {
-        let all = entry.compact_all(floor);
+        let all = entry.compact_all(low_watermark);
         all.iter().for_each(|(register, old)| note(register, old, changed));
         all.iter().map(|(_, old)| old.len()).sum()
     }
@@ -33,27 +33,27 @@ pub(super) fn compact(
 /// Compacts independent cells, starting with the one that has the oldest write.
 fn compact_cells(
     entry: &mut Entry,
-    floor: u64,
-    most: usize,
+    low_watermark: u64,
+    limit: usize,
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> usize {
     let Some(kind) = entry.sole_kind() else { return 0 };
     let mut compacted = 0;
-    while compacted < most
+    while compacted < limit
         && let Some(later) = &mut entry.later
     {
-        let Some((_, register)) = later.cells.pop_front_if(|(time, _)| *time < floor) else { break };
+        let Some((_, register)) = later.cells.pop_front_if(|(time, _)| *time < low_watermark) else { break };
         let cell = entry.cell_mut(&register);
         let old = if register.kind() == kind {
-            cell.compact(floor, most - compacted)
+            cell.compact(low_watermark, limit - compacted)
         } else {
             // These writes had no effect, because the key was of another kind.
-            let old = cell.take_before(floor, most - compacted);
+            let old = cell.take_before(low_watermark, limit - compacted);
             cell.close();
             old
         };
         let has_base = cell.base().is_some();
-        let next = cell.tail.as_ref().and_then(|tail| tail.ops.oldest()).map(|stamp| stamp.time);
+        let next = cell.tail.as_ref().and_then(|tail| tail.ops.oldest()).map(|hlc| hlc.time);
         if cell.is_vacant() {
             entry.rest.remove(&register);
         }
@@ -63,7 +63,7 @@ fn compact_cells(
         }
         // An unfinished cell continues first. Others go to the back, so that a busy cell cannot starve the rest.
         match next {
-            Some(time) if time < floor => later.cells.push_front((time, register.clone())),
+            Some(time) if time < low_watermark => later.cells.push_front((time, register.clone())),
             Some(time) => later.cells.push_back((time, register.clone())),
             None => {}
         }
@@ -76,8 +76,8 @@ fn compact_cells(
 
 fn note(register: &Register, writes: &[(HlcTimestamp, Action)], changed: &mut impl FnMut(&Register, Option<u64>)) {
     let mut last = None;
-    for (stamp, _) in writes {
-        let bucket = Some(bucket(*stamp));
+    for (hlc, _) in writes {
+        let bucket = Some(bucket(*hlc));
         if last.is_none() {
             changed(register, None);
         }
@@ -91,7 +91,7 @@ fn note(register: &Register, writes: &[(HlcTimestamp, Action)], changed: &mut im
 /// Returns the time of the oldest uncompacted write.
 pub(super) fn oldest(entry: &Entry) -> Option<u64> {
     let cells = entry.later.iter().filter_map(|later| later.cells.front().map(|(time, _)| *time));
-    cells.chain(entry.born.map(|born| born.time)).min()
+    cells.chain(entry.last_reset.map(|last_reset| last_reset.time)).min()
 }
 
 /// Returns whether this action is valid for this type of cell.

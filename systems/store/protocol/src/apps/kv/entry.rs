@@ -56,7 +56,7 @@ pub(super) struct Entry {
     /// Fields and members.
     pub(super) rest: Table<Register, Cell>,
     /// The last SET or DEL, unless it is compacted. Older writes have no effect.
-    pub(super) born: Option<HlcTimestamp>,
+    pub(super) last_reset: Option<HlcTimestamp>,
     /// Summary of the uncompacted writes since the last SET or DEL.
     pub(super) later: Option<Box<WriteSummary>>,
 }
@@ -104,24 +104,24 @@ impl Entry {
     }
 
     pub(super) fn is_compacted(&self) -> bool {
-        self.born.is_none() && self.later.is_none()
+        self.last_reset.is_none() && self.later.is_none()
     }
 
     /// Returns whether a SET or DEL supersedes a write with this timestamp.
-    pub(super) fn is_void(&self, stamp: HlcTimestamp) -> bool {
-        self.born.is_some_and(|born| stamp <= born)
+    pub(super) fn is_void(&self, hlc: HlcTimestamp) -> bool {
+        self.last_reset.is_some_and(|last_reset| hlc <= last_reset)
     }
 
     /// The timestamp of the key's last uncompacted write.
     pub(super) fn last(&self) -> Option<HlcTimestamp> {
-        self.later.as_ref().map_or(self.born, |later| later.last)
+        self.later.as_ref().map_or(self.last_reset, |later| later.last)
     }
 
     pub(super) fn later_mut(&mut self) -> &mut WriteSummary {
         // A counter has one cell.
         let later = || WriteSummary {
             base: self.kind,
-            last: self.born,
+            last: self.last_reset,
             cells: VecDeque::with_capacity(1),
             ..WriteSummary::default()
         };
@@ -140,25 +140,25 @@ impl Entry {
     }
 
     /// Sets the key to a string, or deletes it.
-    pub(super) fn reset(&mut self, stamp: HlcTimestamp, value: Option<&Bytes>) {
-        if self.born.is_some_and(|born| stamp < born) {
+    pub(super) fn reset(&mut self, hlc: HlcTimestamp, value: Option<&Bytes>) {
+        if self.last_reset.is_some_and(|last_reset| hlc < last_reset) {
             return;
         }
-        if self.last().is_none_or(|last| last <= stamp) {
+        if self.last().is_none_or(|last| last <= hlc) {
             self.kind = if value.is_some() { Kind::String } else { Kind::None };
             self.count = 0;
             self.rest = Table::default();
             self.text = Cell::compacted(value.cloned());
-            (self.born, self.later) = (Some(stamp), None);
+            (self.last_reset, self.later) = (Some(hlc), None);
             return;
         }
-        self.text.prune(stamp);
+        self.text.prune(hlc);
         self.text.set_base(value.cloned());
         self.rest.retain(|cell| {
-            cell.prune(stamp);
+            cell.prune(hlc);
             !cell.is_vacant()
         });
-        self.born = Some(stamp);
+        self.last_reset = Some(hlc);
         self.recount();
         self.replay();
     }
@@ -167,20 +167,20 @@ impl Entry {
     /// inserted at its position and never fails; its effect shows in the visible state.
     pub(super) fn write(
         &mut self,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         register: &Register,
         action: Action,
         value: Option<&Bytes>,
     ) -> Result<(), Error> {
-        if self.is_void(stamp) {
+        if self.is_void(hlc) {
             return Ok(());
         }
-        if self.last().is_none_or(|last| last <= stamp) {
-            self.record(stamp, register, action, value);
+        if self.last().is_none_or(|last| last <= hlc) {
+            self.record(hlc, register, action, value);
             return self.apply(register, action, value);
         }
         let before = self.sole_kind();
-        self.record(stamp, register, action, value);
+        self.record(hlc, register, action, value);
         match (before, self.sole_kind()) {
             (Some(before), Some(kind)) if before == kind => {
                 if register.kind() == kind {
@@ -193,16 +193,16 @@ impl Entry {
         Ok(())
     }
 
-    fn record(&mut self, stamp: HlcTimestamp, register: &Register, action: Action, value: Option<&Bytes>) {
+    fn record(&mut self, hlc: HlcTimestamp, register: &Register, action: Action, value: Option<&Bytes>) {
         self.later_mut();
         let cell = self.cell_mut(register);
         let is_new = cell.tail.is_none();
-        cell.record(stamp, action, value);
+        cell.record(hlc, action, value);
         let later = self.later_mut();
         if is_new {
-            later.cells.push_back((stamp.time, register.clone()));
+            later.cells.push_back((hlc.time, register.clone()));
         }
-        later.note(stamp, register, action);
+        later.note(hlc, register, action);
     }
 
     /// Updates the visible state with a write that is newer than all others.
@@ -306,27 +306,27 @@ impl Entry {
         let mut ops = Vec::new();
         for register in registers {
             let Some(tail) = self.cell(register).and_then(|cell| cell.tail.as_ref()) else { continue };
-            for (stamp, action) in tail.ops.iter().filter(|(stamp, _)| which(*stamp)) {
-                ops.push((stamp, register, action, tail.value_at(stamp).cloned()));
+            for (hlc, action) in tail.ops.iter().filter(|(hlc, _)| which(*hlc)) {
+                ops.push((hlc, register, action, tail.value_at(hlc).cloned()));
             }
         }
         // The sort is stable: one update's writes stay in the order of their cells, which are independent.
-        ops.sort_by_key(|(stamp, ..)| *stamp);
+        ops.sort_by_key(|(hlc, ..)| *hlc);
         for (_, register, action, value) in ops {
             // A write that fails has no effect, just as when it was first applied.
             let _ = self.apply(register, action, value.as_ref());
         }
     }
 
-    /// Compacts all writes before `floor` of a key whose kind changes among them, and returns those of each cell.
-    pub(super) fn compact_all(&mut self, floor: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
+    /// Compacts all writes before `low_watermark` when the kind changes among them. Returns the writes by cell.
+    pub(super) fn compact_all(&mut self, low_watermark: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);
-        self.run(&registers, |stamp| stamp.time < floor);
+        self.run(&registers, |hlc| hlc.time < low_watermark);
         let mut compacted = Vec::new();
         for register in &registers {
             let cell = self.cell_mut(register);
-            let old = cell.take_before(floor, usize::MAX);
+            let old = cell.take_before(low_watermark, usize::MAX);
             if cell.tail.is_some() {
                 cell.set_base(cell.seen.clone());
                 cell.close();
@@ -344,17 +344,17 @@ impl Entry {
         if self.is_compacted() {
             return;
         }
-        let mut later = WriteSummary { last: self.born, ..WriteSummary::default() };
+        let mut later = WriteSummary { last: self.last_reset, ..WriteSummary::default() };
         let rest = self.rest.iter();
         for (register, cell) in std::iter::once((&Register::Text, &self.text)).chain(rest) {
             if cell.base().is_some() {
                 later.base = register.kind();
             }
             let Some(tail) = &cell.tail else { continue };
-            for (stamp, action) in tail.ops.iter() {
-                later.note(stamp, register, action);
+            for (hlc, action) in tail.ops.iter() {
+                later.note(hlc, register, action);
             }
-            let oldest = tail.ops.oldest().map_or(0, |stamp| stamp.time);
+            let oldest = tail.ops.oldest().map_or(0, |hlc| hlc.time);
             later.cells.push_back((oldest, register.clone()));
         }
         self.later = (!later.cells.is_empty()).then(|| Box::new(later));
@@ -362,13 +362,13 @@ impl Entry {
 }
 
 impl WriteSummary {
-    fn note(&mut self, stamp: HlcTimestamp, register: &Register, action: Action) {
-        let this = (stamp, register.kind());
+    fn note(&mut self, hlc: HlcTimestamp, register: &Register, action: Action) {
+        let this = (hlc, register.kind());
         self.first = Some(self.first.map_or(this, |first| first.min(this)));
         for (kind, written) in KINDS.into_iter().zip(&mut self.written) {
             *written |= kind == register.kind();
         }
-        self.last = self.last.max(Some(stamp));
+        self.last = self.last.max(Some(hlc));
         self.removals |= action == Action::Remove;
     }
 

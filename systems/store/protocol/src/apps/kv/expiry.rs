@@ -72,39 +72,39 @@ impl Expiry {
     pub(super) fn write_value<T>(
         &mut self,
         entry: &mut Entry,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         may_remove: bool,
         mut write: impl FnMut(&mut Entry) -> T,
     ) -> T {
-        let is_last = self.advance(entry, stamp);
+        let is_last = self.advance(entry, hlc);
         let existed = self.visible(entry).kind != Kind::None;
         let mut result = write(entry);
         if let Some((_, rest)) = &mut self.expired {
             result = write(rest);
         }
         match (is_last, existed, self.visible(entry).kind != Kind::None) {
-            (true, false, true) => self.lifetimes.push(stamp.time.saturating_add(1)..OPEN),
+            (true, false, true) => self.lifetimes.push(hlc.time.saturating_add(1)..OPEN),
             (true, true, false) => {
                 self.lifetimes.pop();
                 self.deadline = None;
             }
-            (false, ..) if may_remove || self.lifetime(stamp).is_none() => self.refresh(entry),
+            (false, ..) if may_remove || self.lifetime(hlc).is_none() => self.refresh(entry),
             _ => {}
         }
         result
     }
 
-    /// Applies a write of the deadline, which must lie after `stamp`.
-    pub(super) fn write_deadline(&mut self, entry: &Entry, stamp: HlcTimestamp, deadline: Option<u64>) {
-        let is_last = self.advance(entry, stamp);
-        self.writes.insert(stamp, deadline);
+    /// Applies a write of the deadline, which must lie after `hlc`.
+    pub(super) fn write_deadline(&mut self, entry: &Entry, hlc: HlcTimestamp, deadline: Option<u64>) {
+        let is_last = self.advance(entry, hlc);
+        self.writes.insert(hlc, deadline);
         if is_last {
             self.deadline = deadline.filter(|_| self.visible(entry).kind != Kind::None);
             return;
         }
         // A late write changes no lifetime if it is replaced before it passes, or if no write follows its deadline.
-        let next = self.writes.since(stamp).nth(1).map(|(next, _)| next.time);
-        match (self.lifetime(stamp), next) {
+        let next = self.writes.since(hlc).nth(1).map(|(next, _)| next.time);
+        match (self.lifetime(hlc), next) {
             (Some(lifetime), Some(next)) if lifetime.contains(&next) && !has_passed(deadline, next) => {}
             (Some(Range { end: OPEN, .. }), None)
                 if !has_passed(deadline, entry.last().map_or(0, |last| last.time)) =>
@@ -115,10 +115,10 @@ impl Expiry {
         }
     }
 
-    /// Returns whether `stamp` follows all writes of the key. If so, the key first expires if its deadline has passed.
-    fn advance(&mut self, entry: &Entry, stamp: HlcTimestamp) -> bool {
-        let is_last = entry.last().max(self.writes.iter().next_back().map(|(last, _)| last)) <= Some(stamp);
-        if is_last && let Some(deadline) = self.deadline.take_if(|deadline| nanos(*deadline) <= stamp.time) {
+    /// Returns whether `hlc` follows all writes of the key. If so, the key first expires if its deadline has passed.
+    fn advance(&mut self, entry: &Entry, hlc: HlcTimestamp) -> bool {
+        let is_last = entry.last().max(self.writes.iter().next_back().map(|(last, _)| last)) <= Some(hlc);
+        if is_last && let Some(deadline) = self.deadline.take_if(|deadline| nanos(*deadline) <= hlc.time) {
             self.expired = Some((deadline, after(Entry::default(), deadline)));
             if let Some(lifetime) = self.lifetimes.last_mut() {
                 lifetime.end = nanos(deadline);
@@ -127,9 +127,9 @@ impl Expiry {
         is_last
     }
 
-    fn lifetime(&self, stamp: HlcTimestamp) -> Option<Range<u64>> {
-        let index = self.lifetimes.partition_point(|lifetime| lifetime.end <= stamp.time);
-        self.lifetimes.get(index).filter(|lifetime| lifetime.contains(&stamp.time)).cloned()
+    fn lifetime(&self, hlc: HlcTimestamp) -> Option<Range<u64>> {
+        let index = self.lifetimes.partition_point(|lifetime| lifetime.end <= hlc.time);
+        self.lifetimes.get(index).filter(|lifetime| lifetime.contains(&hlc.time)).cloned()
     }
 
     /// Recomputes the derived fields after the entry was changed other than through [`Expiry::write_value`].
@@ -147,25 +147,25 @@ impl Expiry {
 
     /// Replays the writes before the time `until`, or all of them, tracking only which cells exist.
     pub(super) fn replay(&self, entry: &Entry, until: Option<u64>) -> Replayed {
-        let mut steps: Vec<_> = self.writes.iter().map(|(stamp, deadline)| (stamp, Step::Deadline(deadline))).collect();
+        let mut steps: Vec<_> = self.writes.iter().map(|(hlc, deadline)| (hlc, Step::Deadline(deadline))).collect();
         let mut key = Existence::before_writes(entry);
         for (register, cell) in entry.written_cells() {
             let writes = cell.tail.iter().flat_map(|tail| tail.ops.iter());
-            steps.extend(writes.map(|(stamp, action)| (stamp, Step::Cell(register, action))));
+            steps.extend(writes.map(|(hlc, action)| (hlc, Step::Cell(register, action))));
         }
-        steps.retain(|(stamp, _)| until.is_none_or(|until| stamp.time < until));
-        steps.sort_by_key(|(stamp, _)| *stamp);
+        steps.retain(|(hlc, _)| until.is_none_or(|until| hlc.time < until));
+        steps.sort_by_key(|(hlc, _)| *hlc);
         let mut replayed = Replayed::default();
         replayed.lifetimes.extend((key.kind != Kind::None).then_some(0..OPEN));
-        for (stamp, step) in steps {
-            replayed.expire(&mut key, stamp.time);
+        for (hlc, step) in steps {
+            replayed.expire(&mut key, hlc.time);
             let existed = key.kind != Kind::None;
             match step {
                 Step::Deadline(deadline) => replayed.deadline = deadline,
                 Step::Cell(register, action) => key.apply(register, action),
             }
             match (existed, key.kind != Kind::None) {
-                (false, true) => replayed.lifetimes.push(stamp.time.saturating_add(1)..OPEN),
+                (false, true) => replayed.lifetimes.push(hlc.time.saturating_add(1)..OPEN),
                 (true, false) => drop(replayed.lifetimes.pop()),
                 _ => {}
             }

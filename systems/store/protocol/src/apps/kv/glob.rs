@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn many_stars_take_no_exponential_time() {
+    fn many_wildcards_do_not_cause_exponential_backtracking() {
         let pattern = "*a".repeat(50) + "b";
         assert!(!matches(pattern.as_bytes(), "a".repeat(10_000).as_bytes()));
     }

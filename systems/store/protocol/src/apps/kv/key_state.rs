@@ -3,7 +3,7 @@
 use super::cell::first_timestamp_at;
 use super::entry::Entry;
 use super::expiry::{Expiry, has_passed, nanos};
-use super::{Kind, Place, compaction, part};
+use super::{HashedKey, Kind, compaction, part};
 use crate::apps::Bytes;
 use crate::{Changed, HlcTimestamp};
 
@@ -40,7 +40,7 @@ impl KeyState {
     /// The time of the oldest write that awaits compaction.
     pub(super) fn oldest(&self) -> Option<u64> {
         let expiry = self.expiry.as_ref().filter(|expiry| !expiry.is_compact());
-        let deadline = expiry.and_then(|expiry| expiry.writes.oldest()).map(|stamp| stamp.time);
+        let deadline = expiry.and_then(|expiry| expiry.writes.oldest()).map(|hlc| hlc.time);
         compaction::oldest(&self.entry).into_iter().chain(deadline).min()
     }
 
@@ -48,68 +48,80 @@ impl KeyState {
     #[inline]
     pub(super) fn write<T>(
         &mut self,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         may_remove: bool,
         mut write: impl FnMut(&mut Entry) -> T,
     ) -> T {
         match &mut self.expiry {
             None => write(&mut self.entry),
-            Some(expiry) => expiry.write_value(&mut self.entry, stamp, may_remove, write),
+            Some(expiry) => expiry.write_value(&mut self.entry, hlc, may_remove, write),
         }
     }
 
     /// Sets the key to a string without a deadline, or deletes it.
-    pub(super) fn reset(&mut self, place: &Place, stamp: HlcTimestamp, value: Option<&Bytes>, changed: &mut Changed) {
-        changed.part_with(|| part::encode(place, Some(&super::Register::Text), None));
+    pub(super) fn reset(
+        &mut self,
+        hashed_key: &HashedKey,
+        hlc: HlcTimestamp,
+        value: Option<&Bytes>,
+        changed: &mut Changed,
+    ) {
+        changed.part_with(|| part::encode(hashed_key, Some(&super::Register::Text), None));
         if self.expiry.is_some() || !self.entry.rest.is_empty() || self.entry.text.tail.is_some() {
-            self.note_all_parts(place, changed);
+            self.note_all_parts(hashed_key, changed);
         }
-        self.entry.reset(stamp, value);
+        self.entry.reset(hlc, value);
         if let Some(expiry) = &mut self.expiry {
-            expiry.writes.remove_upto(stamp);
+            expiry.writes.remove_upto(hlc);
             self.rebuild();
         }
     }
 
     /// Sets or removes the deadline. A deadline in the past deletes the key.
-    pub(super) fn expire(&mut self, place: &Place, stamp: HlcTimestamp, deadline: Option<u64>, changed: &mut Changed) {
-        if has_passed(deadline, stamp.time) {
-            return self.reset(place, stamp, None, changed);
+    pub(super) fn expire(
+        &mut self,
+        hashed_key: &HashedKey,
+        hlc: HlcTimestamp,
+        deadline: Option<u64>,
+        changed: &mut Changed,
+    ) {
+        if has_passed(deadline, hlc.time) {
+            return self.reset(hashed_key, hlc, None, changed);
         }
         // `SET` with a deadline writes both with one timestamp.
-        if self.entry.born > Some(stamp) {
+        if self.entry.last_reset > Some(hlc) {
             return;
         }
-        changed.part_with(|| part::encode(place, None, Some(part::bucket(stamp))));
+        changed.part_with(|| part::encode(hashed_key, None, Some(part::bucket(hlc))));
         let expiry = self.expiry.get_or_insert_with(|| {
             let mut expiry = Box::<Expiry>::default();
             expiry.rebuild(&self.entry);
             expiry
         });
-        expiry.write_deadline(&self.entry, stamp, deadline);
+        expiry.write_deadline(&self.entry, hlc, deadline);
     }
 
-    /// Compacts the writes of the deadline before the low watermark `floor`, and deletes what expired before it.
-    pub(super) fn compact_expiry(&mut self, place: &Place, floor: u64, changed: &mut Changed) {
+    /// Compacts the writes of the deadline before `low_watermark`, and deletes what expired before it.
+    pub(super) fn compact_expiry(&mut self, hashed_key: &HashedKey, low_watermark: u64, changed: &mut Changed) {
         let Some(expiry) = &mut self.expiry else { return };
-        if expiry.is_compact() && self.entry.later.is_none() && !has_passed(expiry.deadline, floor) {
+        if expiry.is_compact() && self.entry.later.is_none() && !has_passed(expiry.deadline, low_watermark) {
             return;
         }
-        let replayed = expiry.replay(&self.entry, Some(floor));
-        let mut note = |stamp| changed.part_with(|| part::encode(place, None, Some(part::bucket(stamp))));
-        while let Some((stamp, _)) = expiry.writes.pop_before(floor) {
-            note(stamp);
+        let replayed = expiry.replay(&self.entry, Some(low_watermark));
+        let mut note = |hlc| changed.part_with(|| part::encode(hashed_key, None, Some(part::bucket(hlc))));
+        while let Some((hlc, _)) = expiry.writes.pop_before(low_watermark) {
+            note(hlc);
         }
-        // Cells are compacted one by one, so their state before `floor` cannot be replayed. The deadline applies after
-        // it.
+        // Cells are compacted one by one, so their state before `low_watermark` cannot be replayed. The deadline
+        // applies after the watermark.
         if replayed.deadline.is_some() {
-            expiry.writes.insert(first_timestamp_at(floor), replayed.deadline);
-            note(first_timestamp_at(floor));
+            expiry.writes.insert(first_timestamp_at(low_watermark), replayed.deadline);
+            note(first_timestamp_at(low_watermark));
         }
         if let Some(expired) = replayed.expired {
-            self.note_all_parts(place, changed);
+            self.note_all_parts(hashed_key, changed);
             self.entry.reset(first_timestamp_at(nanos(expired)), None);
-            changed.part_with(|| part::encode(place, Some(&super::Register::Text), None));
+            changed.part_with(|| part::encode(hashed_key, Some(&super::Register::Text), None));
         }
         self.rebuild();
     }
@@ -122,10 +134,10 @@ impl KeyState {
         }
     }
 
-    pub(super) fn note_all_parts(&self, place: &Place, changed: &mut Changed) {
+    pub(super) fn note_all_parts(&self, hashed_key: &HashedKey, changed: &mut Changed) {
         let mut next = self.next_part(None);
         while let Some((register, bucket)) = next {
-            changed.part_with(|| part::encode(place, register.as_ref(), bucket));
+            changed.part_with(|| part::encode(hashed_key, register.as_ref(), bucket));
             next = self.next_part(Some((register.as_ref(), bucket)));
         }
     }

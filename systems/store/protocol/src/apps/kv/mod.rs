@@ -75,24 +75,24 @@ const MAX_COMPACTED: usize = 20_000;
 /// A key-value store.
 #[derive(Clone, Debug, Default)]
 pub struct KeyValue {
-    entries: Table<Place, KeyState>,
+    entries: Table<HashedKey, KeyState>,
     /// The number of keys, including expired ones that compaction has not deleted yet.
     size: usize,
     /// The keys that have a deadline, earliest first.
-    deadlines: BTreeSet<(u64, Place)>,
+    deadlines: BTreeSet<(u64, HashedKey)>,
     /// Compaction queue: the keys with uncompacted writes, each once, with the time of the oldest.
-    due: VecDeque<(u64, Place)>,
+    due: VecDeque<(u64, HashedKey)>,
 }
 
 /// A key, ordered by its hash, which makes comparisons fast and lets a number serve as a scan cursor.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct HashedKey {
     /// Only 53 bits, so that a cursor fits into the numbers of any client language.
     hash: u64,
     key: Bytes,
 }
 
-impl Place {
+impl HashedKey {
     fn of(key: Bytes) -> Self {
         Self { hash: Self::hash(&key), key }
     }
@@ -102,7 +102,7 @@ impl Place {
     }
 }
 
-impl Key for Place {
+impl Key for HashedKey {
     fn tag(&self) -> u32 {
         self.hash as u32
     }
@@ -121,8 +121,8 @@ impl Application for KeyValue {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
-        self.execute(stamp, update, changed)
+    fn update(&mut self, hlc: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
+        self.execute(hlc, update, changed)
     }
 
     fn query(&self, query: &Query) -> Answer {
@@ -137,32 +137,33 @@ impl Application for KeyValue {
         if update.needs_total_order() { Order::Immediate } else { Order::Causal }
     }
 
-    fn settle(&mut self, floor: u64, changed: &mut Changed) {
+    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
         // Deleting an expired key leaves a tombstone, which the second loop drops.
         for _ in 0..MAX_COMPACTED / 2 {
-            let expired = self.deadlines.first().filter(|(deadline, _)| expiry::has_passed(Some(*deadline), floor));
-            let Some((_, place)) = expired.cloned() else { break };
-            self.with(&place, |state| state.compact_expiry(&place, floor, changed));
+            let expired =
+                self.deadlines.first().filter(|(deadline, _)| expiry::has_passed(Some(*deadline), low_watermark));
+            let Some((_, hashed_key)) = expired.cloned() else { break };
+            self.with(&hashed_key, |state| state.compact_expiry(&hashed_key, low_watermark, changed));
         }
         let mut left = MAX_COMPACTED;
         while left > 0
-            && let Some((_, place)) = self.due.pop_front_if(|(time, _)| *time < floor)
+            && let Some((_, hashed_key)) = self.due.pop_front_if(|(time, _)| *time < low_watermark)
         {
-            if self.entries.get(&place).is_some_and(|state| state.expiry.is_some()) {
-                self.with(&place, |state| state.compact_expiry(&place, floor, changed));
+            if self.entries.get(&hashed_key).is_some_and(|state| state.expiry.is_some()) {
+                self.with(&hashed_key, |state| state.compact_expiry(&hashed_key, low_watermark, changed));
             }
-            let state = self.entries.or_default(&place);
-            let compacted = compaction::compact(&mut state.entry, floor, left, &mut |register, bucket| {
-                changed.part_with(|| part::encode(&place, Some(register), bucket));
+            let state = self.entries.or_default(&hashed_key);
+            let compacted = compaction::compact(&mut state.entry, low_watermark, left, &mut |register, bucket| {
+                changed.part_with(|| part::encode(&hashed_key, Some(register), bucket));
             });
             left = left.saturating_sub(compacted.max(1));
             let next = state.oldest();
             if state.is_vacant() {
-                self.entries.remove(&place);
+                self.entries.remove(&hashed_key);
             }
             match next {
-                Some(time) if time < floor => self.due.push_front((time, place)),
-                Some(time) => self.due.push_back((time, place)),
+                Some(time) if time < low_watermark => self.due.push_front((time, hashed_key)),
+                Some(time) => self.due.push_back((time, hashed_key)),
                 None => {}
             }
         }
@@ -170,19 +171,19 @@ impl Application for KeyValue {
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         let part = PartKey::decode(key)?;
-        self.entries.get(&part.place)?.part(part.register.as_ref(), part.bucket)
+        self.entries.get(&part.hashed_key)?.part(part.register.as_ref(), part.bucket)
     }
 
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>> {
         match after.map(|bytes| (bytes, PartKey::decode(bytes))) {
             None => first_part(self.entries.iter()),
-            Some((_, Some(PartKey { place, register, bucket }))) => {
+            Some((_, Some(PartKey { hashed_key, register, bucket }))) => {
                 let after = Some((register.as_ref(), bucket));
-                match self.entries.get(&place).and_then(|state| state.next_part(after)) {
-                    Some((register, bucket)) => Some(part::encode(&place, register.as_ref(), bucket)),
+                match self.entries.get(&hashed_key).and_then(|state| state.next_part(after)) {
+                    Some((register, bucket)) => Some(part::encode(&hashed_key, register.as_ref(), bucket)),
                     None => {
                         use std::ops::Bound::{Excluded, Unbounded};
-                        first_part(self.entries.range((Excluded(place), Unbounded)))
+                        first_part(self.entries.range((Excluded(hashed_key), Unbounded)))
                     }
                 }
             }
@@ -192,7 +193,7 @@ impl Application for KeyValue {
 
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError> {
         let part = PartKey::decode(key).ok_or_else(|| PartError { why: "unknown part name".into() })?;
-        self.with(&part.place, |state| state.restore(part.register.as_ref(), part.bucket, value))
+        self.with(&part.hashed_key, |state| state.restore(part.register.as_ref(), part.bucket, value))
     }
 
     fn name_of_update(update: &Update) -> &'static str {
@@ -217,38 +218,38 @@ impl Application for KeyValue {
     }
 }
 
-fn first_part<'a>(mut states: impl Iterator<Item = (&'a Place, &'a KeyState)>) -> Option<Vec<u8>> {
-    states.find_map(|(place, state)| {
+fn first_part<'a>(mut states: impl Iterator<Item = (&'a HashedKey, &'a KeyState)>) -> Option<Vec<u8>> {
+    states.find_map(|(hashed_key, state)| {
         let (register, bucket) = state.next_part(None)?;
-        Some(part::encode(place, register.as_ref(), bucket))
+        Some(part::encode(hashed_key, register.as_ref(), bucket))
     })
 }
 
 impl KeyValue {
     /// Changes a key, and updates the count and the indexes.
-    fn with<T>(&mut self, place: &Place, work: impl FnOnce(&mut KeyState) -> T) -> T {
-        let state = self.entries.or_default(place);
+    fn with<T>(&mut self, hashed_key: &HashedKey, work: impl FnOnce(&mut KeyState) -> T) -> T {
+        let state = self.entries.or_default(hashed_key);
         let (existed, was_due, deadline) = (state.visible().kind != Kind::None, !state.is_compact(), state.deadline());
         let result = work(state);
         self.size = self.size + usize::from(state.visible().kind != Kind::None) - usize::from(existed);
         if !was_due && let Some(oldest) = state.oldest() {
-            self.due.push_back((oldest, place.clone()));
+            self.due.push_back((oldest, hashed_key.clone()));
         }
         if state.deadline() != deadline {
             if let Some(old) = deadline {
-                self.deadlines.remove(&(old, place.clone()));
+                self.deadlines.remove(&(old, hashed_key.clone()));
             }
-            self.deadlines.extend(state.deadline().map(|new| (new, place.clone())));
+            self.deadlines.extend(state.deadline().map(|new| (new, hashed_key.clone())));
         }
         if state.is_vacant() {
-            self.entries.remove(place);
+            self.entries.remove(hashed_key);
         }
         result
     }
 
     /// The keys that exist at the time `now`, in order, with their values and deadlines.
     fn seen(&self, now: u64) -> impl Iterator<Item = (&Bytes, Seen<'_>, Option<u64>)> {
-        self.entries.iter().filter_map(move |(place, state)| {
+        self.entries.iter().filter_map(move |(hashed_key, state)| {
             let entry = state.at(now)?;
             let seen = match entry.kind {
                 Kind::None => return None,
@@ -256,7 +257,7 @@ impl KeyValue {
                 Kind::Hash => Seen::Hash(entry.fields().collect()),
                 Kind::Set => Seen::Set(entry.members().collect()),
             };
-            Some((&place.key, seen, state.deadline()))
+            Some((&hashed_key.key, seen, state.deadline()))
         })
     }
 }

@@ -37,33 +37,33 @@ impl<A: Copy> Ops<A> {
     }
 
     /// Inserts a write, replacing one with the same timestamp.
-    pub(super) fn insert(&mut self, stamp: HlcTimestamp, action: A) {
+    pub(super) fn insert(&mut self, hlc: HlcTimestamp, action: A) {
         if let Some(&(last, _)) = self.newer.last()
-            && last < stamp
+            && last < hlc
         {
             if self.newer.len() == MAX_LIST_LEN {
                 self.older.insert(last, std::mem::replace(&mut self.newer, List::with_capacity(MAX_LIST_LEN)));
             }
-            return self.newer.push((stamp, action));
+            return self.newer.push((hlc, action));
         }
-        let list = self.list_mut(stamp);
-        match find(list, stamp) {
+        let list = self.list_mut(hlc);
+        match find(list, hlc) {
             Ok(place) => list[place].1 = action,
-            Err(place) if list.len() < MAX_LIST_LEN => list.insert(place, (stamp, action)),
+            Err(place) if list.len() < MAX_LIST_LEN => list.insert(place, (hlc, action)),
             Err(_) => {
                 let half: List<A> = list.drain(..MAX_LIST_LEN / 2).collect();
                 self.older.insert(half[MAX_LIST_LEN / 2 - 1].0, half);
-                self.insert(stamp, action);
+                self.insert(hlc, action);
             }
         }
     }
 
-    pub(super) fn contains(&self, stamp: HlcTimestamp) -> bool {
-        self.since(stamp).next().is_some_and(|(next, _)| next == stamp)
+    pub(super) fn contains(&self, hlc: HlcTimestamp) -> bool {
+        self.since(hlc).next().is_some_and(|(next, _)| next == hlc)
     }
 
-    pub(super) fn remove(&mut self, stamp: HlcTimestamp) {
-        self.retain_around(stamp, |other| other != stamp);
+    pub(super) fn remove(&mut self, hlc: HlcTimestamp) {
+        self.retain_around(hlc, |other| other != hlc);
     }
 
     /// Removes all writes up to and including `upto`.
@@ -83,7 +83,7 @@ impl<A: Copy> Ops<A> {
     }
 
     pub(super) fn oldest(&self) -> Option<HlcTimestamp> {
-        self.iter().next().map(|(stamp, _)| stamp)
+        self.iter().next().map(|(hlc, _)| hlc)
     }
 
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (HlcTimestamp, A)> {
@@ -93,28 +93,28 @@ impl<A: Copy> Ops<A> {
     /// Returns the writes from `first` on, inclusive.
     pub(super) fn since(&self, first: HlcTimestamp) -> impl Iterator<Item = (HlcTimestamp, A)> {
         // Search from the end: most lookups are for the newest write, and need not touch the others.
-        let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
+        let start = self.newer.iter().rposition(|(hlc, _)| *hlc < first).map_or(0, |before| before + 1);
         let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
-        let older = lists.flat_map(|(_, list)| list).skip_while(move |(stamp, _)| *stamp < first);
+        let older = lists.flat_map(|(_, list)| list).skip_while(move |(hlc, _)| *hlc < first);
         older.chain(&self.newer[start..]).copied()
     }
 
     /// Returns the list in which this timestamp belongs.
-    fn list_mut(&mut self, stamp: HlcTimestamp) -> &mut List<A> {
-        self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
+    fn list_mut(&mut self, hlc: HlcTimestamp) -> &mut List<A> {
+        self.older.range_mut(hlc..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
-    /// Filters the list in which `stamp` belongs, and drops it if it becomes empty.
-    fn retain_around(&mut self, stamp: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
-        self.list_mut(stamp).retain(|(other, _)| stays(*other));
-        if let Some((&bound, _)) = self.older.range(stamp..).next().filter(|(_, list)| list.is_empty()) {
+    /// Filters the list in which `hlc` belongs, and drops it if it becomes empty.
+    fn retain_around(&mut self, hlc: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
+        self.list_mut(hlc).retain(|(other, _)| stays(*other));
+        if let Some((&bound, _)) = self.older.range(hlc..).next().filter(|(_, list)| list.is_empty()) {
             self.older.remove(&bound);
         }
     }
 }
 
-fn find<A>(list: &List<A>, stamp: HlcTimestamp) -> Result<usize, usize> {
-    list.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
+fn find<A>(list: &List<A>, hlc: HlcTimestamp) -> Result<usize, usize> {
+    list.binary_search_by_key(&hlc, |(hlc, _)| *hlc)
 }
 
 #[cfg(test)]
@@ -131,27 +131,27 @@ mod tests {
         ) {
             let (mut ops, mut model) = (Ops::default(), BTreeMap::<HlcTimestamp, Action>::new());
             for (now, (what, ago)) in (300..).zip(steps) {
-                let stamp = first_timestamp_at(now - ago);
-                prop_assert_eq!(ops.contains(stamp), model.contains_key(&stamp));
+                let hlc = first_timestamp_at(now - ago);
+                prop_assert_eq!(ops.contains(hlc), model.contains_key(&hlc));
                 match what {
                     0 => {
-                        ops.remove_upto(stamp);
-                        model.retain(|other, _| *other > stamp);
+                        ops.remove_upto(hlc);
+                        model.retain(|other, _| *other > hlc);
                     }
                     1..8 => {
-                        ops.remove(stamp);
-                        model.remove(&stamp);
+                        ops.remove(hlc);
+                        model.remove(&hlc);
                     }
                     8..15 => {
-                        let first = model.first_entry().filter(|first| *first.key() < stamp);
-                        prop_assert_eq!(ops.pop_before(stamp.time), first.map(|first| first.remove_entry()));
+                        let first = model.first_entry().filter(|first| *first.key() < hlc);
+                        prop_assert_eq!(ops.pop_before(hlc.time), first.map(|first| first.remove_entry()));
                     }
                     by => {
-                        ops.insert(stamp, Action::Add(by));
-                        model.insert(stamp, Action::Add(by));
+                        ops.insert(hlc, Action::Add(by));
+                        model.insert(hlc, Action::Add(by));
                     }
                 }
-                prop_assert!(ops.since(stamp).eq(model.range(stamp..).map(|(&stamp, &action)| (stamp, action))));
+                prop_assert!(ops.since(hlc).eq(model.range(hlc..).map(|(&hlc, &action)| (hlc, action))));
                 prop_assert_eq!(ops.is_empty(), model.is_empty());
                 prop_assert!(ops.older.values().all(|list| (1..=MAX_LIST_LEN).contains(&list.len())));
             }
@@ -164,8 +164,8 @@ mod tests {
     #[test]
     fn a_list_is_dropped_with_its_last_write() {
         let (mut ops, stamps) = (Ops::default(), (0..3 * MAX_LIST_LEN as u64).map(first_timestamp_at));
-        stamps.clone().for_each(|stamp| ops.insert(stamp, Action::Add(1)));
-        stamps.for_each(|stamp| ops.remove(stamp));
+        stamps.clone().for_each(|hlc| ops.insert(hlc, Action::Add(1)));
+        stamps.for_each(|hlc| ops.remove(hlc));
         assert!(ops.is_empty());
     }
 

@@ -10,7 +10,7 @@ use super::cell::{Action, first_timestamp_at};
 use super::compaction::fits;
 use super::entry::{Entry, Register};
 use super::key_state::KeyState;
-use super::{Kind, Place};
+use super::{HashedKey, Kind};
 use crate::apps::{Bytes, decode_part};
 use crate::{HlcTimestamp, PartError};
 
@@ -18,14 +18,14 @@ use crate::{HlcTimestamp, PartError};
 const SPAN_BITS: u32 = 26;
 
 /// Returns the time bucket of a write.
-pub(super) fn bucket(stamp: HlcTimestamp) -> u64 {
-    stamp.time >> SPAN_BITS
+pub(super) fn bucket(hlc: HlcTimestamp) -> u64 {
+    hlc.time >> SPAN_BITS
 }
 
 /// The name of a part.
 #[derive(Clone, Debug)]
 pub(super) struct PartKey {
-    pub(super) place: Place,
+    pub(super) hashed_key: HashedKey,
     /// `None` stands for the deadline, which follows all registers.
     pub(super) register: Option<Register>,
     /// The time bucket of its writes, or `None` for the base value.
@@ -35,7 +35,8 @@ pub(super) struct PartKey {
 /// The part with a key's last SET or DEL and its base string.
 #[derive(Serialize, Deserialize)]
 struct Head {
-    born: Option<HlcTimestamp>,
+    #[serde(rename = "born")]
+    last_reset: Option<HlcTimestamp>,
     text: Option<Bytes>,
 }
 
@@ -43,10 +44,10 @@ struct Head {
 type Write = (HlcTimestamp, Action, Option<Bytes>);
 
 /// Encodes a part's name so that the bytes sort by key, then register, then bucket.
-pub(super) fn encode(place: &Place, register: Option<&Register>, bucket: Option<u64>) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(place.key.len() + 32);
-    bytes.extend(place.hash.to_be_bytes());
-    escape(&place.key, &mut bytes);
+pub(super) fn encode(hashed_key: &HashedKey, register: Option<&Register>, bucket: Option<u64>) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(hashed_key.key.len() + 32);
+    bytes.extend(hashed_key.hash.to_be_bytes());
+    escape(&hashed_key.key, &mut bytes);
     match register {
         Some(Register::Text) => bytes.push(0),
         Some(Register::Field(name)) => {
@@ -118,9 +119,9 @@ impl PartKey {
             [1] => Some(u64::from_be_bytes(take(bytes)?)).filter(|bucket| *bucket <= u64::MAX >> SPAN_BITS),
             _ => return None,
         };
-        let place = Place::of(key);
-        let is_consistent = bytes.is_empty() && place.hash == hash;
-        is_consistent.then_some(Self { place, register, bucket })
+        let hashed_key = HashedKey::of(key);
+        let is_consistent = bytes.is_empty() && hashed_key.hash == hash;
+        is_consistent.then_some(Self { hashed_key, register, bucket })
     }
 }
 
@@ -149,7 +150,7 @@ impl KeyState {
     fn deadline_writes(&self, bucket: u64) -> Vec<DeadlineWrite> {
         let (from, to) = span(bucket);
         let writes = self.expiry.iter().flat_map(|expiry| expiry.writes.since(first_timestamp_at(from)));
-        writes.take_while(|(stamp, _)| stamp.time < to).collect()
+        writes.take_while(|(hlc, _)| hlc.time < to).collect()
     }
 
     /// The part after this one, or the first.
@@ -187,16 +188,16 @@ impl KeyState {
     fn restore_deadline(&mut self, bucket: u64, value: &[u8]) -> Result<(), PartError> {
         let writes: Vec<DeadlineWrite> = decode_part(value)?;
         let (from, to) = span(bucket);
-        let is_valid = |&(stamp, deadline): &DeadlineWrite| {
-            (from..to).contains(&stamp.time) && !super::expiry::has_passed(deadline, stamp.time)
+        let is_valid = |&(hlc, deadline): &DeadlineWrite| {
+            (from..to).contains(&hlc.time) && !super::expiry::has_passed(deadline, hlc.time)
         };
         if !writes.iter().all(is_valid) {
             return Err(PartError { why: "a deadline that belongs to another time bucket".into() });
         }
         let old = self.deadline_writes(bucket);
         let expiry = self.expiry.get_or_insert_default();
-        old.into_iter().for_each(|(stamp, _)| expiry.writes.remove(stamp));
-        writes.into_iter().for_each(|(stamp, deadline)| expiry.writes.insert(stamp, deadline));
+        old.into_iter().for_each(|(hlc, _)| expiry.writes.remove(hlc));
+        writes.into_iter().for_each(|(hlc, deadline)| expiry.writes.insert(hlc, deadline));
         Ok(())
     }
 }
@@ -207,8 +208,8 @@ impl Entry {
         let cell = self.cell(register)?;
         let bytes = match (bucket, register) {
             (None, Register::Text) => {
-                let head = Head { born: self.born, text: cell.base().cloned() };
-                if head.born.is_none() && head.text.is_none() {
+                let head = Head { last_reset: self.last_reset, text: cell.base().cloned() };
+                if head.last_reset.is_none() && head.text.is_none() {
                     return None;
                 }
                 postcard::to_stdvec(&head)
@@ -219,7 +220,7 @@ impl Entry {
                 let (from, to) = span(bucket);
                 let writes = tail.between(from, to);
                 let writes: Vec<Write> =
-                    writes.map(|(stamp, action)| (stamp, action, tail.value_at(stamp).cloned())).collect();
+                    writes.map(|(hlc, action)| (hlc, action, tail.value_at(hlc).cloned())).collect();
                 if writes.is_empty() {
                     return None;
                 }
@@ -237,7 +238,7 @@ impl Entry {
         let rest = self.rest.range(first.clone()..);
         text.into_iter().chain(rest).find_map(|(register, cell)| {
             let after = after.filter(|(after, _)| *after == register).map(|(_, bucket)| bucket);
-            let has_base = cell.base().is_some() || (*register == Register::Text && self.born.is_some());
+            let has_base = cell.base().is_some() || (*register == Register::Text && self.last_reset.is_some());
             if after.is_none() && has_base {
                 return Some((register.clone(), None));
             }
@@ -262,11 +263,11 @@ impl Entry {
         }
         let cells = std::iter::once(&self.text).chain(self.rest.iter().map(|(_, cell)| cell));
         let oldest = cells.filter_map(|cell| cell.tail.as_ref()?.ops.oldest()).min();
-        if oldest.is_some_and(|oldest| Some(oldest) <= head.born) {
+        if oldest.is_some_and(|oldest| Some(oldest) <= head.last_reset) {
             return Err(PartError { why: "a key that was created after writes to it".into() });
         }
         self.text.set_base(head.text);
-        self.born = head.born;
+        self.last_reset = head.last_reset;
         self.recount();
         self.replay();
         Ok(())
@@ -297,8 +298,8 @@ impl Entry {
     fn restore_tail(&mut self, register: &Register, bucket: u64, value: &[u8]) -> Result<(), PartError> {
         let writes: Vec<Write> = decode_part(value)?;
         let in_order = writes.windows(2).all(|pair| pair[0].0 < pair[1].0);
-        let here = |stamp: HlcTimestamp| stamp.time >> SPAN_BITS == bucket && stamp.time < u64::MAX;
-        if !in_order || !writes.iter().all(|(stamp, action, _)| here(*stamp) && fits(register, *action)) {
+        let here = |hlc: HlcTimestamp| hlc.time >> SPAN_BITS == bucket && hlc.time < u64::MAX;
+        if !in_order || !writes.iter().all(|(hlc, action, _)| here(*hlc) && fits(register, *action)) {
             return Err(PartError { why: "writes that are unsorted, or belong to another cell or time bucket".into() });
         }
         let (from, to) = span(bucket);
@@ -306,9 +307,9 @@ impl Entry {
             self.recount();
             self.replay();
         }
-        for (stamp, action, value) in writes {
+        for (hlc, action, value) in writes {
             // A write that failed originally fails again.
-            let _ = self.write(stamp, register, action, value.as_ref());
+            let _ = self.write(hlc, register, action, value.as_ref());
         }
         if self.cell(register).is_some_and(super::cell::Cell::is_vacant) {
             self.rest.remove(register);

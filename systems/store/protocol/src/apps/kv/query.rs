@@ -4,7 +4,7 @@ use super::entry::{Entry, Register};
 use super::expiry::{MILLISECOND, has_passed};
 use super::key_state::KeyState;
 use super::scan::scan_collection;
-use super::{Answer, Error, KeyValue, Kind, Place, Query, glob};
+use super::{Answer, Error, HashedKey, KeyValue, Kind, Query, glob};
 use crate::apps::Bytes;
 
 impl Query {
@@ -74,7 +74,7 @@ impl KeyValue {
                 scan_collection(self.entry(now, key, *kind)?, *cursor, pattern.as_ref(), *count)
             }
             Query::Keys(pattern) => {
-                let keys = self.entries.iter().filter_map(|(place, state)| state.at(now).map(|_| &place.key));
+                let keys = self.entries.iter().filter_map(|(hashed_key, state)| state.at(now).map(|_| &hashed_key.key));
                 list(keys.filter(|key| glob::matches(pattern, key)))
             }
             Query::Size => {
@@ -91,7 +91,7 @@ impl KeyValue {
     }
 
     pub(super) fn state(&self, key: &Bytes) -> Option<&KeyState> {
-        self.entries.get(&Place::of(key.clone()))
+        self.entries.get(&HashedKey::of(key.clone()))
     }
 
     /// The key, if it exists and is of this kind.

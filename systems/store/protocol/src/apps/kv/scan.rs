@@ -5,7 +5,7 @@
 use std::collections::BinaryHeap;
 
 use super::entry::{Entry, Register};
-use super::{Answer, KeyValue, Kind, MAX_SCAN, Place, glob};
+use super::{Answer, HashedKey, KeyValue, Kind, MAX_SCAN, glob};
 use crate::apps::Bytes;
 
 /// A page ends before the item that would take it past this many bytes.
@@ -27,9 +27,9 @@ impl KeyValue {
         count: u32,
         kind: Option<Kind>,
     ) -> Answer {
-        let items = self.entries.range(Place { hash: cursor, key: Bytes::new() }..).map(|(place, state)| {
+        let items = self.entries.range(HashedKey { hash: cursor, key: Bytes::new() }..).map(|(hashed_key, state)| {
             let is_selected = state.at(now).is_some_and(|entry| kind.is_none_or(|kind| kind == entry.kind));
-            (place.hash, is_selected.then_some((&place.key, None)))
+            (hashed_key.hash, is_selected.then_some((&hashed_key.key, None)))
         });
         page(items, pattern, count.clamp(1, MAX_SCAN) as usize)
     }
@@ -40,8 +40,8 @@ pub(super) fn scan_collection(entry: Option<&Entry>, cursor: u64, pattern: Optio
     let count = (count.clamp(1, MAX_SCAN) as usize).max(entry.map_or(0, |entry| entry.count / PAGES));
     let cells = entry.into_iter().flat_map(|entry| entry.rest.iter());
     let items = cells.filter_map(|(register, cell)| match (register, cell.seen.as_ref()?) {
-        (Register::Field(name), value) => Some((Place::hash(name), Some((name, Some(value))))),
-        (Register::Member(name), _) => Some((Place::hash(name), Some((name, None)))),
+        (Register::Field(name), value) => Some((HashedKey::hash(name), Some((name, Some(value))))),
+        (Register::Member(name), _) => Some((HashedKey::hash(name), Some((name, None)))),
         (Register::Text, _) => None,
     });
     let mut rest: BinaryHeap<_> = items.filter(|(hash, _)| *hash >= cursor).map(std::cmp::Reverse).collect();

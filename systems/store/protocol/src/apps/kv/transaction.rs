@@ -8,19 +8,14 @@ use crate::{CallId, Changed, HlcTimestamp, Op};
 const MAX_ANSWER_BYTES: usize = 1 << 20;
 
 impl KeyValue {
-    pub(super) fn transact(
-        &mut self,
-        stamp: HlcTimestamp,
-        steps: &[Op<Update, Query>],
-        changed: &mut Changed,
-    ) -> Answer {
+    pub(super) fn transact(&mut self, hlc: HlcTimestamp, steps: &[Op<Update, Query>], changed: &mut Changed) -> Answer {
         let mut budget = Budget(Some(MAX_ANSWER_BYTES));
         let answers = steps.iter().zip(0_u64..).map(|(step, index)| match step {
-            Op::Query(query) => budget.read(|| self.answer(stamp.time, query)),
+            Op::Query(query) => budget.read(|| self.answer(hlc.time, query)),
             Op::Update(update) => {
                 // Each step has its own timestamp, and no timestamp of another session falls between two steps.
-                let call = CallId { number: stamp.call.number.wrapping_add(index << 40), ..stamp.call };
-                match self.execute(HlcTimestamp { call, ..stamp }, update, changed) {
+                let call = CallId { number: hlc.call.number.wrapping_add(index << 40), ..hlc.call };
+                match self.execute(HlcTimestamp { call, ..hlc }, update, changed) {
                     previous @ Answer::Value(Some(_)) => budget.read(|| previous),
                     answer => answer,
                 }

@@ -2,7 +2,7 @@
 
 use super::cell::{Action, integer};
 use super::entry::{Entry, Register};
-use super::{Answer, Deadline, Error, ExpireIf, KeyValue, Kind, Place, Put, Update, part};
+use super::{Answer, Deadline, Error, ExpireIf, HashedKey, KeyValue, Kind, Put, Update, part};
 use crate::apps::Bytes;
 use crate::{Changed, HlcTimestamp, Op};
 
@@ -43,51 +43,51 @@ impl Update {
 type Write<'a> = (Register, Action, Option<&'a Bytes>);
 
 impl KeyValue {
-    pub(super) fn execute(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
+    pub(super) fn execute(&mut self, hlc: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
             Update::Set(pairs) => {
                 for (key, value) in pairs.iter() {
-                    self.reset(stamp, key, Some(value), changed);
+                    self.reset(hlc, key, Some(value), changed);
                 }
                 Answer::Ok
             }
             Update::Delete(keys) => {
-                let gone = keys.iter().filter(|key| self.reset(stamp, key, None, changed)).count();
+                let gone = keys.iter().filter(|key| self.reset(hlc, key, None, changed)).count();
                 Answer::Number(gone as i64)
             }
-            Update::Add { key, by } => self.add(stamp, key, &Register::Text, *by, changed),
-            Update::HashAdd { key, field, by } => self.add(stamp, key, &Register::Field(field.clone()), *by, changed),
+            Update::Add { key, by } => self.add(hlc, key, &Register::Text, *by, changed),
+            Update::HashAdd { key, field, by } => self.add(hlc, key, &Register::Field(field.clone()), *by, changed),
             Update::HashSet { key, fields } => {
                 let writes = fields.iter().map(|(name, value)| (field(name), Action::Put, Some(value)));
-                self.write(stamp, key, Kind::Hash, writes, changed)
+                self.write(hlc, key, Kind::Hash, writes, changed)
             }
             Update::HashDelete { key, fields } => {
                 let writes = fields.iter().map(|name| (field(name), Action::Remove, None));
-                self.write(stamp, key, Kind::Hash, writes, changed)
+                self.write(hlc, key, Kind::Hash, writes, changed)
             }
             Update::SetAdd { key, members } => {
                 let writes = members.iter().map(|name| (member(name), Action::Put, None));
-                self.write(stamp, key, Kind::Set, writes, changed)
+                self.write(hlc, key, Kind::Set, writes, changed)
             }
             Update::SetRemove { key, members } => {
                 let writes = members.iter().map(|name| (member(name), Action::Remove, None));
-                self.write(stamp, key, Kind::Set, writes, changed)
+                self.write(hlc, key, Kind::Set, writes, changed)
             }
-            Update::Put(put) => self.put(stamp, put, changed).unwrap_or_else(Answer::Error),
-            Update::Expire { key, deadline, only } => self.expire(stamp, key, *deadline, *only, changed),
+            Update::Put(put) => self.put(hlc, put, changed).unwrap_or_else(Answer::Error),
+            Update::Expire { key, deadline, only } => self.expire(hlc, key, *deadline, *only, changed),
             Update::Persist(key) => {
-                let had_one = self.deadline(stamp.time, key).flatten().is_some();
-                let place = Place::of(key.clone());
-                self.with(&place, |state| state.expire(&place, stamp, None, changed));
+                let had_one = self.deadline(hlc.time, key).flatten().is_some();
+                let hashed_key = HashedKey::of(key.clone());
+                self.with(&hashed_key, |state| state.expire(&hashed_key, hlc, None, changed));
                 Answer::Number(had_one.into())
             }
             Update::Clear => {
                 // No older update can arrive after a totally ordered one, so no tombstones are needed.
-                self.entries.iter().for_each(|(place, state)| state.note_all_parts(place, changed));
+                self.entries.iter().for_each(|(hashed_key, state)| state.note_all_parts(hashed_key, changed));
                 *self = Self::default();
                 Answer::Ok
             }
-            Update::Transaction(steps) => self.transact(stamp, steps, changed),
+            Update::Transaction(steps) => self.transact(hlc, steps, changed),
         }
     }
 
@@ -96,20 +96,20 @@ impl KeyValue {
         self.state(key).filter(|state| state.at(now).is_some()).map(|state| state.deadline())
     }
 
-    fn put(&mut self, stamp: HlcTimestamp, put: &Put, changed: &mut Changed) -> Result<Answer, Error> {
-        let previous = put.get.then(|| self.seen_in(stamp.time, &put.key, &Register::Text)).transpose()?;
+    fn put(&mut self, hlc: HlcTimestamp, put: &Put, changed: &mut Changed) -> Result<Answer, Error> {
+        let previous = put.get.then(|| self.seen_in(hlc.time, &put.key, &Register::Text)).transpose()?;
         let previous = previous.map(|value| Answer::Value(value.cloned()));
-        let old = self.deadline(stamp.time, &put.key);
+        let old = self.deadline(hlc.time, &put.key);
         if put.if_exists.is_some_and(|wanted| wanted != old.is_some()) {
             return Ok(previous.unwrap_or(Answer::Value(None)));
         }
         let kept = old.flatten().filter(|_| put.keep_deadline);
-        let deadline = put.deadline.map(|deadline| deadline.resolve(stamp.time)).or(kept);
-        let place = Place::of(put.key.clone());
-        self.with(&place, |state| {
-            state.reset(&place, stamp, Some(&put.value), changed);
+        let deadline = put.deadline.map(|deadline| deadline.resolve(hlc.time)).or(kept);
+        let hashed_key = HashedKey::of(put.key.clone());
+        self.with(&hashed_key, |state| {
+            state.reset(&hashed_key, hlc, Some(&put.value), changed);
             if deadline.is_some() {
-                state.expire(&place, stamp, deadline, changed);
+                state.expire(&hashed_key, hlc, deadline, changed);
             }
         });
         Ok(previous.unwrap_or(Answer::Ok))
@@ -117,37 +117,37 @@ impl KeyValue {
 
     fn expire(
         &mut self,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         key: &Bytes,
         new: Deadline,
         only: ExpireIf,
         changed: &mut Changed,
     ) -> Answer {
-        let (old, new) = (self.deadline(stamp.time, key), new.resolve(stamp.time));
+        let (old, new) = (self.deadline(hlc.time, key), new.resolve(hlc.time));
         let is_set = old.is_some_and(|old| only.holds(old, new));
         // An older write may still create the key.
         if is_set || only == ExpireIf::default() {
-            let place = Place::of(key.clone());
-            self.with(&place, |state| state.expire(&place, stamp, Some(new), changed));
+            let hashed_key = HashedKey::of(key.clone());
+            self.with(&hashed_key, |state| state.expire(&hashed_key, hlc, Some(new), changed));
         }
         Answer::Number(is_set.into())
     }
 
     /// Sets a key to a string, or deletes it. Returns whether an existing key was removed.
-    fn reset(&mut self, stamp: HlcTimestamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
-        let place = Place::of(key.clone());
-        self.with(&place, |state| {
-            let existed = state.at(stamp.time).is_some();
-            state.reset(&place, stamp, value, changed);
-            existed && state.at(stamp.time).is_none()
+    fn reset(&mut self, hlc: HlcTimestamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
+        let hashed_key = HashedKey::of(key.clone());
+        self.with(&hashed_key, |state| {
+            let existed = state.at(hlc.time).is_some();
+            state.reset(&hashed_key, hlc, value, changed);
+            existed && state.at(hlc.time).is_none()
         })
     }
 
-    fn add(&mut self, stamp: HlcTimestamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
-        let place = Place::of(key.clone());
-        changed.part_with(|| part::encode(&place, Some(register), Some(part::bucket(stamp))));
-        let result = self.write_cells(&place, stamp, false, |entry| {
-            entry.write(stamp, register, Action::Add(by), None)?;
+    fn add(&mut self, hlc: HlcTimestamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
+        let hashed_key = HashedKey::of(key.clone());
+        changed.part_with(|| part::encode(&hashed_key, Some(register), Some(part::bucket(hlc))));
+        let result = self.write_cells(&hashed_key, hlc, false, |entry| {
+            entry.write(hlc, register, Action::Add(by), None)?;
             if entry.kind != Kind::None && entry.kind != register.kind() {
                 return Err(Error::WrongType);
             }
@@ -160,24 +160,24 @@ impl KeyValue {
     /// Writes to a hash or a set. The answer is the number of cells that became visible, or invisible for removals.
     fn write<'a>(
         &mut self,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         key: &Bytes,
         kind: Kind,
         writes: impl Iterator<Item = Write<'a>> + Clone,
         changed: &mut Changed,
     ) -> Answer {
-        let place = Place::of(key.clone());
+        let hashed_key = HashedKey::of(key.clone());
         let may_remove = writes.clone().next().is_some_and(|(_, action, _)| action == Action::Remove);
-        self.write_cells(&place, stamp, may_remove, |entry| {
+        self.write_cells(&hashed_key, hlc, may_remove, |entry| {
             let mut differences = 0;
             for (register, action, value) in writes.clone() {
-                changed.part_with(|| part::encode(&place, Some(&register), Some(part::bucket(stamp))));
-                if entry.is_void(stamp) {
+                changed.part_with(|| part::encode(&hashed_key, Some(&register), Some(part::bucket(hlc))));
+                if entry.is_void(hlc) {
                     continue;
                 }
                 let before = entry.cell_mut(&register).seen.is_some();
                 // The check of the key's kind below detects a failure.
-                let _ = entry.write(stamp, &register, action, value);
+                let _ = entry.write(hlc, &register, action, value);
                 let after = entry.seen(&register).is_some();
                 let expected = (action == Action::Remove, action != Action::Remove);
                 differences += i64::from((before, after) == expected);
@@ -193,12 +193,12 @@ impl KeyValue {
     #[inline]
     fn write_cells<T>(
         &mut self,
-        place: &Place,
-        stamp: HlcTimestamp,
+        hashed_key: &HashedKey,
+        hlc: HlcTimestamp,
         may_remove: bool,
         write: impl FnMut(&mut Entry) -> T,
     ) -> T {
-        self.with(place, |state| state.write(stamp, may_remove, write))
+        self.with(hashed_key, |state| state.write(hlc, may_remove, write))
     }
 }
 

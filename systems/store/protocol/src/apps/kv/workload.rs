@@ -166,7 +166,7 @@ mod tests {
     use crate::{Application, CallId, Changed, HlcTimestamp};
 
     #[test]
-    fn written_values_are_unique_and_seen_by_the_survey() {
+    fn written_values_are_unique_and_visible_to_the_final_reads() {
         let (mut rng, mut values, mut updates) = (Rng::new(7), BTreeSet::new(), 0);
         let mut sets: BTreeMap<(String, Value), [usize; 2]> = BTreeMap::new();
         let (mut state, mut adds) = (KeyValue::default(), 0);
@@ -175,8 +175,8 @@ mod tests {
                 let op = KeyValue::draw(&mut rng, session, nth, 0.5, 5..15);
                 let Op::Update(update) = &op else { continue };
                 updates += 1;
-                let stamp = HlcTimestamp { time: nth, call: CallId { session, number: nth } };
-                let answer = state.update(stamp, update, &mut Changed::default());
+                let hlc = HlcTimestamp { time: nth, call: CallId { session, number: nth } };
+                let answer = state.update(hlc, update, &mut Changed::default());
                 match &KeyValue::recorded(&op, Some(&answer))[..] {
                     [Recorded::Write { key, value: Some(value) }] => {
                         assert!(key.starts_with("text:") && values.insert(value.clone()));

@@ -84,7 +84,8 @@ struct Rating {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Own {
     /// `None` once compacted.
-    stamp: Option<Box<HlcTimestamp>>,
+    #[serde(rename = "stamp")]
+    hlc: Option<Box<HlcTimestamp>>,
     /// `None` for a deletion.
     score: Option<Score>,
 }
@@ -110,7 +111,7 @@ impl Rating {
 impl Own {
     /// Returns whether the movie was in the catalogue at the time of this change.
     fn counts(&self, since: Option<HlcTimestamp>) -> bool {
-        self.stamp.as_ref().is_none_or(|stamp| since.is_none_or(|since| since < **stamp))
+        self.hlc.as_ref().is_none_or(|hlc| since.is_none_or(|since| since < **hlc))
     }
 }
 
@@ -122,18 +123,18 @@ impl Application for Ratings {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
+    fn update(&mut self, hlc: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
             Update::Import { movies, ratings } => {
-                let movies = movies.iter().filter(|movie| self.import_movie(stamp, movie, changed)).count();
+                let movies = movies.iter().filter(|movie| self.import_movie(hlc, movie, changed)).count();
                 let ratings = ratings.iter().filter(|row| self.import_row(row, changed)).count();
                 Answer::Imported { movies: movies as u32, ratings: ratings as u32 }
             }
-            Update::Rate { user, movie, score } => match self.own(stamp, *user, *movie, Some(*score), changed) {
+            Update::Rate { user, movie, score } => match self.own(hlc, *user, *movie, Some(*score), changed) {
                 Some(before) => Answer::Rated { before },
                 None => Answer::UnknownMovie,
             },
-            Update::Delete { user, movie } => match self.own(stamp, *user, *movie, None, changed) {
+            Update::Delete { user, movie } => match self.own(hlc, *user, *movie, None, changed) {
                 Some(before) => Answer::Deleted { before },
                 None => Answer::UnknownMovie,
             },
@@ -144,15 +145,15 @@ impl Application for Ratings {
         self.answer(query)
     }
 
-    fn settle(&mut self, floor: u64, changed: &mut Changed) {
+    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
         for _ in 0..MAX_COMPACTED {
-            let Some((_, due)) = self.due.pop_front_if(|(time, _)| *time < floor) else { return };
+            let Some((_, due)) = self.due.pop_front_if(|(time, _)| *time < low_watermark) else { return };
             let next = match due {
-                Due::Movie(id) => self.compact_movie(id, floor, changed),
-                Due::Rating(movie, user) => self.compact_rating(movie, user, floor, changed),
+                Due::Movie(id) => self.compact_movie(id, low_watermark, changed),
+                Due::Rating(movie, user) => self.compact_rating(movie, user, low_watermark, changed),
             };
-            if let Some(stamp) = next {
-                self.due.push_back((stamp.time, due));
+            if let Some(hlc) = next {
+                self.due.push_back((hlc.time, due));
             }
         }
     }
@@ -208,8 +209,8 @@ impl Ratings {
     }
 
     /// Imports a catalogue row and returns whether the movie is new.
-    fn import_movie(&mut self, stamp: HlcTimestamp, movie: &Movie, changed: &mut Changed) -> bool {
-        let mut row = Listed { movie: movie.clone(), newest: Some(stamp), since: Some(stamp) };
+    fn import_movie(&mut self, hlc: HlcTimestamp, movie: &Movie, changed: &mut Changed) -> bool {
+        let mut row = Listed { movie: movie.clone(), newest: Some(hlc), since: Some(hlc) };
         if let Some(Known { row: old, .. }) = self.movies.get(&movie.id) {
             row.since = old.since.min(row.since);
             if old.newest > row.newest {
@@ -225,8 +226,8 @@ impl Ratings {
         let id = row.movie.id;
         let old = self.movies.remove(&id);
         let is_due = |row: &Listed| row.newest.or(row.since);
-        if let (Some(stamp), None) = (is_due(&row), old.as_ref().and_then(|old| is_due(&old.row))) {
-            self.due.push_back((stamp.time, Due::Movie(id)));
+        if let (Some(hlc), None) = (is_due(&row), old.as_ref().and_then(|old| is_due(&old.row))) {
+            self.due.push_back((hlc.time, Due::Movie(id)));
         }
         if old.as_ref().is_none_or(|old| old.row.movie != row.movie) {
             old.iter().for_each(|old| self.titles.remove(&old.row.movie));
@@ -262,7 +263,7 @@ impl Ratings {
     /// Applies a user's rating or deletion. Returns the previous score, or `None` if the movie was unknown.
     fn own(
         &mut self,
-        stamp: HlcTimestamp,
+        hlc: HlcTimestamp,
         user: UserId,
         movie: MovieId,
         score: Option<Score>,
@@ -270,12 +271,12 @@ impl Ratings {
     ) -> Option<Option<Score>> {
         changed.part(&part::rating_key(movie, user));
         let (before, _) = self.change(movie, user, |rating| {
-            let newest = rating.own.as_ref().and_then(|own| own.stamp.as_deref());
-            if newest.is_none_or(|newest| *newest <= stamp) {
-                rating.own = Some(Own { stamp: Some(Box::new(stamp)), score });
+            let newest = rating.own.as_ref().and_then(|own| own.hlc.as_deref());
+            if newest.is_none_or(|newest| *newest <= hlc) {
+                rating.own = Some(Own { hlc: Some(Box::new(hlc)), score });
             }
         });
-        let is_known = self.since(movie).is_some_and(|since| since.is_none_or(|since| since < stamp));
+        let is_known = self.since(movie).is_some_and(|since| since.is_none_or(|since| since < hlc));
         is_known.then_some(before)
     }
 
@@ -288,11 +289,11 @@ impl Ratings {
     ) -> (Option<Score>, Option<Score>) {
         let since = self.since(movie);
         let rating = self.ratings.entry((movie, user)).or_default();
-        let stamp = |rating: &Rating| rating.own.as_ref().and_then(|own| own.stamp.as_ref().map(|stamp| stamp.time));
-        let (was_due, before) = (stamp(rating).is_some(), rating.seen(since));
+        let hlc = |rating: &Rating| rating.own.as_ref().and_then(|own| own.hlc.as_ref().map(|hlc| hlc.time));
+        let (was_due, before) = (hlc(rating).is_some(), rating.seen(since));
         change(rating);
         let after = rating.seen(since);
-        if let (false, Some(time)) = (was_due, stamp(rating)) {
+        if let (false, Some(time)) = (was_due, hlc(rating)) {
             self.due.push_back((time, Due::Rating(movie, user)));
         }
         if *rating == Rating::default() {
@@ -318,8 +319,8 @@ impl Ratings {
     }
 
     /// Drops a movie's timestamps below the low watermark. Returns one of the remaining timestamps, if any.
-    fn compact_movie(&mut self, id: MovieId, floor: u64, changed: &mut Changed) -> Option<HlcTimestamp> {
-        let is_old = |stamp: &HlcTimestamp| stamp.time < floor;
+    fn compact_movie(&mut self, id: MovieId, low_watermark: u64, changed: &mut Changed) -> Option<HlcTimestamp> {
+        let is_old = |hlc: &HlcTimestamp| hlc.time < low_watermark;
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
@@ -346,18 +347,18 @@ impl Ratings {
         &mut self,
         movie: MovieId,
         user: UserId,
-        floor: u64,
+        low_watermark: u64,
         changed: &mut Changed,
     ) -> Option<HlcTimestamp> {
         let since = self.since(movie);
         let rating = self.ratings.get_mut(&(movie, user))?;
-        let stamp = **rating.own.as_ref()?.stamp.as_ref()?;
-        if stamp.time >= floor {
-            return Some(stamp);
+        let hlc = **rating.own.as_ref()?.hlc.as_ref()?;
+        if hlc.time >= low_watermark {
+            return Some(hlc);
         }
         changed.part(&part::rating_key(movie, user));
         match (&mut rating.own, since) {
-            (Some(own), Some(since)) if own.counts(since) => own.stamp = None,
+            (Some(own), Some(since)) if own.counts(since) => own.hlc = None,
             // Permanently refused: no older import of the movie can arrive.
             _ => rating.own = None,
         }

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::{CallId, SessionId};
 
-fn stamp(time: u64) -> HlcTimestamp {
+fn hlc(time: u64) -> HlcTimestamp {
     HlcTimestamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
 }
 
@@ -28,7 +28,7 @@ fn delete(user: u64, movie: u32) -> Update {
 }
 
 fn at(state: &mut Ratings, time: u64, update: &Update) -> Answer {
-    state.update(stamp(time), update, &mut Changed::default())
+    state.update(hlc(time), update, &mut Changed::default())
 }
 
 fn score(stars: f64) -> Score {
@@ -173,7 +173,7 @@ proptest! {
         let mut states = [one, other].map(|order| {
             let (mut state, mut changed, mut disk) = (Ratings::default(), Changed::default(), BTreeMap::new());
             for place in order {
-                state.update(stamp(place as u64), &updates[place], &mut changed);
+                state.update(hlc(place as u64), &updates[place], &mut changed);
                 for key in changed.take() {
                     match state.part(&key) {
                         Some(value) => drop(disk.insert(key, value)),
@@ -210,11 +210,11 @@ proptest! {
     fn compaction_does_not_change_the_visible_state((updates, order, _) in cases(), at in 0_usize..14, restart: bool) {
         let mut state = Ratings::default();
         for (done, &place) in order.iter().enumerate() {
-            state.update(stamp(place as u64), &updates[place], &mut Changed::default());
+            state.update(hlc(place as u64), &updates[place], &mut Changed::default());
             if done >= at {
-                let floor = order[done + 1..].iter().min().map_or(u64::MAX, |&place| place as u64);
+                let low_watermark = order[done + 1..].iter().min().map_or(u64::MAX, |&place| place as u64);
                 let before = (seen(&state), state.digest());
-                state.settle(floor, &mut Changed::default());
+                state.settle(low_watermark, &mut Changed::default());
                 prop_assert_eq!((seen(&state), state.digest()), before);
             }
             if restart {
@@ -263,7 +263,7 @@ fn an_import_neither_overwrites_ratings_nor_restores_deleted_ones() {
 }
 
 #[test]
-fn titles_are_found_exactly_then_in_any_case_then_by_words() {
+fn title_search_tries_exact_then_case_insensitive_then_word_matches() {
     let mut state = Ratings::default();
     let movies = vec![
         movie(1, "Emma", 1996),

@@ -123,7 +123,7 @@ fn with_a_zero_timeout_each_replica_is_tried_once_in_order() {
 }
 
 #[test]
-fn with_a_zero_timeout_each_silent_replica_is_awaited_once() {
+fn with_a_zero_timeout_each_unresponsive_replica_is_tried_once() {
     let mut harness = Harness::new();
     harness.submit(vec![ClientCall { patience: Duration::ZERO, ..set(2, 8) }]);
     assert_eq!(harness.wait(millis(100)).to(), 2);

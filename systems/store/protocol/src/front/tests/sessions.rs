@@ -21,7 +21,7 @@ fn a_call_carries_the_label_of_its_session() {
     harness.answer(1, &calls, &label(&[(1, 3), (2, 1)]));
     let output = harness.submit(vec![get(2, 7), get(3, 8)]);
     let calls = output.only().1;
-    let of = |place: usize| calls.labels[calls.calls[place].label as usize].clone();
+    let of = |index: usize| calls.labels[calls.calls[index].label as usize].clone();
     assert_eq!((of(0), of(1)), (label(&[(1, 3), (2, 1)]), Timestamp::new()));
 }
 

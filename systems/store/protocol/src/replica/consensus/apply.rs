@@ -43,10 +43,10 @@ impl<A: Application> Replica<A> {
         match command {
             LogCommand::Forced(ordered) => self.order(cx, *ordered, Order::Forced, None),
             LogCommand::Round(result) => self.apply_barrier(cx, *result),
-            LogCommand::Over(round) => {
+            LogCommand::Over(barrier) => {
                 let last = &mut self.consensus.cursor.round;
-                *last = round.max(*last);
-                self.release_barriers(round);
+                *last = barrier.max(*last);
+                self.release_barriers(barrier);
             }
             LogCommand::Admit(peer) => {
                 let mut members = self.consensus.cursor.replicas.members.clone();
@@ -60,11 +60,11 @@ impl<A: Application> Replica<A> {
     }
 
     fn apply_barrier(&mut self, cx: &mut Context<'_, Store<A>>, result: BarrierResult<A>) {
-        let BarrierResult { round, mut held, time, updates, ended, dismissed } = result;
-        if round <= self.consensus.cursor.round {
+        let BarrierResult { round: barrier, mut held, time, updates, ended, dismissed } = result;
+        if barrier <= self.consensus.cursor.round {
             return;
         }
-        self.consensus.cursor.round = round;
+        self.consensus.cursor.round = barrier;
         for slot in ended {
             self.retire_incarnation(cx, slot, held.get(slot));
         }
@@ -75,7 +75,7 @@ impl<A: Application> Replica<A> {
         cursor.time = cursor.time.max(time);
         cursor.fence = cursor.time;
         cursor.fenced = cursor.forced;
-        self.heard = self.heard.max(self.consensus.cursor.fence);
+        self.latest_time = self.latest_time.max(self.consensus.cursor.fence);
         held.raise(Slot::FORCED, self.consensus.cursor.forced);
         self.consensus.cursor.found = held;
         self.on_barrier_decided();

@@ -25,14 +25,15 @@ const MAX_MESSAGES: usize = 1 << 10;
 /// The state of a member that has stopped for a barrier.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(in crate::replica) struct Stop {
-    round: BarrierId,
+    #[serde(rename = "round")]
+    barrier: BarrierId,
     /// The updates to execute before resuming, or `None` while the barrier is undecided.
     until: Option<Timestamp>,
 }
 
 impl Stop {
     pub(super) fn undecided(&self) -> Option<BarrierId> {
-        self.until.is_none().then_some(self.round)
+        self.until.is_none().then_some(self.barrier)
     }
 
     pub(super) fn is_decided(&self) -> bool {
@@ -43,7 +44,8 @@ impl Stop {
 /// The state of the last barrier that a member keeps across a crash.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct PersistedBarrier {
-    round: BarrierId,
+    #[serde(rename = "round")]
+    barrier: BarrierId,
     /// Whether the member has resumed.
     is_over: bool,
     /// See [`AppliedState`].
@@ -88,7 +90,7 @@ impl<A: Application> Replica<A> {
     /// it collects them.
     pub(in crate::replica) fn takes_records(&self) -> bool {
         let is_open = self.consensus.stop.as_ref().is_none_or(|stop| stop.until.is_some());
-        is_open || self.consensus.chair.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
+        is_open || self.consensus.coordinator.as_ref().is_some_and(|coordinator| coordinator.is_gathering())
     }
 
     /// Returns the number of calls that wait for the end of the barrier.
@@ -111,43 +113,43 @@ impl<A: Application> Replica<A> {
     pub(super) fn boot_stopped(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.on_barrier_decided();
         let stored = cx.stored(disk::BARRIER).and_then(|bytes| postcard::from_bytes::<PersistedBarrier>(&bytes).ok());
-        let Some(noted) = stored else { return };
+        let Some(persisted) = stored else { return };
         let cursor = &mut self.consensus.cursor;
-        cursor.fence = cursor.fence.max(noted.fence);
-        cursor.fenced = cursor.fenced.max(noted.fenced);
-        if !noted.is_over && noted.round > cursor.round {
-            self.consensus.stop = Some(Stop { round: noted.round, until: None });
+        cursor.fence = cursor.fence.max(persisted.fence);
+        cursor.fenced = cursor.fenced.max(persisted.fenced);
+        if !persisted.is_over && persisted.barrier > cursor.round {
+            self.consensus.stop = Some(Stop { barrier: persisted.barrier, until: None });
         }
     }
 
     /// Handles the primary's request to stop for a barrier.
-    pub(crate) fn on_stop(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, round: BarrierId) {
-        let is_over = round <= self.consensus.cursor.round || round.term < self.consensus.raft.term();
+    pub(crate) fn on_stop(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, barrier: BarrierId) {
+        let is_over = barrier <= self.consensus.cursor.round || barrier.term < self.consensus.raft.term();
         if is_over || !self.members.replicas.members.contains(&from) || !self.is_member() {
             return;
         }
-        self.stop(cx, round);
-        if self.consensus.stop.as_ref().is_some_and(|stop| stop.round == round && stop.until.is_none()) {
+        self.stop(cx, barrier);
+        if self.consensus.stop.as_ref().is_some_and(|stop| stop.barrier == barrier && stop.until.is_none()) {
             self.send_all_to_primary(cx, from);
-            let (held, time) = (self.log.held().clone(), self.heard);
-            cx.send(from, Message::Stopped { round, line: self.line, held, time });
+            let (held, time) = (self.log.held().clone(), self.latest_time);
+            cx.send(from, Message::Stopped { round: barrier, line: self.own_slot, held, time });
         }
         self.finish(cx);
     }
 
     /// Stops accepting calls until the barrier is over.
-    pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
-        if self.consensus.stop.as_ref().is_none_or(|stop| stop.round < round) {
+    pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, barrier: BarrierId) {
+        if self.consensus.stop.as_ref().is_none_or(|stop| stop.barrier < barrier) {
             self.write_for_barrier(cx);
-            self.persist_barrier(cx, round, false);
-            self.consensus.stop = Some(Stop { round, until: None });
+            self.persist_barrier(cx, barrier, false);
+            self.consensus.stop = Some(Stop { barrier, until: None });
         }
     }
 
     /// Persists the barrier state that must survive a crash even though the checkpoint is older.
-    fn persist_barrier(&self, cx: &mut Context<'_, Store<A>>, round: BarrierId, is_over: bool) {
+    fn persist_barrier(&self, cx: &mut Context<'_, Store<A>>, barrier: BarrierId, is_over: bool) {
         let AppliedState { fence, fenced, .. } = self.consensus.cursor;
-        cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { round, is_over, fence, fenced }));
+        cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { barrier, is_over, fence, fenced }));
     }
 
     /// Handles a member's barrier acknowledgement.
@@ -155,17 +157,17 @@ impl<A: Application> Replica<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         from: PeerId,
-        round: BarrierId,
+        barrier: BarrierId,
         report: StopReport,
     ) {
-        if report.line.replica != from {
+        if report.slot.replica != from {
             return cx.indicate(Indication::Misbehaved {
                 peer: from,
                 why: "a barrier acknowledgement on behalf of another replica",
             });
         }
-        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
-            coordinator.record_stop_report(from, round, report);
+        if let Some(coordinator) = self.consensus.coordinator.as_deref_mut() {
+            coordinator.record_stop_report(from, barrier, report);
         }
         self.finish(cx);
     }
@@ -173,16 +175,16 @@ impl<A: Application> Replica<A> {
     /// Handles a decided barrier. A member resumes once it has executed all of the barrier's updates, even if it did
     /// not know of the barrier.
     pub(super) fn on_barrier_decided(&mut self) {
-        let AppliedState { round, found, .. } = &self.consensus.cursor;
-        if self.consensus.stop.as_ref().is_none_or(|stop| stop.round <= *round) {
-            self.consensus.stop = Some(Stop { round: *round, until: Some(found.clone()) });
+        let AppliedState { round: barrier, found, .. } = &self.consensus.cursor;
+        if self.consensus.stop.as_ref().is_none_or(|stop| stop.barrier <= *barrier) {
+            self.consensus.stop = Some(Stop { barrier: *barrier, until: Some(found.clone()) });
         }
     }
 
     /// Releases this barrier and all earlier ones, once the updates of the last decided one are executed. That may be
     /// an earlier barrier than the one that this member stopped for.
-    pub(super) fn release_barriers(&mut self, round: BarrierId) {
-        if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.round <= round) {
+    pub(super) fn release_barriers(&mut self, barrier: BarrierId) {
+        if let Some(stop) = self.consensus.stop.as_mut().filter(|stop| stop.barrier <= barrier) {
             stop.until.get_or_insert_with(|| self.consensus.cursor.found.clone());
         }
     }
@@ -201,8 +203,8 @@ impl<A: Application> Replica<A> {
             return false;
         }
         let Some(stop) = self.consensus.stop.take() else { return false };
-        self.persist_barrier(cx, stop.round, true);
-        self.answer_barrier_queries(cx, stop.round);
+        self.persist_barrier(cx, stop.barrier, true);
+        self.answer_barrier_queries(cx, stop.barrier);
         let delayed = std::mem::take(&mut self.consensus.delayed);
         for (front, calls) in delayed.messages {
             self.take_calls(cx, front, calls);

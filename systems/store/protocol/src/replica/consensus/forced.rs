@@ -13,7 +13,7 @@ use super::super::Replica;
 use super::super::call_table::Known;
 use super::super::log::AppendError;
 use super::super::outbox::Seen;
-use super::super::parked::Owed;
+use super::super::parked::DeferredAnswer;
 use crate::{
     Application, CallId, HlcTimestamp, InjectedBug, LogCommand, Order, Ordered, Packed, Record, Refusal, Slot, Store,
     Timestamp,
@@ -25,22 +25,27 @@ const MAX_UNORDERED: usize = 1 << 14;
 
 impl<A: Application> Replica<A> {
     pub(in crate::replica) fn has_room_to_order(&self) -> bool {
-        self.consensus.owed.len() < MAX_UNORDERED
+        self.consensus.deferred.len() < MAX_UNORDERED
     }
 
     /// Defers an answer until its call is ordered. Returns whether the call was already pending.
-    pub(super) fn defer_until_ordered(&mut self, owed: Owed) -> bool {
-        let is_known = self.consensus.owed.contains_key(&owed.id);
-        let waiting = self.consensus.owed.entry(owed.id).or_default();
-        if !waiting.contains(&owed) {
-            waiting.push(owed);
+    pub(super) fn defer_until_ordered(&mut self, deferred: DeferredAnswer) -> bool {
+        let is_known = self.consensus.deferred.contains_key(&deferred.id);
+        let waiting = self.consensus.deferred.entry(deferred.id).or_default();
+        if !waiting.contains(&deferred) {
+            waiting.push(deferred);
         }
         is_known
     }
 
     /// Proposes a forced update to the consensus group, unless it is already pending.
-    pub(in crate::replica) fn force(&mut self, cx: &mut Context<'_, Store<A>>, ordered: Ordered<A>, owed: Owed) {
-        if !self.defer_until_ordered(owed) {
+    pub(in crate::replica) fn force(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        ordered: Ordered<A>,
+        deferred: DeferredAnswer,
+    ) {
+        if !self.defer_until_ordered(deferred) {
             let command = LogCommand::Forced(Box::new(ordered));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Propose(command)));
         }
@@ -57,7 +62,7 @@ impl<A: Application> Replica<A> {
         match command {
             LogCommand::Forced(ordered) => self.refuse_deferred(cx, ordered.call, refusal),
             LogCommand::Round(result) => return self.on_result_refused(cx, *result, refusal),
-            LogCommand::Over(round) => self.on_abort_refused(round),
+            LogCommand::Over(barrier) => self.on_abort_refused(barrier),
             LogCommand::Admit(peer) => self.on_admission_refused(peer),
         }
         None
@@ -65,8 +70,8 @@ impl<A: Application> Replica<A> {
 
     /// Sends a refusal to every front end that waits for this update to be ordered.
     pub(super) fn refuse_deferred(&mut self, cx: &mut Context<'_, Store<A>>, call: CallId, refusal: Refusal) {
-        for owed in self.consensus.owed.remove(&call).unwrap_or_default() {
-            self.reply(cx, owed.front, (owed.id, true), Seen::Nothing, Err(refusal));
+        for deferred in self.consensus.deferred.remove(&call).unwrap_or_default() {
+            self.reply(cx, deferred.front, (deferred.id, true), Seen::Nothing, Err(refusal));
         }
     }
 
@@ -89,16 +94,16 @@ impl<A: Application> Replica<A> {
             cursor.time = cursor.time.max(before.saturating_add(1));
         }
         // Injected bug: the timestamp, which resolves conflicts, does not follow the total order.
-        let stamped = if cx.config.flaw == Some(InjectedBug::CallersTime) { time } else { cursor.time };
-        let (slot, number, stamp) = (Slot::FORCED, cursor.forced, HlcTimestamp { time: stamped, call });
+        let hlc_time = if cx.config.flaw == Some(InjectedBug::CallersTime) { time } else { cursor.time };
+        let (slot, number, hlc) = (Slot::FORCED, cursor.forced, HlcTimestamp { time: hlc_time, call });
         prev.set(slot, number - 1);
-        let owed = self.consensus.owed.remove(&call).unwrap_or_default();
-        let record = Arc::new(Packed::new(Record { prev, slot, number, stamp, order, update }));
+        let deferred = self.consensus.deferred.remove(&call).unwrap_or_default();
+        let record = Arc::new(Packed::new(Record { prev, slot, number, stamp: hlc, order, update }));
         let ts = self.without_lost(record.ts());
         let taken = self.take(cx, record);
         // The record may already have arrived by gossip.
         debug_assert!(!matches!(taken, Err(AppendError::Gap)), "ordered updates come in order");
-        self.answer_ordered(cx, (slot, number), &ts, owed);
+        self.answer_ordered(cx, (slot, number), &ts, deferred);
     }
 
     /// Answers the front ends that wait for an ordered call, at once or after its execution.
@@ -107,15 +112,15 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         at: (Slot, u64),
         ts: &Timestamp,
-        owed: SmallVec<[Owed; 1]>,
+        deferred: SmallVec<[DeferredAnswer; 1]>,
     ) {
-        for owed in owed {
+        for deferred in deferred {
             let is_executed = self.log.get(at.0, at.1).is_none_or(|entry| entry.executed);
             if is_executed {
-                let answer = self.answer_of(owed.id).filter(|_| owed.wait);
-                self.reply(cx, owed.front, (owed.id, true), Seen::Exactly(ts), Ok(answer));
+                let answer = self.answer_of(deferred.id).filter(|_| deferred.wait);
+                self.reply(cx, deferred.front, (deferred.id, true), Seen::Exactly(ts), Ok(answer));
             } else {
-                self.answer_later(cx, at, ts, owed);
+                self.answer_later(cx, at, ts, deferred);
             }
         }
     }

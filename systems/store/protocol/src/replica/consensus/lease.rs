@@ -15,7 +15,7 @@ impl<A: Application> Replica<A> {
     /// Returns whether this member's lease has expired, so that it may have been evicted.
     pub(in crate::replica) fn is_lease_expired(&self, cx: &Context<'_, Store<A>>) -> bool {
         let Some(lease) = cx.config.lease else { return false };
-        let since = match self.consensus.chair {
+        let since = match self.consensus.coordinator {
             Some(_) => self.consensus.raft.majority_heard_at(),
             None => self.consensus.leased_at,
         };
@@ -39,10 +39,10 @@ impl<A: Application> Replica<A> {
             return;
         }
         // Grant only while no other primary can have been elected: a successor must know all leases or wait them out.
-        let heard_at = self.consensus.raft.majority_heard_at().filter(|_| self.consensus.chair.is_some());
+        let heard_at = self.consensus.raft.majority_heard_at().filter(|_| self.consensus.coordinator.is_some());
         let leads = heard_at.is_some_and(|heard_at| cx.now.since(heard_at) < cx.config.council.timeout);
         if leads && self.consensus.cursor.replicas.members.contains(&from) {
-            self.consensus.heard.insert(from, cx.now);
+            self.consensus.last_heard.insert(from, cx.now);
             cx.send(from, Message::Alive { at, is_answer: true });
         }
     }
@@ -51,7 +51,7 @@ impl<A: Application> Replica<A> {
     pub(super) fn may_have_lease(&self, cx: &Context<'_, Store<A>>, peer: PeerId) -> bool {
         let Some(lease) = cx.config.lease else { return false };
         let is_recent = |at: Instant| cx.now.since(at) < lease + lease / 4;
-        let is_new = self.consensus.chair.as_ref().is_none_or(|coordinator| is_recent(coordinator.since));
-        is_new || self.consensus.heard.get(&peer).is_some_and(|&at| is_recent(at))
+        let is_new = self.consensus.coordinator.as_ref().is_none_or(|coordinator| is_recent(coordinator.since));
+        is_new || self.consensus.last_heard.get(&peer).is_some_and(|&at| is_recent(at))
     }
 }

@@ -18,7 +18,8 @@ use rumormill_raft_protocol::{self as raft, Change, Member};
 pub(super) struct Joining {
     peer: PeerId,
     /// Whether it has joined the consensus group.
-    is_heard: bool,
+    #[serde(rename = "is_heard")]
+    is_in_group: bool,
     /// Whether its admission to the store has been proposed.
     pub(super) is_proposed: bool,
 }
@@ -34,7 +35,7 @@ impl<A: Application> Replica<A> {
             return Err(Refusal::Fenced);
         }
         let primary = self.consensus.primary();
-        if self.consensus.chair.is_none() {
+        if self.consensus.coordinator.is_none() {
             return Err(Refusal::NotPrimary(primary));
         }
         let members = &self.consensus.cursor.replicas.members;
@@ -68,8 +69,10 @@ impl<A: Application> Replica<A> {
     /// Starts adding a peer, which must have sent a join request.
     fn admit(&mut self, cx: &mut Context<'_, Store<A>>, peer: PeerId) -> Result<(), Refusal> {
         let member = self.consensus.raft.members().iter().copied().find(|member| member.peer == peer);
-        let join_request = self.consensus.knocking.get(&peer).copied();
-        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return Err(Refusal::NotPrimary(None)) };
+        let join_request = self.consensus.join_requests.get(&peer).copied();
+        let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else {
+            return Err(Refusal::NotPrimary(None));
+        };
         match &coordinator.joining {
             Some(joining) if joining.peer == peer => return Ok(()),
             Some(_) => return Err(Refusal::Overloaded),
@@ -77,9 +80,9 @@ impl<A: Application> Replica<A> {
         }
         // Prefer the join request: the peer may have joined under an earlier primary and lost its disk since.
         let Some(newcomer) = join_request.or(member) else { return Err(Refusal::Missing(peer)) };
-        let is_heard = member == Some(newcomer);
-        coordinator.joining = Some(Joining { peer, is_heard, is_proposed: false });
-        if !is_heard {
+        let is_in_group = member == Some(newcomer);
+        coordinator.joining = Some(Joining { peer, is_in_group, is_proposed: false });
+        if !is_in_group {
             let change = raft::Request::Change(Change::Add(newcomer));
             self.drive_raft(cx, |raft, cx| raft.on_request(cx, change));
         }
@@ -91,10 +94,10 @@ impl<A: Application> Replica<A> {
         self.consensus.counts |= members.contains(&self.as_member(cx));
         // A replica that rejoins as a new incarnation may accept calls once the group includes it.
         self.lift_fence(cx);
-        self.consensus.knocking.retain(|_, knocking| !members.contains(knocking));
-        let joining = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
+        self.consensus.join_requests.retain(|_, join_requests| !members.contains(join_requests));
+        let joining = self.consensus.coordinator.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining {
-            joining.is_heard = members.iter().any(|member| member.peer == joining.peer);
+            joining.is_in_group = members.iter().any(|member| member.peer == joining.peer);
         }
     }
 
@@ -105,15 +108,17 @@ impl<A: Application> Replica<A> {
             self.require_stop_again(member.peer);
             return Some(raft::Request::Change(Change::Add(member)));
         }
-        if self.consensus.knocking.len() < MAX_JOIN_REQUESTS || self.consensus.knocking.contains_key(&member.peer) {
-            self.consensus.knocking.insert(member.peer, member);
+        if self.consensus.join_requests.len() < MAX_JOIN_REQUESTS
+            || self.consensus.join_requests.contains_key(&member.peer)
+        {
+            self.consensus.join_requests.insert(member.peer, member);
         }
         None
     }
 
     /// Handles Raft rejecting a change of its members.
     pub(super) fn on_raft_change_refused(&mut self, change: Change) {
-        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         coordinator
             .joining
             .take_if(|joining| Change::Add(change.member()) == change && joining.peer == change.member().peer);
@@ -121,14 +126,14 @@ impl<A: Application> Replica<A> {
 
     /// Completes the addition of a peer.
     pub(super) fn on_admitted(&mut self, peer: PeerId) {
-        if let Some(coordinator) = self.consensus.chair.as_deref_mut() {
+        if let Some(coordinator) = self.consensus.coordinator.as_deref_mut() {
             coordinator.joining.take_if(|joining| joining.peer == peer);
         }
     }
 
     /// Handles Raft refusing the command that admits this peer, which is then proposed again.
     pub(super) fn on_admission_refused(&mut self, peer: PeerId) {
-        let joining = self.consensus.chair.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
+        let joining = self.consensus.coordinator.as_deref_mut().and_then(|coordinator| coordinator.joining.as_mut());
         if let Some(joining) = joining.filter(|joining| joining.peer == peer) {
             joining.is_proposed = false;
         }
@@ -137,7 +142,7 @@ impl<A: Application> Replica<A> {
     /// Returns whether this peer is being added, and so may fetch a snapshot before it is a member.
     pub(in crate::replica) fn is_being_added(&self, peer: PeerId) -> bool {
         self.consensus
-            .chair
+            .coordinator
             .as_ref()
             .and_then(|coordinator| coordinator.joining)
             .is_some_and(|joining| joining.peer == peer)
@@ -145,10 +150,11 @@ impl<A: Application> Replica<A> {
 
     /// Advances the addition of a peer, and removes peers that have left the store from the consensus group.
     pub(super) fn reconcile(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let Some(coordinator) = self.consensus.chair.as_deref_mut() else { return };
+        let Some(coordinator) = self.consensus.coordinator.as_deref_mut() else { return };
         let is_barrier_active = Coordinator::is_barrier_active(coordinator);
         let joining = coordinator.joining.as_mut();
-        if let Some(joining) = joining.filter(|joining| joining.is_heard && !joining.is_proposed && !is_barrier_active)
+        if let Some(joining) =
+            joining.filter(|joining| joining.is_in_group && !joining.is_proposed && !is_barrier_active)
         {
             joining.is_proposed = true;
             let command = LogCommand::Admit(joining.peer);

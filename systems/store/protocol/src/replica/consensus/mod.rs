@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::Replica;
-use super::parked::Owed;
+use super::parked::DeferredAnswer;
 use crate::{Application, BarrierId, CallId, Config, Indication, LogCommand, Message, Refusal, Store};
 use rumormill_raft_protocol::{self as raft, Member, Raft};
 
@@ -55,17 +55,21 @@ pub(super) struct ConsensusGroup<A: Application> {
     /// The state produced by the applied commands.
     pub(super) cursor: AppliedState,
     /// Deferred answers to the calls that this replica is ordering as the primary.
-    owed: BTreeMap<CallId, SmallVec<[Owed; 1]>>,
+    #[serde(rename = "owed")]
+    deferred: BTreeMap<CallId, SmallVec<[DeferredAnswer; 1]>>,
     /// The time of the last message from each member.
-    heard: BTreeMap<PeerId, Instant>,
+    #[serde(rename = "heard")]
+    last_heard: BTreeMap<PeerId, Instant>,
     /// Set while this member is stopped for a barrier.
     stop: Option<barrier_participant::Stop>,
     /// Calls that arrived while it was stopped.
     delayed: barrier_participant::Delayed<A>,
     /// The barrier coordinator, present while this member is the primary.
-    chair: Option<Box<barrier_coordinator::Coordinator<A>>>,
+    #[serde(rename = "chair")]
+    coordinator: Option<Box<barrier_coordinator::Coordinator<A>>>,
     /// Pending join requests.
-    knocking: BTreeMap<PeerId, Member>,
+    #[serde(rename = "knocking")]
+    join_requests: BTreeMap<PeerId, Member>,
     /// The start of this member's lease, on its own clock.
     leased_at: Option<Instant>,
     /// Whether the group has included this peer's current incarnation. Earlier commands about the peer concerned a
@@ -80,12 +84,12 @@ impl<A: Application> Default for ConsensusGroup<A> {
         Self {
             raft: Raft::default(),
             cursor: AppliedState::default(),
-            owed: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            deferred: BTreeMap::new(),
+            last_heard: BTreeMap::new(),
             stop: None,
             delayed: barrier_participant::Delayed::default(),
-            chair: None,
-            knocking: BTreeMap::new(),
+            coordinator: None,
+            join_requests: BTreeMap::new(),
             leased_at: None,
             counts: false,
             leaving: false,
@@ -117,12 +121,12 @@ impl<A: Application> ConsensusGroup<A> {
 
     /// Succeeds if this member is the primary. Otherwise returns the primary, if one is known.
     pub(super) fn check_primary(&self) -> Result<(), Option<PeerId>> {
-        if self.chair.is_some() { Ok(()) } else { Err(self.primary()) }
+        if self.coordinator.is_some() { Ok(()) } else { Err(self.primary()) }
     }
 
     /// Returns whether a member has sent a message within the last two election timeouts.
     fn is_responsive(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
-        self.heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
+        self.last_heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
     }
 }
 
@@ -170,7 +174,7 @@ impl<A: Application> Replica<A> {
             return;
         }
         if self.consensus.cursor.replicas.members.contains(&from) {
-            self.consensus.heard.insert(from, cx.now);
+            self.consensus.last_heard.insert(from, cx.now);
         }
         self.drive_raft(cx, |raft, cx| raft.on_message(cx, from, message));
         self.finish(cx);
@@ -186,10 +190,10 @@ impl<A: Application> Replica<A> {
         cx: &mut Context<'_, Store<A>>,
         activate: impl FnOnce(&mut Raft<LogCommand<A>>, &mut Context<'_, Raft<LogCommand<A>>>),
     ) {
-        let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.consensus.raft, cx)).into();
-        while let Some(indication) = heard.pop_front() {
+        let mut indications: VecDeque<_> = cx.embed(|cx| activate(&mut self.consensus.raft, cx)).into();
+        while let Some(indication) = indications.pop_front() {
             if let Some(request) = self.on_raft_indication(cx, indication) {
-                heard.extend(cx.embed(|cx| self.consensus.raft.on_request(cx, request)));
+                indications.extend(cx.embed(|cx| self.consensus.raft.on_request(cx, request)));
             }
         }
     }
@@ -240,8 +244,8 @@ impl<A: Application> Replica<A> {
             raft::Payload::Command(command) => command.time(),
             _ => None,
         });
-        let asked = self.consensus.chair.as_ref().and_then(|chair| chair.earliest());
-        self.floor_limit = open.chain(asked).min();
+        let asked = self.consensus.coordinator.as_ref().and_then(|coordinator| coordinator.earliest());
+        self.low_watermark_limit = open.chain(asked).min();
     }
 
     /// Compacts the Raft log after a checkpoint of the current state.
@@ -268,8 +272,8 @@ impl<A: Application> Replica<A> {
             self.on_barrier_decided();
         }
         // An earlier incarnation of this member may also have stopped for that barrier.
-        if let Some(round) = metadata.stopped.filter(|&round| round > self.consensus.cursor.round) {
-            self.stop(cx, round);
+        if let Some(barrier) = metadata.stopped.filter(|&barrier| barrier > self.consensus.cursor.round) {
+            self.stop(cx, barrier);
         }
     }
 

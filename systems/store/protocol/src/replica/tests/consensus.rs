@@ -8,17 +8,17 @@ fn ordered(order: Order, call: Call<Ledger>) -> Message<Ledger> {
 }
 
 /// Sends a call, delivers all resulting messages and returns the answers.
-fn ask(replicas: &mut [Replica], place: usize, message: Message<Ledger>) -> Vec<(Reply<Ledger>, Timestamp)> {
-    let effects = replicas[place].message(FRONT, message);
-    answers(&deliver(replicas, place, effects))
+fn ask(replicas: &mut [Replica], index: usize, message: Message<Ledger>) -> Vec<(Reply<Ledger>, Timestamp)> {
+    let effects = replicas[index].message(FRONT, message);
+    answers(&deliver(replicas, index, effects))
 }
 
 fn admin_result(effects: &Effects) -> Result<(), Refusal> {
-    let told = effects.iter().find_map(|effect| match effect {
+    let response = effects.iter().find_map(|effect| match effect {
         Effect::Send { to: FRONT, message: Message::Told { result, .. } } => Some(*result),
         _ => None,
     });
-    told.expect("an admin command is answered")
+    response.expect("an admin command is answered")
 }
 
 fn sent(effects: &Effects, kind: &str) -> usize {
@@ -168,8 +168,8 @@ fn an_unresponsive_replica_is_evicted_and_notified_when_it_returns() {
         let beat = first.timer(crate::Timer::Replica(super::super::Timer::Council(raft::Timer::Beat(1))));
         between(first, second, beat);
     }
-    let errand = AdminCommand::Evict(PeerId(3));
-    let effects = first.message(FRONT, Message::Manage { ticket: 1, errand });
+    let command = AdminCommand::Evict(PeerId(3));
+    let effects = first.message(FRONT, Message::Manage { ticket: 1, errand: command });
     assert_eq!(admin_result(&effects), Ok(()));
     between(first, second, effects);
     for replica in [&*first, &*second] {
@@ -201,7 +201,7 @@ fn write(replica: &mut Replica, number: u64) -> Effects {
 
 /// Raft has no room for the barrier's result, so its calls are refused and no replica stays stopped.
 #[test]
-fn a_barrier_whose_result_raft_refuses_is_aborted() {
+fn a_barrier_is_aborted_if_raft_refuses_its_result() {
     for (room, batch) in [(0, 1 << 20), (10, 6)] {
         let mut replicas = three(Ack::Fsync);
         make_primary(&mut replicas, 0);
@@ -221,7 +221,7 @@ fn a_barrier_whose_result_raft_refuses_is_aborted() {
 }
 
 #[test]
-fn a_forced_update_that_raft_refuses_is_refused_to_the_caller() {
+fn the_caller_is_notified_if_raft_refuses_a_forced_update() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     replicas[0].config.council.uncommitted_max = 0;
@@ -265,8 +265,8 @@ fn an_admission_that_raft_refuses_is_retried() {
 }
 
 /// Requests a membership change from the first replica and delivers all resulting messages.
-fn manage(replicas: &mut [Replica], errand: AdminCommand) -> Result<(), Refusal> {
-    let effects = replicas[0].message(FRONT, Message::Manage { ticket: 1, errand });
+fn manage(replicas: &mut [Replica], command: AdminCommand) -> Result<(), Refusal> {
+    let effects = replicas[0].message(FRONT, Message::Manage { ticket: 1, errand: command });
     admin_result(&deliver(replicas, 0, effects))
 }
 
@@ -274,9 +274,9 @@ fn manage(replicas: &mut [Replica], errand: AdminCommand) -> Result<(), Refusal>
 fn a_repeated_removal_is_applied_once() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
-    let errand = Message::Manage { ticket: 1, errand: AdminCommand::Remove(PeerId(3)) };
-    let stops = replicas[0].message(FRONT, errand.clone());
-    let again = replicas[0].message(FRONT, errand);
+    let command = Message::Manage { ticket: 1, errand: AdminCommand::Remove(PeerId(3)) };
+    let stops = replicas[0].message(FRONT, command.clone());
+    let again = replicas[0].message(FRONT, command);
     assert_eq!((admin_result(&stops), admin_result(&again)), (Ok(()), Ok(())));
     deliver(&mut replicas, 0, stops);
     (0..3).for_each(|_| drop(gossip_round(&mut replicas)));
@@ -289,9 +289,9 @@ fn a_repeated_removal_is_applied_once() {
         );
     }
     // The same holds if two barriers remove it.
-    let round = BarrierId { term: 1, number: 2 };
+    let barrier = BarrierId { term: 1, number: 2 };
     let (held, updates, ended) = (Timestamp::new(), Vec::new(), Vec::new());
-    let result = BarrierResult { round, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };
+    let result = BarrierResult { round: barrier, held, time: 0, updates, ended, dismissed: Some(PeerId(3)) };
     replicas[1].activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
         replica.apply_command(cx, 100, LogCommand::Round(Box::new(result)));
@@ -325,11 +325,11 @@ fn the_status_reports_an_expired_lease() {
     let mut status = |span| {
         replicas[1].now = replicas[1].now + span;
         let effects = replicas[1].message(FRONT, Message::Manage { ticket: 1, errand: AdminCommand::Status });
-        let told = effects.into_iter().find_map(|effect| match effect {
+        let gossiped = effects.into_iter().find_map(|effect| match effect {
             Effect::Send { message: Message::Told { status, .. }, .. } => Some(status),
             _ => None,
         });
-        told.map(|status| (status.fenced, status.out_of_touch))
+        gossiped.map(|status| (status.fenced, status.out_of_touch))
     };
     assert_eq!(status(Duration::from_secs(4)), Some((false, false)));
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
@@ -339,11 +339,11 @@ fn the_status_reports_an_expired_lease() {
 #[test]
 fn an_update_that_depends_on_two_lost_incarnations_does_not_stop_the_store() {
     let (mut replicas, mut label) = (three(Ack::Memory), Timestamp::new());
-    for place in [1, 2] {
-        let call = calls(&Timestamp::new(), vec![update(id(place as u64, 1), 100)]);
-        label.merge(&label_of(&replicas[place].message(FRONT, call)));
-        let effects = reboot(&mut replicas[place]);
-        deliver(&mut replicas, place, effects);
+    for index in [1, 2] {
+        let call = calls(&Timestamp::new(), vec![update(id(index as u64, 1), 100)]);
+        label.merge(&label_of(&replicas[index].message(FRONT, call)));
+        let effects = reboot(&mut replicas[index]);
+        deliver(&mut replicas, index, effects);
     }
     replicas[0].message(FRONT, calls(&label, vec![update(id(3, 1), 100)]));
     make_primary(&mut replicas, 0);

@@ -15,7 +15,7 @@ fn tick(replica: &mut Replica, span: Duration) -> Effects {
 /// Finishes the checkpoint in progress, slice by slice.
 fn save(replica: &mut Replica) -> Effects {
     let mut effects = Vec::new();
-    while inner(replica).saving.is_some() {
+    while inner(replica).active_checkpoint.is_some() {
         effects.extend(replica.timer(crate::Timer::Replica(super::super::Timer::Save)));
     }
     effects
@@ -71,7 +71,7 @@ fn a_checkpoint_includes_updates_that_arrive_while_it_is_written() {
     (1..=20).for_each(|number| put(&mut replica, number, 10 * number));
     tick(&mut replica, Duration::ZERO);
     let mut number = 20;
-    while inner(&replica).saving.is_some() {
+    while inner(&replica).active_checkpoint.is_some() {
         number += 1;
         // Alternate between keys before and after the next slice, both existing and new.
         put(&mut replica, number, [1, 255, 100, 5][number as usize % 4]);
@@ -168,7 +168,7 @@ fn after_disk_loss_a_replica_refuses_calls_until_it_has_a_snapshot() {
 fn a_chunked_snapshot_is_consistent_despite_concurrent_updates() {
     let mut replicas = three(Ack::Fsync);
     for key in 0..200_u8 {
-        let write = Write { key, value: 1, seen: vec![(0, stamp()); 4000] };
+        let write = Write { key, value: 1, seen: vec![(0, hlc()); 4000] };
         let call = Call { op: Op::Update(write), ..update(id(u64::from(key) + 1, 1), 100) };
         replicas[0].message(FRONT, calls(&Timestamp::new(), vec![call]));
     }
@@ -205,7 +205,7 @@ fn asked(replica: &Replica) -> PeerId {
     inner(replica).recovery.as_ref().and_then(|recovery| recovery.source()).unwrap_or(PeerId(1))
 }
 
-fn stamp() -> HlcTimestamp {
+fn hlc() -> HlcTimestamp {
     HlcTimestamp { time: 1, call: id(1, 1) }
 }
 

@@ -111,9 +111,9 @@ fn clock(parts: &[(u64, u64)]) -> Timestamp {
 }
 
 fn record(slot: Slot, number: u64, prev: Timestamp, call: CallId) -> Record<Ledger> {
-    let stamp = HlcTimestamp { time: 100 * SECOND + number, call };
+    let hlc = HlcTimestamp { time: 100 * SECOND + number, call };
     let update = Write { key: 1, value: number, seen: Vec::new() };
-    Record { prev, slot, number, stamp, order: Order::Causal, update }
+    Record { prev, slot, number, stamp: hlc, order: Order::Causal, update }
 }
 
 /// Returns the answers among these effects, each with its label.
@@ -172,22 +172,22 @@ fn gossip_round(replicas: &mut [Replica]) -> Effects {
 }
 
 /// Makes this replica the primary.
-fn make_primary(replicas: &mut [Replica], place: usize) {
+fn make_primary(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
-    let effects = replicas[place].activate(|state, cx| {
+    let effects = replicas[index].activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
         replica.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Campaign));
         replica.finish(cx);
     });
-    deliver(replicas, place, effects);
-    assert_eq!(inner(&replicas[place]).status().primary, Some(replicas[place].me));
+    deliver(replicas, index, effects);
+    assert_eq!(inner(&replicas[index]).status().primary, Some(replicas[index].me));
 }
 
 /// Makes a replica whose incarnation is not in the consensus group send a join request.
-fn request_join(replicas: &mut [Replica], place: usize) {
+fn request_join(replicas: &mut [Replica], index: usize) {
     advance_time(replicas, Duration::from_secs(3));
-    let effects = replicas[place].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));
-    deliver(replicas, place, effects);
+    let effects = replicas[index].timer(crate::Timer::Replica(super::Timer::Council(raft::Timer::Patience)));
+    deliver(replicas, index, effects);
 }
 
 fn advance_time(replicas: &mut [Replica], span: Duration) {

@@ -102,7 +102,7 @@ fn calls_leave_the_call_table_only_after_the_deduplication_window() {
     for replica in &mut replicas {
         let copy = answers(&replica.message(FRONT, call.clone()));
         assert_eq!(copy[0].0.result, Err(Refusal::Late));
-        assert!(inner(replica).value().floor > 100 * SECOND, "the application also gets the low watermark");
+        assert!(inner(replica).value().low_watermark > 100 * SECOND, "the application also gets the low watermark");
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::super::call_table::{CallTable, Known};
 use super::super::log::{AppendError, Entry, Log};
 use super::super::outbox::{Outbox, Seen};
-use super::super::parked::{Chain, Owed, Parked};
+use super::super::parked::{Chain, DeferredAnswer, Parked};
 use super::*;
 
 fn entry(slot: Slot, number: u64) -> Entry<Ledger> {
@@ -49,8 +49,8 @@ fn records_between_two_vector_clocks_come_in_hlc_order() {
 }
 
 fn executed(table: &mut CallTable<Ledger>, session_number: u64, number: u64, seconds: u64) {
-    let stamp = HlcTimestamp { time: seconds * SECOND, call: id(session_number, number) };
-    if let Some(session) = table.execute(stamp, false) {
+    let hlc = HlcTimestamp { time: seconds * SECOND, call: id(session_number, number) };
+    if let Some(session) = table.execute(hlc, false) {
         session.keep(number, (slot(1), number), Answer::Written);
     }
 }
@@ -128,10 +128,10 @@ fn a_session_has_one_parked_chain_and_an_answer_is_deferred_once() {
     assert_eq!(parked.len(), 2);
     assert_eq!(parked.older_than(101 * SECOND), [second]);
     assert_eq!((parked.take(second).unwrap().calls.len(), parked.len()), (2, 0));
-    let owed = |wait| Owed { front: FRONT, id: id(1, 1), wait };
-    [true, true, false].into_iter().for_each(|wait| parked.defer_answer((slot(1), 1), owed(wait)));
-    assert_eq!(parked.due((slot(1), 1), |owed| !owed.wait).as_slice(), [owed(false)]);
-    assert_eq!(parked.due((slot(1), 1), |_| true).as_slice(), [owed(true)]);
+    let deferred = |wait| DeferredAnswer { front: FRONT, id: id(1, 1), wait };
+    [true, true, false].into_iter().for_each(|wait| parked.defer_answer((slot(1), 1), deferred(wait)));
+    assert_eq!(parked.due((slot(1), 1), |deferred| !deferred.wait).as_slice(), [deferred(false)]);
+    assert_eq!(parked.due((slot(1), 1), |_| true).as_slice(), [deferred(true)]);
     assert_eq!(parked.len(), 0);
 }
 

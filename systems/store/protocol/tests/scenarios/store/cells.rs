@@ -41,20 +41,20 @@ impl Application for Cells {
     type Query = u32;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, update: &Change, changed: &mut Changed) -> Answer {
+    fn update(&mut self, hlc: HlcTimestamp, update: &Change, changed: &mut Changed) -> Answer {
         let (Change::Write(key, _) | Change::Add(key, _) | Change::Insert(key, _)) = update;
         changed.part(&key.to_be_bytes());
         match (update, self.0.get_mut(key)) {
             (Change::Write(_, value), Some(Cell::Register(last, held))) => {
-                if *last < stamp {
-                    (*last, *held) = (stamp, value.clone());
+                if *last < hlc {
+                    (*last, *held) = (hlc, value.clone());
                 }
             }
             (Change::Add(_, by), Some(Cell::Counter(total))) => *total += by,
             (Change::Insert(_, member), Some(Cell::Set(members))) => _ = members.insert(member.clone()),
             (change, _) => {
                 let cell = match change {
-                    Change::Write(_, value) => Cell::Register(stamp, value.clone()),
+                    Change::Write(_, value) => Cell::Register(hlc, value.clone()),
                     Change::Add(_, by) => Cell::Counter(*by),
                     Change::Insert(_, member) => Cell::Set([member.clone()].into()),
                 };

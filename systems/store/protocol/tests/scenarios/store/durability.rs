@@ -35,7 +35,7 @@ fn damaged(seed: u64) -> World {
 }
 
 #[test]
-fn with_f_plus_1_no_fault_of_one_disk_loses_an_update() {
+fn f_plus_1_acks_tolerate_any_single_disk_fault() {
     check(1..=scaled(10, 2_000), damaged);
 }
 
@@ -46,7 +46,7 @@ fn a_rolled_back_replica_that_continues_its_incarnation_is_caught() {
 }
 
 #[test]
-fn a_shutdown_of_all_replicas_loses_nothing_even_from_memory() {
+fn a_graceful_shutdown_loses_no_updates_with_memory_acks() {
     let world = |seed: u64, stop: fn(Peers) -> Fault| {
         let (all, at) = (Peers::Numbers(vec![1, 2, 3]), millis(2_000 + seed * 37 % 1_000));
         busy("memory")

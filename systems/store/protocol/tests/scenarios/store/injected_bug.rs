@@ -30,15 +30,15 @@ impl Application for Buggy {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
-        let is_late = stamp.time < self.newest;
-        self.newest = self.newest.max(stamp.time);
+    fn update(&mut self, hlc: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
+        let is_late = hlc.time < self.newest;
+        self.newest = self.newest.max(hlc.time);
         match update {
             Update::SetRemove { .. } if is_late && LOSES.load(Ordering::Relaxed) => Answer::Number(0),
             Update::SetRemove { .. } if is_late => {
-                self.store.update(HlcTimestamp { time: self.newest, ..stamp }, update, changed)
+                self.store.update(HlcTimestamp { time: self.newest, ..hlc }, update, changed)
             }
-            _ => self.store.update(stamp, update, changed),
+            _ => self.store.update(hlc, update, changed),
         }
     }
 
@@ -46,8 +46,8 @@ impl Application for Buggy {
         self.store.query(query)
     }
 
-    fn settle(&mut self, floor: u64, changed: &mut Changed) {
-        self.store.settle(floor, changed);
+    fn settle(&mut self, low_watermark: u64, changed: &mut Changed) {
+        self.store.settle(low_watermark, changed);
     }
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {

@@ -155,7 +155,7 @@ fn strict(world: World) -> World {
 }
 
 #[test]
-fn an_earlier_forced_update_that_wins_over_a_later_one_is_caught() {
+fn misordered_forced_updates_are_caught() {
     are_caught(&[("callers-time", &["forced_order"])], |_| strict(World::new().with_unreliable_network()));
 }
 

@@ -77,14 +77,14 @@ fn check(seed: u64) -> [usize; 2] {
     stamps.sort_unstable();
     stamps.dedup();
     let (mut sequential, mut outcomes) = (KeyValue::default(), [0; 2]);
-    for stamp in stamps {
-        let entry = updates[&stamp.call];
+    for hlc in stamps {
+        let entry = updates[&hlc.call];
         let Op::Update(update) = &entry.op else { continue };
-        let expected = sequential.update(stamp, update, &mut Changed::default());
+        let expected = sequential.update(hlc, update, &mut Changed::default());
         if let (Update::Put(put), Some(answer)) = (update, answer(entry))
             && put.is_conditional()
         {
-            assert_eq!(answer, expected, "seed {seed}: {update:?} at {stamp:?}");
+            assert_eq!(answer, expected, "seed {seed}: {update:?} at {hlc:?}");
             outcomes[usize::from(answer != Answer::Ok)] += 1;
         }
     }

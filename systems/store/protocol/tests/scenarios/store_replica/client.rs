@@ -37,7 +37,7 @@ pub struct Client {
     /// Number of previously seen updates that were missing from later answers.
     pub backwards: u64,
     /// Number of calls refused because no replica knew their dependencies.
-    pub unheard: u64,
+    pub unknown_dependencies: u64,
 }
 
 impl Client {
@@ -56,7 +56,7 @@ impl Client {
             acknowledged: Vec::new(),
             unknown: 0,
             backwards: 0,
-            unheard: 0,
+            unknown_dependencies: 0,
         }
     }
 
@@ -126,7 +126,7 @@ impl Client {
                     self.seen.insert((write.key, HlcTimestamp { time: call.time, call: call.id }), self.label.clone());
                 }
                 (Op::Query(Read(key)), Some(Answer::Entries(entries))) => {
-                    let entries: BTreeSet<(u8, HlcTimestamp)> = entries.into_iter().map(|stamp| (key, stamp)).collect();
+                    let entries: BTreeSet<(u8, HlcTimestamp)> = entries.into_iter().map(|hlc| (key, hlc)).collect();
                     let mine = self.seen.keys().filter(|(seen, _)| *seen == key);
                     self.backwards += mine.filter(|seen| !entries.contains(seen)).count() as u64;
                     entries.into_iter().for_each(|it| _ = self.seen.entry(it).or_insert_with(|| self.label.clone()));
@@ -147,7 +147,7 @@ impl Client {
             Refusal::Fenced | Refusal::Overloaded | Refusal::Offline => {}
             _ => {
                 if self.open.take_if(is_open).is_some() {
-                    self.unheard += u64::from(refusal == Refusal::Unknown);
+                    self.unknown_dependencies += u64::from(refusal == Refusal::Unknown);
                     self.unknown += u64::from(update);
                     self.pause(cx);
                 }

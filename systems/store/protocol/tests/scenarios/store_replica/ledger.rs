@@ -16,9 +16,11 @@ pub struct Ledger {
     /// Dependencies that were missing when an update was executed.
     missed: Vec<HlcTimestamp>,
     /// The greatest low watermark passed to `settle`.
-    pub floor: u64,
+    #[serde(rename = "floor")]
+    pub low_watermark: u64,
     /// Number of updates executed below that watermark.
-    pub below_floor: u64,
+    #[serde(rename = "below_floor")]
+    pub below_low_watermark: u64,
 }
 
 /// The state of one key.
@@ -58,13 +60,13 @@ impl Ledger {
     /// Returns whether this update was executed.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
     pub fn has(&self, call: CallId) -> bool {
-        self.pages.values().any(|page| page.entries.keys().any(|stamp| stamp.call == call))
+        self.pages.values().any(|page| page.entries.keys().any(|hlc| hlc.call == call))
     }
 
     /// Returns the dependencies that were executed only after an update that depended on them.
     #[allow(dead_code, reason = "not every test that includes this file asks")]
     pub fn too_early(&self) -> impl Iterator<Item = &HlcTimestamp> {
-        self.missed.iter().filter(|stamp| self.has(stamp.call))
+        self.missed.iter().filter(|hlc| self.has(hlc.call))
     }
 
     /// Returns the number of distinct executed updates.
@@ -79,15 +81,15 @@ impl Application for Ledger {
     type Query = Read;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: HlcTimestamp, write: &Write, changed: &mut Changed) -> Answer {
-        let is_present = |key, stamp| self.pages.get(key).is_some_and(|page| page.entries.contains_key(stamp));
-        self.missed.extend(write.seen.iter().filter(|(key, stamp)| !is_present(key, stamp)).map(|(_, stamp)| *stamp));
-        self.below_floor += u64::from(stamp.time < self.floor);
+    fn update(&mut self, hlc: HlcTimestamp, write: &Write, changed: &mut Changed) -> Answer {
+        let is_present = |key, hlc| self.pages.get(key).is_some_and(|page| page.entries.contains_key(hlc));
+        self.missed.extend(write.seen.iter().filter(|(key, hlc)| !is_present(key, hlc)).map(|(_, hlc)| *hlc));
+        self.below_low_watermark += u64::from(hlc.time < self.low_watermark);
         let page = self.pages.entry(write.key).or_default();
-        let times = page.entries.entry(stamp).or_default();
+        let times = page.entries.entry(hlc).or_default();
         *times += 1;
         self.twice += u64::from(*times > 1);
-        if page.entries.last_key_value().is_some_and(|(last, _)| *last == stamp) {
+        if page.entries.last_key_value().is_some_and(|(last, _)| *last == hlc) {
             page.value = write.value;
         }
         changed.part(&[write.key]);
@@ -98,8 +100,8 @@ impl Application for Ledger {
         Answer::Entries(self.pages.get(&key).map_or(Vec::new(), |page| page.entries.keys().copied().collect()))
     }
 
-    fn settle(&mut self, floor: u64, _: &mut Changed) {
-        self.floor = self.floor.max(floor);
+    fn settle(&mut self, low_watermark: u64, _: &mut Changed) {
+        self.low_watermark = self.low_watermark.max(low_watermark);
     }
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {

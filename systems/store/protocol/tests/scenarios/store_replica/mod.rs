@@ -129,7 +129,7 @@ struct Case {
     ack: Ack,
     restarts: Restarts,
     skew: bool,
-    flaw: Option<InjectedBug>,
+    bug: Option<InjectedBug>,
 }
 
 /// The effect of crashes on disks.
@@ -163,7 +163,7 @@ fn config(case: &Case) -> World {
         retry_after: Duration::from_millis(400),
         overload: 0.02,
         load: None,
-        flaw: case.flaw,
+        flaw: case.bug,
     };
     World { store, calls: 60 }
 }
@@ -266,11 +266,13 @@ impl Run {
                 return Err(format!("replica {peer} has {} updates, replica 1 {}", value.len(), first.value().len()));
             }
             // A delayed retry can bring back a lost update after its dependents were executed without it.
-            let was_lost = |stamp| may_lose && self.clients().any(|client| client.lost.contains(stamp));
-            let too_early = value.too_early().filter(|&stamp| !was_lost(stamp)).count();
-            if (value.twice, too_early, value.below_floor) != (0, 0, 0) {
-                let Ledger { twice, below_floor, .. } = value;
-                return Err(format!("replica {peer}: {twice} twice, {too_early} too early, {below_floor} too late"));
+            let was_lost = |hlc| may_lose && self.clients().any(|client| client.lost.contains(hlc));
+            let too_early = value.too_early().filter(|&hlc| !was_lost(hlc)).count();
+            if (value.twice, too_early, value.below_low_watermark) != (0, 0, 0) {
+                let Ledger { twice, below_low_watermark, .. } = value;
+                return Err(format!(
+                    "replica {peer}: {twice} twice, {too_early} too early, {below_low_watermark} too late"
+                ));
             }
             // An update with lost dependencies waits only until the members agree that they are lost.
             if (replica.log_len(), replica.sessions()) != (0, 0) {
@@ -282,8 +284,8 @@ impl Run {
             if client.backwards > 0 || (lost > 0 && !may_lose) {
                 return Err(format!("{} read backwards, {lost} acknowledged updates lost", client.backwards));
             }
-            if !may_lose && client.unheard > 0 {
-                return Err(format!("{} calls depend on updates that no replica knows", client.unheard));
+            if !may_lose && client.unknown_dependencies > 0 {
+                return Err(format!("{} calls depend on updates that no replica knows", client.unknown_dependencies));
             }
             if !may_lose && !client.is_done() {
                 return Err(format!("a client is stuck: {client:?}"));
@@ -311,7 +313,7 @@ fn all_hold(seeds: std::ops::Range<u64>, case: impl Fn(u64) -> Case, may_lose: b
 
 impl Case {
     fn new(seed: u64, ack: Ack, restarts: Restarts) -> Self {
-        Self { seed, replicas: if seed.is_multiple_of(3) { 5 } else { 3 }, ack, restarts, skew: false, flaw: None }
+        Self { seed, replicas: if seed.is_multiple_of(3) { 5 } else { 3 }, ack, restarts, skew: false, bug: None }
     }
 }
 
@@ -327,7 +329,7 @@ fn no_acknowledged_update_is_lost_in_crashes_that_keep_disks() {
 }
 
 #[test]
-fn no_update_on_two_disks_is_lost_with_one_disk() {
+fn updates_on_two_disks_survive_the_loss_of_one() {
     let case = |seed: u64| Case { skew: seed.is_multiple_of(2), ..Case::new(seed, Ack::Replicas(1), Restarts::Lost) };
     all_hold(2000..2200, case, false);
 }
@@ -341,9 +343,9 @@ fn replicas_converge_when_unwritten_updates_are_lost() {
 /// Shows that these tests can fail. One injected bug is skipped because it needs forced updates, which this load lacks.
 #[test]
 fn every_injected_bug_is_found() {
-    for (flaw, name) in InjectedBug::ALL.into_iter().filter(|&(flaw, _)| flaw != InjectedBug::CallersTime) {
-        let restarts = if flaw == InjectedBug::ReusedIncarnation { Restarts::Lost } else { Restarts::None };
-        let case = |seed| Case { seed, replicas: 3, ack: Ack::Fsync, restarts, skew: false, flaw: Some(flaw) };
+    for (bug, name) in InjectedBug::ALL.into_iter().filter(|&(bug, _)| bug != InjectedBug::CallersTime) {
+        let restarts = if bug == InjectedBug::ReusedIncarnation { Restarts::Lost } else { Restarts::None };
+        let case = |seed| Case { seed, replicas: 3, ack: Ack::Fsync, restarts, skew: false, bug: Some(bug) };
         let may_lose = restarts == Restarts::Lost;
         let found = (5000..5100).find_map(|seed| run(&case(seed)).verdict(may_lose).err().map(|why| (seed, why)));
         let (seed, why) = found.unwrap_or_else(|| panic!("{name} is not found"));

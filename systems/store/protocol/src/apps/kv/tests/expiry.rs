@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::model::Timed;
 use super::orders::{Disk, kind_update, update};
-use super::{parts, seen_at, stamp};
+use super::{hlc, parts, seen_at};
 use crate::apps::Bytes;
 use crate::apps::kv::{Answer, Deadline, Error, ExpireIf, KeyValue, Kind, Put, Query, Update};
 use crate::{Application, Changed, Op, Order};
@@ -89,12 +89,12 @@ proptest! {
     fn in_order_answers_match_the_model((updates, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Timed::default());
         for (time, update) in &updates {
-            prop_assert_eq!(state.update(stamp(*time), update, &mut Changed::default()), model.execute(*time, update));
+            prop_assert_eq!(state.update(hlc(*time), update, &mut Changed::default()), model.execute(*time, update));
         }
     }
 
     #[test]
-    fn any_order_with_compaction_and_restarts_gives_the_model(
+    fn any_order_matches_the_model_despite_compaction_and_restarts(
         (updates, order) in cases(),
         compact_from in 0_usize..30,
         restart in prop::bool::weighted(0.3),
@@ -103,12 +103,13 @@ proptest! {
         let mut now = 0;
         for (done, &index) in order.iter().enumerate() {
             let (time, update) = &updates[index];
-            state.update(stamp(*time), update, &mut changed);
+            state.update(hlc(*time), update, &mut changed);
             now = now.max(*time);
             if done >= compact_from {
-                let floor = order[done + 1..].iter().map(|&index| updates[index].0).min().unwrap_or(now + 2 * STEP);
-                now = now.max(floor);
-                state.settle(floor, &mut changed);
+                let low_watermark =
+                    order[done + 1..].iter().map(|&index| updates[index].0).min().unwrap_or(now + 2 * STEP);
+                now = now.max(low_watermark);
+                state.settle(low_watermark, &mut changed);
             }
             disk.write(&state, &mut changed);
             if restart {
@@ -131,7 +132,7 @@ proptest! {
     fn parts_restore_in_any_order((updates, order) in cases(), seed: u64) {
         let mut state = KeyValue::default();
         for index in order {
-            state.update(stamp(updates[index].0), &updates[index].1, &mut Changed::default());
+            state.update(hlc(updates[index].0), &updates[index].1, &mut Changed::default());
         }
         let mut all: Vec<_> = parts(&state).into_iter().collect();
         rumormill_core::Rng::new(seed).shuffle(&mut all);
@@ -142,7 +143,7 @@ proptest! {
 }
 
 fn at(state: &mut KeyValue, ms: u64, update: &Update) -> Answer {
-    state.update(stamp(ms * MS), update, &mut Changed::default())
+    state.update(hlc(ms * MS), update, &mut Changed::default())
 }
 
 #[test]
@@ -181,7 +182,7 @@ fn a_busy_counter_with_a_sliding_deadline_merges_without_replays() {
 }
 
 #[test]
-fn only_conditions_and_clearing_need_the_total_order() {
+fn only_conditional_updates_and_clear_need_a_total_order() {
     let if_absent = Update::Put(Box::new(Put { if_exists: Some(false), ..put("k", 1) }));
     let inside = |update: &Update| Update::Transaction(vec![Op::Update(add("n")), Op::Update(update.clone())]);
     for (update, order) in [
@@ -199,7 +200,7 @@ fn clearing_leaves_nothing_on_disk() {
     let (mut state, mut disk, mut changed) = (KeyValue::default(), Disk::default(), Changed::default());
     let members = Update::SetAdd { key: "s".into(), members: vec!["a".into()] };
     for (time, update) in (1..).zip([add("n"), expire("n", 50), members, Update::Clear]) {
-        state.update(stamp(time), &update, &mut changed);
+        state.update(hlc(time), &update, &mut changed);
         disk.write(&state, &mut changed);
         assert_eq!(parts(&disk.read()).is_empty(), update == Update::Clear);
     }

@@ -12,7 +12,7 @@ use super::{KeyValue, Seen};
 use crate::apps::Bytes;
 use crate::{Application, CallId, HlcTimestamp, SessionId};
 
-fn stamp(time: u64) -> HlcTimestamp {
+fn hlc(time: u64) -> HlcTimestamp {
     HlcTimestamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::model::Model;
-use super::{parts, seen, stamp};
+use super::{hlc, parts, seen};
 use crate::apps::Bytes;
 use crate::apps::kv::{KeyValue, Update};
 use crate::{Application, Changed};
@@ -102,7 +102,7 @@ proptest! {
     fn in_order_answers_match_the_redis_model((updates, _, _) in cases()) {
         let (mut state, mut model) = (KeyValue::default(), Model::default());
         for (time, update) in &updates {
-            let answer = state.update(stamp(*time), update, &mut Changed::default());
+            let answer = state.update(hlc(*time), update, &mut Changed::default());
             prop_assert_eq!(answer, model.execute(update), "{:?}", update);
             prop_assert_eq!(seen(&state), model.0.clone());
             prop_assert_eq!(state.size, model.0.len());
@@ -115,7 +115,7 @@ proptest! {
             let (mut state, mut disk, mut changed) = (KeyValue::default(), Disk::default(), Changed::default());
             for place in order {
                 let (time, update) = &updates[place];
-                state.update(stamp(*time), update, &mut changed);
+                state.update(hlc(*time), update, &mut changed);
                 disk.write(&state, &mut changed);
             }
             // The incrementally written parts match the state, except that they may retain overwritten values.
@@ -144,12 +144,12 @@ proptest! {
         let (mut state, mut disk, mut changed) = (KeyValue::default(), Disk::default(), Changed::default());
         for (done, &place) in order.iter().enumerate() {
             let (time, update) = &updates[place];
-            state.update(stamp(*time), update, &mut changed);
+            state.update(hlc(*time), update, &mut changed);
             if done >= at {
                 // No older update will follow.
-                let floor = order[done + 1..].iter().map(|&place| updates[place].0).min().unwrap_or(u64::MAX);
+                let low_watermark = order[done + 1..].iter().map(|&place| updates[place].0).min().unwrap_or(u64::MAX);
                 let before = (seen(&state), state.digest());
-                state.settle(floor, &mut changed);
+                state.settle(low_watermark, &mut changed);
                 prop_assert_eq!((seen(&state), state.digest()), before);
             }
             disk.write(&state, &mut changed);
@@ -167,10 +167,10 @@ proptest! {
     fn parts_restore_the_state_in_any_order((updates, order, _) in cases(), seed: u64, compacted in 0_usize..14) {
         let mut state = KeyValue::default();
         for place in order {
-            state.update(stamp(updates[place].0), &updates[place].1, &mut Changed::default());
+            state.update(hlc(updates[place].0), &updates[place].1, &mut Changed::default());
         }
-        if let Some((floor, _)) = updates.get(compacted) {
-            state.settle(*floor, &mut Changed::default());
+        if let Some((low_watermark, _)) = updates.get(compacted) {
+            state.settle(*low_watermark, &mut Changed::default());
         }
         let mut all: Vec<_> = parts(&state).into_iter().collect();
         rumormill_core::Rng::new(seed).shuffle(&mut all);

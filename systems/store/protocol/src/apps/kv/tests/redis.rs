@@ -1,6 +1,6 @@
 //! Specific answers, limits and costs of the key-value store.
 
-use super::{seen, stamp};
+use super::{hlc, seen};
 use crate::apps::Bytes;
 use crate::apps::kv::{Answer, Error, KeyValue, Kind, Query, Update};
 use crate::{Application, Changed};
@@ -18,7 +18,7 @@ fn members(key: &str, members: &[&str]) -> Update {
 }
 
 fn at(state: &mut KeyValue, time: u64, update: &Update) -> Answer {
-    state.update(stamp(time), update, &mut Changed::default())
+    state.update(hlc(time), update, &mut Changed::default())
 }
 
 #[test]
@@ -92,11 +92,11 @@ fn a_counter_with_many_out_of_order_increments_stays_fast_and_compacts() {
     let count = 200_000;
     // Increments from two replicas, those of the second arriving late, and one write of another kind.
     for number in 0..count {
-        state.update(stamp(1_000 + number * 6_000), &add("n", 1), &mut changed);
+        state.update(hlc(1_000 + number * 6_000), &add("n", 1), &mut changed);
     }
-    state.update(stamp(1_001), &members("n", &["m"]), &mut changed);
+    state.update(hlc(1_001), &members("n", &["m"]), &mut changed);
     for number in 1..count {
-        state.update(stamp(1_001 + number * 6_000), &add("n", 1), &mut changed);
+        state.update(hlc(1_001 + number * 6_000), &add("n", 1), &mut changed);
     }
     assert_eq!(state.query(&Query::Get("n".into())), Answer::Value(Some((2 * count as i64 - 1).into())));
     let longest = changed.take().iter().filter_map(|key| state.part(key)).map(|part| part.len()).max();
@@ -116,7 +116,7 @@ fn a_counter_with_many_out_of_order_increments_stays_fast_and_compacts() {
 fn malformed_parts_are_rejected() {
     let mut state = KeyValue::default();
     let mut changed = Changed::default();
-    state.update(stamp(1), &add("n", 1), &mut changed);
+    state.update(hlc(1), &add("n", 1), &mut changed);
     for key in changed.take() {
         let value = state.part(&key).unwrap();
         for cut in 0..value.len() {
