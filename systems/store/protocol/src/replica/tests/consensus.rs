@@ -325,11 +325,11 @@ fn the_status_reports_an_expired_lease() {
     let mut status = |span| {
         replicas[1].now = replicas[1].now + span;
         let effects = replicas[1].message(FRONT, Message::Manage { ticket: 1, errand: AdminCommand::Status });
-        let gossiped = effects.into_iter().find_map(|effect| match effect {
+        let status = effects.into_iter().find_map(|effect| match effect {
             Effect::Send { message: Message::Told { status, .. }, .. } => Some(status),
             _ => None,
         });
-        gossiped.map(|status| (status.fenced, status.out_of_touch))
+        status.map(|status| (status.fenced, status.out_of_touch))
     };
     assert_eq!(status(Duration::from_secs(4)), Some((false, false)));
     assert_eq!(status(Duration::from_secs(1)), Some((false, true)));
