@@ -86,6 +86,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         self
     }
 
+    /// Returns the number of checkpoints.
     #[cfg(test)]
     pub fn checkpoints(&self) -> usize {
         self.cache.checkpoints.len()

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
-use rumormill_trace::{Format, Metrics, Run, SpacetimeQuery, Summary, Violation, compare, export, report};
+use rumormill_trace::{Format, Meter, Run, SpacetimeQuery, Summary, Violation, compare, export, report};
 
 use crate::recording::{event, record};
 
@@ -45,7 +45,7 @@ proptest! {
         }
         let id = events[0].id;
         let violation = Violation { property: "p".into(), at_s: 1e10, event: Some(id), peer: 1, text: String::new() };
-        let _ = (report(&run), Metrics::of(&run).to_csv(), compare(&run, &run), run.charts(None));
+        let _ = (report(&run), Meter::of(&run).metrics(100, None).to_csv(), compare(&run, &run), run.charts(None));
         let _ = (run.cone(id), run.explain(&violation), run.link_times(1, 2, Instant::MAX));
         let _ = [1, 1000].map(|limit| run.spacetime(&SpacetimeQuery { limit, ..SpacetimeQuery::default() }));
     }
