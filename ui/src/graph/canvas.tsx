@@ -48,7 +48,7 @@ interface Props {
 /** If this key is set in localStorage, the viewport is exposed on `window` so that tests can locate discs. */
 const DEBUG_KEY = "rumormill-debug";
 
-/** How long the camera must be still before the zoomed-in groups are sent to the lab. */
+/** How long the camera must be still before the expanded groups are reported to the lab. */
 const FOCUS_DELAY_MS = 150;
 
 export function GraphCanvas({ model, community, layout, branches, name }: Props) {
@@ -221,7 +221,7 @@ function mountGraph(
   };
 }
 
-/** Returns a debounced function that tells the lab which groups of a very large run are zoomed in on. */
+/** Returns a debounced function that reports the expanded groups of a very large run to the lab. */
 function focusReporter(model: RunModel, client: RenderClient, viewport: Viewport): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   let callbacks = "";

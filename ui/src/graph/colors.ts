@@ -86,7 +86,7 @@ export function mix(from: string, to: string, share: number): string {
   return `rgb(${part(0)}, ${part(1)}, ${part(2)})`;
 }
 
-/** Maps a fraction from 0 to 1 to red through amber to green. */
+/** Maps a fraction to a colour: red at 0, amber at 0.5 and green at 1. */
 export function progressColor(share: number, of: Pick<Palette, "low" | "middle" | "high">): string {
   return share < 0.5 ? mix(of.low, of.middle, share * 2) : mix(of.middle, of.high, share * 2 - 1);
 }

@@ -22,7 +22,7 @@ export class HopOverlay {
     svg.append(this.group);
   }
 
-  /** Shows the given hops and, if there is one, their key on the ring. */
+  /** Shows the hops and, unless `key` is null, marks the key's position on the ring. */
   show(hops: readonly Hop[], key: number | null): void {
     this.hops = hops;
     this.key = key;

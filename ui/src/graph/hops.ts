@@ -16,7 +16,7 @@ export interface Hop {
 
 const MESSAGE_EVENTS: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** Returns the messages of a causal chain since its last non-message event, or all of them for an operation. */
+/** Returns the hops after a causal chain's last non-message event. If `isOperation`, uses the whole chain. */
 export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
   const before = isOperation
     ? -1

@@ -1,5 +1,4 @@
-// Client of the render worker. Each open run has one, which lives as long as the run is open, so that its graph is
-// preserved when the user switches views.
+// Client of the render worker. It lives as long as its run is open, so the graph survives switching views.
 
 import { rawJson } from "../api/live";
 import type { RunModel } from "../model/run";
@@ -54,7 +53,6 @@ export class RenderClient {
     return viewport;
   }
 
-  /** Sends an updated plan to the worker. */
   replan(plan: unknown): void {
     this.post({ type: "plan", plan });
   }

@@ -28,7 +28,7 @@ const NOTHING: Placed = {
   ...{ gap: 1, inner: null, isNew: true },
 };
 
-/** Returns two corners of the square around the smallest origin-centred circle that contains all positions. */
+/** Returns opposite corners of a square, centred on the origin, whose inscribed circle contains all points. */
 function cornersAround(coords: Float32Array): Float32Array {
   let far = 0;
   for (let i = 0; i < coords.length; i += 2)
@@ -247,7 +247,7 @@ export class Viewport {
       : radiusFor((inner ?? 0) * scale);
   }
 
-  /** The side of a cell in pixels, or 0 if there are no cells. */
+  /** The grid spacing of the cells in pixels, or 0 if there are no cells. */
   get cell(): number {
     return this.model.aggregated ? this.placed.gap * this.camera.scale : 0;
   }

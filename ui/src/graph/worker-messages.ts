@@ -107,7 +107,7 @@ export interface NetworkReport {
   everywhere: Conditions | null;
 }
 
-/** Number of relation lines drawn, out of all known ones. */
+/** Counts of drawn and known relation lines. */
 export interface RelationReport {
   drawn: number;
   known: number;
@@ -119,12 +119,12 @@ export interface Report {
   /** The value of the longest bar, or 0 without bars. */
   longest: number;
   units: number;
-  /** Number of links drawn, out of all known ones. */
+  /** Number of links drawn. `known` is the total. */
   edges: number;
   known: number;
   /** The shortest path between the two selected peers over the observed links, or null. */
   path: number[] | null;
-  /** Whether every link of the path points in the direction of its messages. */
+  /** Whether the path follows the direction of every link. */
   forward: boolean;
   /** Number of peers on each side of the active partition. Empty if there is none. */
   sides: number[];

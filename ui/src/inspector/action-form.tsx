@@ -7,7 +7,6 @@ export interface ActionField {
   name: string;
   label: string;
   value: string;
-  /** Placeholder text. */
   hint?: string;
 }
 

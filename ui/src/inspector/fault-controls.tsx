@@ -237,7 +237,6 @@ function PeerActionForm({ form, numbers, examples, close }: PeerActionProps) {
   );
 }
 
-/** The fault buttons for a link. */
 export function LinkFaultControls({ link }: { link: [number, number] }) {
   const [form, setForm] = useState(false);
   const [both, setBoth] = useState(true);

@@ -14,7 +14,6 @@ export function parseSlowdown(peers: Peers, by: string): Parsed {
   return { faults: [{ slow: { peers, by: spanOf(seconds) } }] };
 }
 
-/** Parses a clock offset and drift. */
 export function parseClockSkew(peers: Peers, offset: string, drift: string): Parsed {
   const seconds = parseDuration(offset.trim().replace(/^\+/, "") || "0");
   if (seconds === null)
@@ -25,7 +24,6 @@ export function parseClockSkew(peers: Peers, offset: string, drift: string): Par
   return { faults: [{ clock: { peers, offset_ns: Math.round(seconds * 1e9), drift_ppm: ppm } }] };
 }
 
-/** Parses an application request. */
 export function parseRequest(peers: Peers, text: string): Parsed {
   if (!text.trim()) return { problem: "request: enter a request that the protocol accepts" };
   return { faults: [{ request: { peers, text: text.trim() } }] };

@@ -1,4 +1,4 @@
-// Inspector panel for a group of peers in a run that is too large to show them individually.
+// Inspector panel for a group, in runs too large to show individual peers.
 
 import { groupProgress } from "../model/groups";
 import type { RunModel } from "../model/run";

@@ -1,4 +1,4 @@
-// Shows a peer's reason for a link: its last note up to the cursor that begins with "link to N:".
+// Shows why a peer chose a link, taken from its latest "link to N:" note at or before the cursor.
 
 import { useEffect, useState } from "preact/hooks";
 import { recording } from "../api/recording";

@@ -1,4 +1,4 @@
-// Text for a link's conditions and latency at the cursor.
+// Describes a link's conditions and latency at the cursor.
 
 import type { LinkStats } from "../api/recording";
 import { linkStateOf, type NetworkState } from "../model/network-state";

@@ -9,7 +9,7 @@ export interface Partner {
   lost: number;
 }
 
-/** The peers that `id` sent to and received from, most messages first. */
+/** Returns the peers that `id` sent to and received from, in descending order of message count. */
 export function partners(edges: readonly Edge[], id: number): { to: Partner[]; from: Partner[] } {
   const to = new Map<number, Partner>();
   const from = new Map<number, Partner>();

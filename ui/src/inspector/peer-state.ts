@@ -17,7 +17,7 @@ export interface PeerStateResult {
   isLoading: boolean;
 }
 
-/** Returns the query position: the cursor's event if the cursor is exactly at it, otherwise its time. */
+/** Returns the position to query: the event if the cursor is exactly on one, otherwise the cursor's time. */
 export function queryPosition(at: CursorRow): { event?: string; t?: number } {
   return at.event && !at.live && at.event.t === at.t ? { event: at.event.id } : { t: at.t };
 }

@@ -69,7 +69,7 @@ function has(changed: ReadonlySet<string>, path: string): boolean {
   return false;
 }
 
-/** A node is expanded by the user's choice, or by default if it is small or contains a change. */
+/** Unless the user has toggled it, a node is expanded if it contains a change or is small and near the root. */
 function isOpen(
   of: Tree,
   path: string,

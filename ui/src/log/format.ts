@@ -15,7 +15,6 @@ export function nameLabel({ kind, name }: Pick<LogLine, "kind" | "name">): strin
   return kind === "violated" ? propertyLabel(name) : name;
 }
 
-/** Returns an event's text, formatted for display. */
 export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "text">): string {
   const fields = text.split("\t");
   if (kind !== "note") return formatDebugText(text);

@@ -1,4 +1,4 @@
-// The data of the log view: events received live, merged with the lab's results for the filter.
+// Loads the log view's lines by merging live events with the lab's query results.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
@@ -27,7 +27,7 @@ export interface Lines {
   older: () => void;
 }
 
-/** Without a filter, live frames keep the log current and no polling is needed. */
+/** Returns whether no filter is set. Live frames then keep the log current without polling. */
 export function isEmpty(filter: Filter): boolean {
   return !filter.kind && !filter.text && !filter.peer;
 }
@@ -108,7 +108,7 @@ export function append(known: LogLine[], page: LogLine[]): LogLine[] {
   return fresh.length === 0 ? known : [...known, ...fresh];
 }
 
-/** Merges the lab's results with the events received live after them. */
+/** Appends newer live events to the lab's query results. */
 export function join(found: readonly LogLine[], live: readonly Entry[]): readonly Entry[] {
   if (found.length === 0) return live;
   const ids = new Set(found.map((e) => e.id));

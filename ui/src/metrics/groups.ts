@@ -99,10 +99,7 @@ export function groupsOf(of: Metrics, direction: Direction): Group[] {
   return groups.filter((group) => group.series.length > 0);
 }
 
-/**
- * Builds the plot of a group. A per-kind series has that kind's colour, as in every view. Other series take
- * the colours in order, with dashes to distinguish them from the eighth on.
- */
+/** Builds a group's plot. Message kinds keep their usual colours; curves that repeat a colour are dashed. */
 export function plotOf(
   group: Group,
   x: readonly number[],

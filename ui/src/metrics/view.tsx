@@ -14,7 +14,7 @@ import { columns, type Direction, groupsOf, plotOf } from "./groups";
 import "./metrics.css";
 import { outOf } from "../text/format";
 
-/** Number of columns that the run is divided into. */
+/** Number of time buckets per series. */
 const WIDTH = 600;
 const EVERY_MS = 1000;
 

@@ -5,7 +5,7 @@ const NEAR = 0.01;
 
 type Point = readonly [number, number];
 
-/** Returns whether all peers lie on the unit square's inscribed circle. One peer alone could do so by chance. */
+/** Returns whether all peers lie on the unit square's inscribed circle. Needs two peers to rule out chance. */
 export function areOnCircle(positions: ReadonlyMap<number, Point>): boolean {
   if (positions.size < 2) return false;
   for (const [x, y] of positions.values())

@@ -52,10 +52,7 @@ export class Edges {
     return this.byPair.get(this.key(from, to, community));
   }
 
-  /**
-   * Adds a row from the frame at time `t`, which is also the default time of its last message. Returns
-   * undefined if the link limit has been reached.
-   */
+  /** Adds a row of traffic, dated `t` unless it has a timestamp. Returns undefined if a new link does not fit. */
   add(row: EdgeRow, t: number): Edge | undefined {
     const [from, to, kind, community, count, bytes, lost, last_us] = row;
     const last = last_us === undefined ? t : last_us / 1e6;

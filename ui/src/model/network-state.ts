@@ -1,11 +1,9 @@
-// Derives the partitions, cuts and link conditions at a given time from the run's plan, by the same rules as the
-// simulator and the real link layer.
+// Derives the active network faults from a run's plan. The rules match the simulator and the real link layer.
 
 import type { Conditions, Fault, Peers, Timed } from "../api/faults";
 import { secondsOf } from "../text/faults";
 import { resolve, type Sides, sidesOf } from "./partition";
 
-/** A predicate on peer numbers. */
 export type PeerPredicate = (peer: number) => boolean;
 
 /** The active network faults. */

@@ -44,7 +44,7 @@ export function sidesOf(groups: readonly Peers[], peers: number): Sides | null {
   return { of, counts };
 }
 
-/** Resolves a selector like the lab's `Peers::resolve`. Returns null for a random one with unlisted peers. */
+/** Mirrors the lab's `Peers::resolve`. Returns null for a random selector if the lab did not list its peers. */
 export function resolve(group: Peers, peers: number): number[] | null {
   const span = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from + 1) }, (_, i) => from + i);

@@ -3,7 +3,7 @@
 
 import type { Frame, OperationRow, PublishedRow } from "../api/types";
 
-/** Number of most recent operations that the lab retains. */
+/** The lab retains only this many of the latest operations. */
 const OPERATIONS_MAX = 1000;
 
 export interface Role {
@@ -109,10 +109,7 @@ export class Published {
     return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
   }
 
-  /**
-   * Returns the requests that a peer accepts. Only the lowest-numbered peers publish a list, so all other peers use the
-   * list of the highest-numbered publisher.
-   */
+  /** Returns the requests that a peer accepts. Only the first peers publish a list; the rest use the last one's. */
   requestsAt(peer: number): readonly Request[] {
     const last = Math.max(...this.requests.keys());
     return this.requests.get(Math.min(peer, last)) ?? [];

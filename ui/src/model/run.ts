@@ -197,7 +197,7 @@ export class RunModel {
     if (frame.dict?.measures) this.measures = frame.dict.measures;
   }
 
-  /** Calls `listener` after every frame, until the returned function is called. */
+  /** Calls `listener` after every hello and frame, until the returned function is called. */
   listen(listener: FrameListener): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

@@ -2,7 +2,7 @@
 
 import type { Span } from "../api/faults";
 
-/** Maximum number of sites. More could not be distinguished in the graph, or laid out within a second. */
+/** Maximum number of sites. A larger graph would be unreadable and take over a second to lay out. */
 const SITES_MAX = 400;
 
 /** The sites of a network. Peer p is at site (p - 1) % number of sites. */
@@ -52,7 +52,7 @@ export function siteOf(sites: Sites, peer: number): number {
 
 const cached = new WeakMap<object, Sites | null>();
 
-/** The name of a peer's site; empty when the network has no sites. */
+/** Returns the name of a peer's site, or an empty string if the network has no sites. */
 export function siteName(plan: unknown, peer: number): string {
   if (typeof plan !== "object" || plan === null) return "";
   if (!cached.has(plan)) cached.set(plan, sitesOf(plan));

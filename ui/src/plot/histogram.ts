@@ -1,6 +1,6 @@
 // Histogram data and its CSV export.
 
-/** Each bucket is [from, to, count]. */
+/** A histogram whose buckets are `[from, to, count]`. */
 export interface Histogram {
   id: string;
   name: string;
@@ -13,7 +13,7 @@ export interface Histogram {
   n: number;
 }
 
-/** The histogram as CSV (RFC 4180). */
+/** Formats a histogram as CSV (RFC 4180). */
 export function histogramCsv(of: Histogram): string {
   const rows = of.buckets.map((bucket) => bucket.join(","));
   return `${[`from [${of.unit}],to [${of.unit}],count`, ...rows].join("\r\n")}\r\n`;

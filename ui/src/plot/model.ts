@@ -98,7 +98,7 @@ export function column(x: readonly number[], at: number): number {
   return near > 0 && (x[near] ?? 0) > at ? near - 1 : near;
 }
 
-/** A CSV field. Text that a spreadsheet would evaluate as a formula gets a leading apostrophe. */
+/** Escapes a CSV field. Text that a spreadsheet would evaluate as a formula gets a leading apostrophe. */
 function cell(raw: string): string {
   const text = /^\s*[=+\-@]/.test(raw) && !Number.isFinite(Number(raw)) ? `'${raw}` : raw;
   return /[",;\t\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;

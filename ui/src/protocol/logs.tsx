@@ -1,4 +1,4 @@
-// The peers' logs side by side: one colour for equal entries, solid up to the commit index.
+// Shows the peers' logs side by side. Equal entries share a colour, and committed entries are solid.
 
 import { kindColor } from "../graph/colors";
 import { isDown, roleLabel } from "../model/caption";
@@ -19,7 +19,7 @@ export function Logs({ model }: { model: RunModel }) {
 const range = ({ first, last }: Pick<Column, "first" | "last">) =>
   first === last ? String(first) : `${first}–${last}`;
 
-/** Successive numbers, such as terms, get different colours. */
+/** Picks an entry's colour so that consecutive numbers, such as terms, look different. */
 function colorOf(text: string): string {
   const hash = [...text].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 9973, 0);
   return kindColor((/^\d{1,9}$/.test(text) ? Number(text) : hash) % 7, theme.value === "dark");

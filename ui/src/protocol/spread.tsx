@@ -1,12 +1,11 @@
-// Shows dissemination through a very large run: one ring per hop from the origin, with an area proportional to its
-// number of peers.
+// Shows dissemination in a very large run as one ring per hop. A ring's area is proportional to its peer count.
 
 import { mix } from "../graph/colors";
 import type { RunModel } from "../model/run";
 import { watchRun } from "../state/open-run";
 import { exact, outOf, percent, span } from "../text/format";
 
-/** Returns whether fewer than half of the peers are origins (hop 0). Otherwise hop counts are meaningless. */
+/** Returns whether hop counts are meaningful: fewer than half of the peers must be origins (hop 0). */
 export function hasSpread({ spread, size }: RunModel): boolean {
   return spread[0] !== undefined && spread[0][0] < size / 2;
 }

@@ -5,7 +5,7 @@ import { route } from "../state/route";
 import { EXAMPLES } from "./query";
 import { find, nextResult, search } from "./state";
 
-/** The element that the search shortcut focuses. */
+/** ID of the element that the search shortcut focuses. */
 export const SEARCH_ID = "search";
 
 export function SearchBox() {

@@ -24,7 +24,7 @@ export function isPattern(text: string): boolean {
   return /\bthen\b|\bnot followed by\b/.test(text.replace(/"[^"]*"/g, ""));
 }
 
-/** Returns a pattern query, which the lab parses, or else a plain text query. */
+/** Builds a pattern query if the text looks like a pattern, and a plain text query otherwise. */
 export function parseQuery(text: string): SearchQuery {
   const trimmed = text.trim();
   const [first = ""] = trimmed.split(/\s+/);

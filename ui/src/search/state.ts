@@ -1,5 +1,4 @@
-// State of the search over the open run's trace: the query, the results and the current result. The query is stored in
-// the URL, and every view that shows events can show the results.
+// Trace search state, shared by all views that show events. The query is stored in the URL.
 
 import { computed, effect, signal } from "@preact/signals";
 import { LabError } from "../api/client";
@@ -24,7 +23,7 @@ export interface Search {
   results: readonly Result[];
   /** Whether the query is a two-event pattern. */
   pairs: boolean;
-  /** The position at which the search continues, if there are more results. */
+  /** Continuation token for the next page, if there is one. */
   next: string | null;
   more: boolean;
   scanned: number;
@@ -47,7 +46,7 @@ export const foundEvents = computed<readonly LogLine[]>(() => {
 
 let inFlight: AbortController | null = null;
 
-/** Runs the search in the URL whenever it changes. */
+/** Reruns the search whenever the query in the URL changes. */
 export function followSearch(): () => void {
   const stop = effect(() => {
     const at = route.value;
@@ -123,7 +122,7 @@ export function selectResult(index: number): void {
   if (event) updateRoute({ event: event.id });
 }
 
-/** Moves the current result by an offset. */
+/** Moves the selection `by` results forward, or backward if negative. */
 export function nextResult(by: number): void {
   const now = search.peek();
   if (now) selectResult(now.at < 0 && by < 0 ? -1 : now.at + by);

@@ -21,7 +21,7 @@ import { Field } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
 
-/** The lab chooses the speed at which the run takes 10 to 25 seconds. */
+/** Lets the lab choose a speed at which the run takes 10 to 25 seconds. */
 const AUTO = ["auto", "automatic"] as const;
 
 export function Form() {
@@ -176,7 +176,7 @@ function Setting({ name, label, value, onInput }: SettingProps) {
   );
 }
 
-/** The form's fields other than parameters, which an error can also refer to. */
+/** Form fields that are not experiment parameters but display their own errors. */
 const SETTINGS = ["seed", "time_limit_s", "peers_per_process"];
 
 function RunButton() {

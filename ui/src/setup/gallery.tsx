@@ -1,4 +1,4 @@
-// The experiments by topic: as the landing page, and as a menu in the side panel.
+// Lists the experiments by topic, on the landing page and in the side panel's menu.
 
 import type { Experiment } from "../api/types";
 import { experiments, labError, runs } from "../state/gallery";

@@ -97,7 +97,6 @@ export function thumbnailOf(of: Experiment): Thumbnail {
   };
 }
 
-/** Returns the first sentence of an experiment's description. */
 export function firstSentence(about: string): string {
   return /^.*?[.!?](?=\s|$)/s.exec(about.trim())?.[0] ?? about.trim();
 }

@@ -104,7 +104,7 @@ export function CausalChain({ model, chosen, error, showPath, onlyPath }: Props)
   );
 }
 
-/** `Peer 3: timer "Again".` Not every event kind is a verb, so this is a label, not a clause. */
+/** Formats a title such as `Peer 3: timer "Again".` It is not a sentence because some kinds are nouns. */
 export function eventTitle({ peer, kind, name }: EventCones["event"], label: string): string {
   return `${peer > 0 ? `Peer ${label}` : "Run"}: ${kind}${name ? ` ${quoted(name)}` : ""}.`;
 }

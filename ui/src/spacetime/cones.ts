@@ -1,5 +1,4 @@
-// The causal cones of an event, stored as frontiers: each peer's last event in the causal past and its first in the
-// causal future. Events between the two are concurrent with it.
+// An event's causal cones, stored as two frontiers. Events between the frontiers are concurrent with the event.
 
 import type { Cone } from "../api/recording";
 import { countOf, eventAt, peerOf, type Scene } from "./scene";
@@ -10,9 +9,9 @@ const LOOKED_UP_MAX = 400;
 export interface Cones {
   event: string;
   t: number;
-  /** For each peer in the past cone, the sequence number of its last event in it. */
+  /** Sequence number of each peer's last event in the causal past. */
   past: ReadonlyMap<number, number>;
-  /** For each peer in the future cone, the sequence number of its first event in it. */
+  /** Sequence number of each peer's first event in the causal future. */
   future: ReadonlyMap<number, number>;
   /** Number of events in each cone, excluding the event itself. */
   pastEvents: number;
@@ -44,7 +43,7 @@ export function inFuture(cones: Cones, id: string): boolean {
   return countOf(id) >= (cones.future.get(peerOf(id)) ?? Number.POSITIVE_INFINITY);
 }
 
-/** Returns the frontier events of the displayed rows whose times are not known yet. */
+/** Returns the IDs of the displayed peers' frontier events that still lack a timestamp. */
 export function unknownFrontier(cones: Cones, scene: Scene): string[] {
   const ids: string[] = [];
   for (const peer of scene.peers)
@@ -63,7 +62,7 @@ export interface Reach {
   future: number | null;
 }
 
-/** Returns the cones' extent on each row: exact if the frontier's time is known, otherwise from the loaded events. */
+/** Returns the cones' extent on each row. Unknown frontier times are estimated from the loaded events. */
 export function reaches(cones: Cones, scene: Scene): Reach[] {
   return scene.peers.map((peer, row) => ({
     past: pastOf(cones, scene, peer, row),

@@ -208,7 +208,7 @@ function useViewport({
   );
 }
 
-/** Space that a tooltip needs to the right and below. With less, it flips to the other side. */
+/** A tooltip flips to the pointer's other side if it has less room than this to the right or below. */
 const TIP_PX = { width: 240, height: 96 };
 
 function Tooltip({ title, lines, at, width, height }: Tip & { width: number; height: number }) {

@@ -50,7 +50,7 @@ export function yOf(frame: Frame, row: number): number {
   return top + (row + 0.5) * frame.row - frame.scroll;
 }
 
-/** Returns the row at a y coordinate, which may be out of range. */
+/** Returns the row index at `y`. The result may be out of range. */
 export function rowAt(frame: Frame, y: number): number {
   return Math.floor((y - top + frame.scroll) / frame.row);
 }
@@ -66,7 +66,7 @@ export function clampScroll(frame: Frame, rows: number): number {
   return Math.max(0, Math.min(frame.scroll, most));
 }
 
-/** Zooms around time `t`, limited to between `SPAN_S_MIN` and the whole run. */
+/** Zooms around time `t`. The range stays within the run and is at least `SPAN_S_MIN` long. */
 export function zoom(span: Span, t: number, factor: number, end: number): Span {
   const [from, to] = span;
   const wide = Math.min(Math.max(end, SPAN_S_MIN), Math.max(SPAN_S_MIN, (to - from) / factor));

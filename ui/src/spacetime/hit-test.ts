@@ -1,4 +1,4 @@
-// Hit testing: finds the nearest event within reach, otherwise an arrow, otherwise a position on a row.
+// Hit testing. Events take precedence over arrows, and arrows over rows.
 
 import type { LogLine } from "../api/types";
 import { type Frame, rowAt, secondsPerPixel, timeAt, xOf, yOf } from "./geometry";
@@ -15,7 +15,7 @@ export type Hit =
   | { at: "row"; row: number; peer: number; t: number }
   | { at: "nothing"; t: number };
 
-/** Returns the event for a hit. For a message, that is its delivery or drop if it has one. */
+/** Returns the event that was hit. An arrow maps to its delivery or drop, falling back to its send. */
 export function eventOf(hit: Hit | null): string | null {
   if (hit?.at === "event") return hit.mark.event.id;
   if (hit?.at === "flag") return hit.event.id;

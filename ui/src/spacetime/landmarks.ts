@@ -1,5 +1,4 @@
-// Loads the notable events of the whole run, regardless of the visible range: faults, violations, and the intervals in
-// which peers were down or paused.
+// Loads the landmarks of the whole run: faults, violations, and the intervals when peers were down or paused.
 
 import { trace } from "../api/trace";
 import type { LogLine } from "../api/types";
@@ -79,10 +78,7 @@ export function pausedSpans(faults: readonly LogLine[]): Map<number, Span[]> {
   return paused;
 }
 
-/**
- * Returns the event's own peer, or the numbers in a text such as "peers 2, 3 and 5 pause". A long list ends with a
- * count ("and 11 more"), which is not a peer.
- */
+/** Returns the event's peer, or parses a list such as "peers 2, 3 and 5 pause", ignoring "and 11 more". */
 function listedPeers(event: LogLine): number[] {
   if (event.peer > 0) return [event.peer];
   const list = /^peers? (\d+(?:(?:, | and )\d+)*) (?!more )/.exec(event.text)?.[1];

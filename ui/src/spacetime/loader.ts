@@ -6,7 +6,7 @@ import { type SpacetimeQuery, trace } from "../api/trace";
 import type { Span } from "./geometry";
 import { type Scene, sceneOf } from "./scene";
 
-/** With more visible events than this, they are aggregated into counts. */
+/** Above this count, the visible events are aggregated into histograms. */
 export const EVENTS_MAX = 4000;
 /** Debounce delay for requests during panning and zooming. */
 const DEBOUNCE_MS = 70;
@@ -99,7 +99,7 @@ export class SceneLoader {
       ...{ limit: EVENTS_MAX, peers },
     };
     if (!span) return query;
-    // The lab decides which peers are idle from the requested range, so it must equal the visible one.
+    // Do not pad when folding: the lab uses the requested range to decide which peers are idle.
     const [from, to] = fold ? span : this.padded(span);
     return { ...query, from, to };
   }
@@ -113,10 +113,10 @@ export class SceneLoader {
   }
 }
 
-/** Maximum number of counts per response, which is about 250 kB. */
+/** Maximum number of counts per response. This many take about 250 kB. */
 const COUNTS_MAX = 80_000;
 
-/** Returns one column per pixel, limited to keep the response small. */
+/** Returns the column count: one per pixel, capped to keep the response small. */
 function columnsFor(width: number, rows: number): number {
   return Math.max(100, Math.min(2000, Math.round(width), Math.floor(COUNTS_MAX / rows)));
 }
@@ -137,7 +137,7 @@ function isFine(scene: Scene, span: Span, width: number): boolean {
   return px <= COLUMN_PX_MAX && (estimate(scene, span) ?? 0) > EVENTS_MAX;
 }
 
-/** Estimates the number of events in a range from the loaded data. Returns null if they do not overlap. */
+/** Estimates the event count of a range. Returns null if the range does not overlap the loaded data. */
 export function estimate(scene: Scene, [from, to]: Span): number | null {
   const inside = Math.min(to, scene.to) - Math.max(from, scene.from);
   if (inside <= 0) return null;

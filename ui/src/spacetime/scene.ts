@@ -52,7 +52,7 @@ export interface Scene {
   byId: ReadonlyMap<string, Mark>;
   density: Density | null;
   total: number;
-  /** Number of messages drawn between peers with rows, and their total. */
+  /** Number of messages drawn between rows. `of` is the total. */
   shown: number;
   of: number;
   /** Number of messages drawn as stubs because one end has no row. */
@@ -130,7 +130,7 @@ function arrowsOf(
   });
 }
 
-/** Builds stubs for messages with only one end on a row, which the lab returns only as events. */
+/** Builds stubs for messages to or from a peer without a row. The lab reports these only as events. */
 function stubsOf(
   events: readonly TraceEvent[],
   rowOf: ReadonlyMap<number, number>,

@@ -1,5 +1,4 @@
-// The space-time view: peers are lines, messages are arrows, and time runs from left to right. The search is above the
-// diagram and the selected event's causal chain below it.
+// The space-time view: peers are lines, messages are arrows, and time runs from left to right.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { RunModel } from "../model/run";

@@ -1,5 +1,5 @@
-// Holds the diagram's visible range and scroll position, and redraws its canvases on changes. Drawing is bounded to a
-// few thousand events, with fewer arrows during interaction.
+// Holds the diagram's range and scroll position, and redraws its canvases when they change. It draws at most a few
+// thousand events, and fewer arrows during interaction.
 
 import { drawArrows } from "./draw/arrows";
 import { drawAxis, drawGrid } from "./draw/axis";
@@ -31,7 +31,6 @@ const ARROWS_MIN = 250;
 const ARROWS_MAX = 20_000;
 /** Delay after the last interaction before a full redraw. */
 const IDLE_MS = 140;
-/** Limits of the row zoom. */
 const SCALE_MIN = 0.25;
 const SCALE_MAX = 6;
 

@@ -1,5 +1,5 @@
-// Gives each message kind and role the same colour in every run of a protocol. Their order of appearance differs
-// between runs, so the order first seen is saved in the browser.
+// Keeps the colours of message kinds and roles stable across a protocol's runs. Names appear in a different order in
+// each run, so the browser stores the first order that it sees.
 
 import type { RunModel } from "../model/run";
 import { loadPreference, savePreference } from "./preferences";

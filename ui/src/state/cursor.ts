@@ -14,7 +14,7 @@ export const cursor = computed<CursorRow | null>(() => {
   return openModel.value?.cursor ?? null;
 });
 
-/** The target of a seek that the lab has not completed yet, in seconds, or null. */
+/** Target time of the pending seek, in seconds, or null. */
 export const seekTarget = signal<number | null>(null);
 
 /** Whether the cursor is before the latest event. */
@@ -54,7 +54,7 @@ export function seekEvent(event: string): void {
   sendRequest({ type: "seek", event });
 }
 
-/** Steps forward by a number of events, or backward if it is negative. */
+/** Steps `by` events forward, or backward if negative. */
 export function step(by: number): void {
   leaveSeek();
   sendRequest({ type: "step", by });

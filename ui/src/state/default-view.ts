@@ -1,5 +1,5 @@
-// When a run is opened, loads its experiment into the form and selects a view. Unless the URL or the user chooses one,
-// that is the failure view if the run has a violation, otherwise the protocol's default view.
+// When a run opens, loads its experiment into the form and picks a view, unless the URL or the user has chosen one. A
+// run with a violation opens in the failure view, and any other run in its protocol's default view.
 
 import { effect, untracked } from "@preact/signals";
 import type { RunModel } from "../model/run";

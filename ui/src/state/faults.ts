@@ -1,5 +1,4 @@
-// Manual fault injection. In a live run, a fault applies immediately. With the cursor in the past, it is added to a
-// draft branch, which leaves the original run unchanged.
+// Manual fault injection. A fault applies to a live run at once, or to a draft branch if the cursor is in the past.
 
 import { batch, computed, signal } from "@preact/signals";
 import { LabError } from "../api/client";

@@ -31,7 +31,7 @@ let opening = 0;
 let scheduled = false;
 let renderedAt = 0;
 
-/** Runs with more peers have large updates, so re-rendering is throttled to keep input responsive. */
+/** Above this many peers, updates are large, so re-rendering is throttled to keep input responsive. */
 const LARGE_RUN_PEERS = 2000;
 const RENDER_INTERVAL_MS = 150;
 

@@ -24,7 +24,7 @@ export type Route =
       at: "run";
       run: string;
       view: View;
-      /** Set if no view was chosen, so that the run's default view replaces this one. */
+      /** Whether `view` is a placeholder for the run's default view, because none was chosen. */
       automatic?: boolean;
       peer: number | null;
       /** The selected link, from sender to receiver. */

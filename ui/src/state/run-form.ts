@@ -92,7 +92,7 @@ export const errors = computed<FieldError[]>(() => {
     : list;
 });
 
-/** Maps a field name from the lab, which may contain hyphens, to the form's name for it. */
+/** Maps the lab's name for a field, which may contain hyphens, to the form's name. */
 function fieldOf(name: string | null): string | null {
   const plain = name?.replaceAll("-", "_") ?? null;
   return plain === "time_limit" ? "time_limit_s" : plain;

@@ -3,7 +3,7 @@
 /** After this long without a response, the next request is sent anyway. */
 const TIMEOUT_MS = 400;
 
-/** Sends one request at a time, and keeps only the newest of those that arrive meanwhile. */
+/** Keeps one request in flight and queues only the newest one behind it. */
 export class RequestThrottle<Request> {
   private next: Request | undefined;
   private inFlight: Request | undefined;
@@ -15,7 +15,7 @@ export class RequestThrottle<Request> {
     private readonly settled: () => void,
   ) {}
 
-  /** Sends a request, or queues it in place of the previously queued one. */
+  /** Sends a request or, if one is in flight, replaces the queued request. */
   request(request: Request): void {
     if (this.inFlight !== undefined) this.next = request;
     else this.dispatch(request);

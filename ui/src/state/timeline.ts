@@ -31,7 +31,7 @@ export function refreshTimeline(): void {
   reload();
 }
 
-/** Returns the first marker after `t`, or the last one before it if `back` is set, or null. */
+/** Returns the next marker after `t`, or the previous one if `back` is set. Returns null if there is none. */
 export function nextMark(marks: readonly Mark[], t: number, back: boolean): Mark | null {
   const candidates = marks.filter((mark) => (back ? mark.t < t - 1e-9 : mark.t > t + 1e-9));
   const better = (a: Mark, b: Mark) => (back ? b.t > a.t : b.t < a.t);

@@ -141,7 +141,7 @@ function loopOf(name: string, box: Box | undefined): Path {
   return { from: name, to: name, points, label: [x + width * 0.8, bottom + LOOP_PX * 0.74] };
 }
 
-/** Extends a line that starts in the space reserved for a self-transition up to its state. */
+/** If a line starts in the space reserved for a self-transition, extends it to the state's border. */
 function attached(points: [number, number][], box: Box | undefined): [number, number][] {
   const [first] = points;
   if (!first || !box || box.parent) return points;

@@ -1,5 +1,4 @@
-// Draws one statechart: nested boxes with the peers in each state, and transitions with their counts. The selected
-// peer's states are highlighted.
+// Draws a statechart with each state's peers and each transition's count. Highlights the selected peer's states.
 
 import type { Chart, Charts } from "../api/trace";
 import type { RunModel } from "../model/run";
@@ -14,7 +13,7 @@ import { arrowsOf, type Box, HEADER, INITIAL, type Layout, type Path } from "./l
 const CHIPS_MAX = 12;
 const CHIP_PX = 22;
 const CHIPS_PER_ROW = 6;
-/** The corresponding limits for peers with names, which are truncated. */
+/** Longer labels count as names, which get wider chips and the limits below. */
 const DIGITS_MAX = 4;
 const NAMES_MAX = 4;
 const NAMES_PER_ROW = 2;

@@ -4,7 +4,7 @@ import { pointAt } from "../../model/circle";
 
 /** Maximum space per disc, as a fraction of the circle's radius. */
 const SPACE_MAX = 0.135;
-/** Maximum average number of rows of discs. */
+/** Discs shrink so that evenly spread peers need at most this many rows. */
 const ROWS = 3;
 
 /** Returns the space for each of `count` discs, as a fraction of the circle's radius. */

@@ -6,7 +6,7 @@ import { GOLDEN, sunflower } from "./sites";
 const FILL = 0.42;
 const RADIUS_MIN = 0.05;
 
-/** Places each list of indices within a circle around its centre. */
+/** Arranges the peers in `lists[i]` around centre `i`, and writes their positions to `out`. */
 export function placeAround(
   centres: Float32Array,
   lists: readonly (readonly number[])[],

@@ -55,9 +55,7 @@ export function grid(count: number): Float32Array {
 /** Number of points sampled to estimate the nearest-neighbor distance. */
 const SAMPLES = 96;
 
-/**
- * The quantile used as the typical distance. Discs closer than that may touch, so small graphs use a lower quantile.
- */
+/** Quantile taken as the typical distance. Closer discs may touch, so small graphs use a lower one. */
 const CROWDED = 0.8;
 const CROWDED_FEW = 0.6;
 const FEW = 120;

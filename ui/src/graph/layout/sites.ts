@@ -4,7 +4,7 @@ import { type Sites, siteOf } from "../../model/sites";
 import { placeAround, separate } from "./clusters";
 import { scale } from "./mds";
 
-/** The golden angle, at which successive points never line up. */
+/** The golden angle. Rotating each point by it keeps the points from lining up. */
 export const GOLDEN = Math.PI * (3 - Math.sqrt(5));
 
 /** Spreads `count` points evenly and deterministically over a disc centred at (x, y). */

@@ -1,6 +1,6 @@
 // Radial layout of the tree of first deliveries: the origin is at the centre, and each ring is one hop further.
 
-/** A tree edge: a peer, the sender of the first message that it received, and the delivery time. */
+/** A tree edge: `peer` received its first message from `parent` at time `t`. */
 export interface Branch {
   peer: number;
   parent: number;

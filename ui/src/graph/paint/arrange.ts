@@ -16,7 +16,7 @@ import type { Scene } from "./scene";
 const RESTART_GROWTH = 1.1;
 /** Spacing multiplier that enlarges the discs on a key ring until they nearly touch. */
 const DENSE = 1.45;
-/** Upper limit on the separation enforced between collapsed groups, as a fraction of the circle's radius. */
+/** Cap on the distance by which collapsed groups are kept apart, as a fraction of the circle's radius. */
 const GROUPS_APART = 0.5;
 
 export class Arrangement {
@@ -27,7 +27,7 @@ export class Arrangement {
   private scene: Scene | null = null;
   branches: Branch[] = [];
 
-  /** `moved` is called whenever the force layout moves the discs. */
+  /** Calls `moved` whenever the force layout moves the discs. */
   constructor(private readonly moved: () => void) {}
 
   /** Positions every disc of a scene. Returns whether the layout differs from the previous one. */

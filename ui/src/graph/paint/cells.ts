@@ -1,5 +1,4 @@
-// Draws each group of a very large run as a cell that fills from the bottom as its peers progress. The colour only
-// repeats what the fill level shows.
+// Draws each group of a very large run as a cell. Both its fill level and its colour show the peers' progress.
 
 import { type Camera, type Size, toScreen } from "../camera";
 import { type Palette, progressColor } from "../colors";

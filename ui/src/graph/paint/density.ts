@@ -47,7 +47,7 @@ export class Density {
     return fresh;
   }
 
-  /** Clips a line to the canvas. Returns the visible interval, from 0 to 1. */
+  /** Clips a line to the canvas. Returns the ends of the visible part as fractions of the line's length. */
   private clip(x0: number, y0: number, x1: number, y1: number): [number, number] {
     let [from, to] = [0, 1];
     const cut = (start: number, delta: number, limit: number) => {

@@ -13,11 +13,8 @@ const STEPS = 48;
 const TICK_RADIUS = 11;
 /** Minimum radius for the progress ring. Smaller discs show progress by colour alone. */
 const GAUGE_RADIUS = 5;
-/**
- * Colour of the empty ring, as a mix ratio of the line and muted text colours. It must show on a partition background.
- */
+/** Share of `quiet` mixed into `line` for the empty ring, which must be visible on a partition background. */
 const TRACK = 0.4;
-/** Maximum number of disc sizes cached. */
 const SIZES_MAX = 24;
 
 /** A cached disc, as a bitmap for the canvas and as pixels for the raster. */

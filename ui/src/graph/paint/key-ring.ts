@@ -1,5 +1,4 @@
-// Draws the key ring: its outline, the range owned by the selected peer, the ranges of its replicas, and a gauge bar
-// at each peer.
+// Draws the key ring, the ranges owned by the highlighted peer and its replicas, and each peer's gauge bar.
 
 import { pointAt, turnOf } from "../../model/circle";
 import type { Range } from "../../model/relations";
@@ -13,7 +12,7 @@ import type { Context2D } from "./strokes";
 export const REPLICA_RELATION = "copy";
 /** Line width of an owned range. */
 const BAND_PX = 7;
-/** Maximum number of discs for drawing stems (lines to the ring). More discs would cover them. */
+/** Stems (lines from discs to the ring) are omitted above this many discs, which would cover them. */
 const STEMS_MAX = 300;
 const BAR_PX = 38;
 /** Gap between the outermost discs and the bars. */
@@ -24,13 +23,12 @@ export interface Ring {
   camera: Camera;
   size: Size;
   style: Style;
-  /** The hovered peer, otherwise the selected one, otherwise null. */
+  /** The hovered peer, falling back to the selected one. */
   highlighted: number | null;
   /** Radius of a peer's disc. */
   radius: number;
 }
 
-/** Draws the ring and the highlighted ranges. */
 export function drawCircle(g: Context2D, ring: Ring): void {
   const { palette } = ring.style;
   g.lineWidth = 1.5;

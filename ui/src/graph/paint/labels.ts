@@ -1,4 +1,4 @@
-// Draws the annotations of discs: numbers inside, captions beside, and highlight rings around them.
+// Annotates discs with numbers, captions and highlight rings.
 
 import { kindColor, mix } from "../colors";
 import type { Discs } from "./discs";
@@ -127,7 +127,6 @@ function sideOf(dx: number, dy: number): Side {
   return dy < 0 ? "above" : "below";
 }
 
-/** Draws the site labels. */
 export function siteLabels(g: Context2D, names: readonly [string, Point][], color: string): void {
   g.font = `600 12px ${FONT}`;
   g.textAlign = "center";

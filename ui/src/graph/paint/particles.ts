@@ -7,9 +7,9 @@ import { controlPoint } from "./strokes";
 
 /** Maximum number of particles at once. Further messages appear only in the links and counts. */
 const PARTICLES_MAX = 220;
-/** Minimum particle limit, reached on a slow machine. */
+/** The particle limit never drops below this, however slow the machine. */
 const PARTICLES_MIN = 24;
-/** Frame intervals above which the limit is lowered, and below which it is raised. */
+/** Frame intervals above `SLOW_MS` lower the particle limit, and those below `FAST_MS` raise it. */
 const SLOW_MS = 45;
 const FAST_MS = 24;
 /** Maximum number of particles per link and frame. */
@@ -27,7 +27,7 @@ interface Particle {
   to: number;
   color: string;
   lost: boolean;
-  /** Start time in milliseconds, as from `performance.now()`. */
+  /** Start time in milliseconds, on the `performance.now()` clock. */
   start: number;
 }
 
@@ -61,7 +61,7 @@ export class Particles {
     return this.flying.length > 0;
   }
 
-  /** Removes all particles, because their disc indices are no longer valid. */
+  /** Removes all particles. Call this when disc indices change. */
   clear(): void {
     this.flying = [];
   }

@@ -8,7 +8,7 @@ export interface Path {
   forward: boolean;
 }
 
-/** Returns the shortest directed path, otherwise the shortest undirected one, otherwise null. */
+/** Returns the shortest directed path, falling back to an undirected one. Returns null if neither exists. */
 export function shortest(edges: readonly Edge[], from: number, to: number): Path | null {
   const forward = search(edges, from, to, false);
   if (forward) return { peers: forward, forward: true };

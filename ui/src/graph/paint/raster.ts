@@ -1,5 +1,4 @@
-// Software rasterizer for very many links and dots. Without a GPU, a canvas takes about 50 microseconds per shape,
-// whereas this takes one or two.
+// Software rasterizer for large graphs. It takes 1-2 µs per shape, versus about 50 µs for a canvas without a GPU.
 
 /** A packed colour: alpha, blue, green and red, from the most significant byte. */
 export type Rgb = number;

@@ -10,11 +10,11 @@ import type { Context2D } from "./strokes";
 
 /** With more lines than this, only those of the highlighted peer are drawn. */
 const LINES_MAX = 700;
-/** With more lines than this, they are drawn progressively fainter. */
+/** Above this count, lines get fainter as their number grows. */
 const SPARSE = 60;
 const STRONG = 0.75;
 const FAINT = 0.08;
-/** Opacity of the lines to a peer's other neighbors, relative to the line to its first neighbor. */
+/** Opacity factor for the lines to every neighbor but the first. */
 const FURTHER = 0.4;
 /** Opacity factor for the other peers' lines while one peer is highlighted. */
 const ASIDE = 0.25;
@@ -26,7 +26,7 @@ export interface RelationContext {
   style: Style;
   /** Returns a peer's screen position. On a key ring this is its true position, even if its disc was moved. */
   at: (peer: number) => [number, number] | null;
-  /** The hovered peer, otherwise the selected one, otherwise null. */
+  /** The hovered peer, falling back to the selected one. */
   highlighted: number | null;
   isCircle: boolean;
 }

@@ -19,7 +19,7 @@ import type { Scene } from "./scene";
 import type { StrokeContext } from "./stroke-style";
 import { type Context2D, drawCurves, LineRaster } from "./strokes";
 
-/** Limits for drawing with canvas paths and curved links. Larger graphs use the software raster. */
+/** Maximum link and disc counts for drawing with canvas paths. Larger graphs use the software rasterizer. */
 const CURVED_MAX = 300;
 const CANVAS_DISCS_MAX = 120;
 
@@ -110,7 +110,7 @@ export class Renderer {
     this.end(view, CURVED_MAX + 1 + links.length);
   }
 
-  /** Returns whether links are drawn as curves and discs with the canvas API. */
+  /** Returns whether the graph is small enough to draw with the canvas API and curved links. */
   curved(view: View, links: number): boolean {
     return (
       links <= CURVED_MAX && view.scene.count <= CANVAS_DISCS_MAX && !view.scene.model.aggregated

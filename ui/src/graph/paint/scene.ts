@@ -34,7 +34,7 @@ export class Scene {
   coords: Float32Array;
   /** The disc spacing if the layout defines it. Otherwise it is estimated from the positions. */
   gap: number | null = null;
-  /** The peers' state before a seek that is still loading. */
+  /** The peers' previous state, kept while a seek is loading. */
   before: Peers | null = null;
   slots: Style["slots"];
   private readonly indexByPeer: Int32Array;
@@ -124,7 +124,6 @@ export class Scene {
     return this.model.aggregated ? this.model.groups.list[group] : this.tallies[group];
   }
 
-  /** Returns the current appearance of a disc. */
   appearance(index: number): Appearance {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return groupAppearance(this.group(unit));
@@ -156,7 +155,7 @@ export class Scene {
     return exact(this.group(unit)?.peers ?? 0);
   }
 
-  /** Returns the text beside a disc: a name, which would not fit inside, and progress such as "messages: 10/50". */
+  /** Returns the text beside a disc: its name, if any, and progress such as "messages: 10/50". */
   caption(index: number): string {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return this.name(unit);
@@ -183,7 +182,6 @@ export class Scene {
     return `${exact(first)} to ${exact(last)}`;
   }
 
-  /** Returns a summary of each group in the scene. */
   groupSummaries(): GroupSummary[] {
     const out: GroupSummary[] = [];
     for (const unit of this.units) {

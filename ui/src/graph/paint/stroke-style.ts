@@ -20,7 +20,7 @@ export interface StrokeContext {
   by: Measure;
   /** The displayed run time, in seconds. */
   now: number;
-  /** Index of the disc whose links keep their opacity while the others are dimmed, or -1 for none. */
+  /** Index of the hovered disc, or -1. Links that do not touch it are dimmed. */
   focus: number;
   /** Index of the disc whose links are highlighted, or -1 for none. */
   selected: number;

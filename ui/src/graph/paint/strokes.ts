@@ -1,5 +1,4 @@
-// Draws links. A link tapers from sender to receiver, its width is logarithmic in its message count, and its opacity
-// halves with each second of run time.
+// Draws each link as a stroke that tapers from sender to receiver. See links.ts for its width and opacity.
 
 import { Density } from "./density";
 import { type Link, opacity, touches } from "./links";
@@ -45,7 +44,7 @@ function curve({ start, end, a, b, wide }: Stroke): Path2D {
   return path;
 }
 
-/** With more links than this, they are drawn as a density map. */
+/** Above this count, links are drawn as a density map. */
 const DENSITY_FROM = 1500;
 /** Opacity factor of the density map while a disc is hovered. */
 const DIMMED = 0.3;

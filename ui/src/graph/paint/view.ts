@@ -13,11 +13,11 @@ import type { View, ViewBranch } from "./renderer";
 import type { Scene } from "./scene";
 import type { StrokeContext } from "./stroke-style";
 
-/** With more sites than this, their labels would overlap. */
+/** Site labels are omitted above this count, because they would overlap. */
 const NAMES_MAX = 60;
 /** Captions also appear once zooming has spread the discs this far apart. */
 const CAPTION_SPACING_PX = 64;
-/** With more neighbors than this, highlight rings would be meaningless. */
+/** Neighbors get no highlight rings above this count, because none would stand out. */
 const RINGS_MAX = 400;
 /** Opacity factor for links in the tree layout, where the tree edges matter most. */
 const TREE_DIM = 0.25;
@@ -114,7 +114,7 @@ export function viewOf(parts: Parts): View {
   };
 }
 
-/** Returns the hovered peer, otherwise the selected one. */
+/** Returns the hovered peer, falling back to the selected one. */
 function highlightedPeer({ hover, selected }: Style): number | null {
   return hover !== null && hover > 0 ? hover : selected;
 }
@@ -141,7 +141,7 @@ function neighbors(links: readonly Link[], index: number): Set<number> {
   return out;
 }
 
-/** Returns a peer and its reported neighbors or, if the run has no relations, the peers it has links with. */
+/** Returns the discs of a peer and its neighbors. Uses the observed links if the run reports no relations. */
 function neighborhoodOf(
   scene: Scene,
   style: Style,

@@ -62,7 +62,7 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, options: DrawOptions)
     const after = out.slice(i + 1).find((next) => next.x > flag.x);
     if (flag.left) flag.label = truncate(g, label, flag.x - before - 2 * LABEL_GAP_PX);
     else {
-      // Leave room for the next flag's label if that is on its left.
+      // Leave room if the next flag is labelled on its left.
       const taken = after?.left ? g.measureText(labelOf(after.event)).width + LABEL_GAP_PX : 0;
       const room = (after?.x ?? frame.width) - taken - flag.x - 14;
       flag.label = truncate(g, label, room);
@@ -76,7 +76,7 @@ function labelOf({ kind, name, text }: LogLine): string {
   return nameAndText(propertyLabel(name), text, ": ");
 }
 
-/** The same triangle as on the timeline. */
+/** Draws the triangle that also marks faults on the timeline. */
 function triangle(g: CanvasRenderingContext2D, x: number, y: number, color: string) {
   g.fillStyle = color;
   g.beginPath();

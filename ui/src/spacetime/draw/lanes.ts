@@ -1,5 +1,4 @@
-// Draws the rows: each peer's line, dotted while it is down and hatched while it is paused, with its label on the left
-// and the causal cones shaded behind it.
+// Draws each peer's row: its label, its line (dotted while down, hatched while paused) and the causal cones.
 
 import { reaches } from "../cones";
 import { type Frame, GUTTER_PX, type Span, top, xOf, yOf } from "../geometry";
@@ -73,7 +72,7 @@ function line(g: CanvasRenderingContext2D, frame: Frame, y: number, from: number
   g.stroke();
 }
 
-/** Returns the intervals between the gaps, during which the peer was up. */
+/** Returns the complement of `gaps`: the intervals during which the peer was up. */
 function between(whole: Span, gaps: readonly Span[]): Span[] {
   const out: Span[] = [];
   let from = 0;

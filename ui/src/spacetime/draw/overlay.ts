@@ -1,5 +1,4 @@
-// Draws the diagram's dynamic layer: the cursor, the hovered item, the selected event with its causal chain, and
-// search results.
+// Draws the dynamic layer: the cursor, the hovered item, the selected event's causal chain and search results.
 
 import type { LogLine } from "../../api/types";
 import { AXIS_PX, type Frame, GUTTER_PX, ticks, tickText, top, xOf, yOf } from "../geometry";
