@@ -52,7 +52,7 @@ use {
     rumormill_store_experiments as _,
 };
 
-/// The other pages of the manual that have Rust code, so that it is compiled and run as doctests.
+/// Runs the Rust code in the remaining pages of the manual as doctests.
 #[cfg(doctest)]
 mod manual {
     #[cfg(feature = "systems")]

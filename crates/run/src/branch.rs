@@ -82,8 +82,7 @@ impl Workbench {
         Ok(resolved)
     }
 
-    /// Returns the time at which to inject a fault so that it follows all events up to `after`: that time itself, or
-    /// one nanosecond later.
+    /// Returns the earliest time at which a fault follows all events up to `after`: either `after` or 1 ns later.
     ///
     /// # Errors
     /// When the run is not a simulation, or ended before `after`.

@@ -12,7 +12,6 @@ use rumormill_core::trace::{Event, EventId, Kind};
 /// How long an event waits for its cause. The cause may never arrive if its process is paused or dropped the event.
 const WAIT: Duration = Duration::from_secs(3);
 
-/// The maximum number of buffered events.
 const WAITING_MAX: usize = 500_000;
 
 /// The size of one generation of send times. Two generations are kept.

@@ -57,7 +57,7 @@ pub struct Found {
     pub cancelled: bool,
     /// The lowest seed that failed.
     pub failure: Option<Failure>,
-    /// The lowest seed whose runs differ from each other, reported instead of a failure. It is not shrunk.
+    /// The lowest nondeterministic seed. It is reported instead of a failure and is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
     /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
@@ -73,13 +73,13 @@ pub struct Found {
     pub summary: Summary,
 }
 
-/// A seed whose runs differ from each other.
+/// A seed that produced different executions when repeated.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Nondeterminism {
     /// The seed.
     pub seed: u64,
-    /// A description, with the first differing event.
+    /// A description that includes the first differing event.
     pub text: String,
 }
 
@@ -109,9 +109,9 @@ pub struct Failure {
     pub now: Size,
     /// The number of runs tried while shrinking.
     pub tries: u32,
-    /// Whether it is a local minimum: no single shrinking step keeps the failure.
+    /// Whether the counterexample is locally minimal: no single shrinking step preserves the failure.
     pub minimal: bool,
-    /// The faults and the events that led to the failure, one on each line.
+    /// The faults and events that led to the failure, one per line.
     pub explanation: Vec<String>,
     /// A line of code that replays the failure as a test. In Rust, it reads a JSON file next to the experiment file.
     pub test: String,

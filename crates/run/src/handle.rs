@@ -12,11 +12,9 @@ use rumormill_trace::RunFile;
 
 use super::{Mode, Progress, Resolved, Speed};
 
-/// The time within which a run must apply a manual fault.
 const INJECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum number of manual faults per run. They become part of the plan, which is kept in memory and in
-/// `run.json`.
+/// The maximum number of manual faults per run. Bounds the plan, which is kept in memory and in `run.json`.
 pub const MANUAL_FAULTS_MAX: u32 = 10_000;
 
 /// A handle to a run in progress. Dropping it detaches the run; [`RunHandle::wait`] waits for it to end.
@@ -151,8 +149,8 @@ impl RunController {
         self.control.lock().speed.iter_mut().for_each(|known| *known = speed);
     }
 
-    /// Injects a fault, and blocks until the run has applied it, typically for tens of milliseconds. Returns the fault
-    /// with its time. It becomes part of the run's plan, so a simulation with that plan reproduces the run.
+    /// Injects a fault and returns it with its time. Blocks until it is applied, typically for tens of milliseconds.
+    /// The fault is added to the run's plan, so simulating that plan reproduces the run.
     ///
     /// # Errors
     /// When the fault is invalid for this run, or the run has ended.

@@ -5,7 +5,7 @@
 //! thread and returns a [`RunHandle`]. An [`Observer`] receives its events and progress.
 //!
 //! [`Workbench::explore`] searches many seeds for a failure and shrinks it, [`Workbench::sweep`] varies a parameter,
-//! and [`Workbench::replay`] repeats a recorded simulation. [`cluster`] does such work on other hosts.
+//! and [`Workbench::replay`] repeats a recorded simulation. [`cluster`] distributes work across hosts.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
@@ -129,7 +129,6 @@ impl Workbench {
     }
 }
 
-/// Marks a run file as failed with `error`.
 fn failed(file: RunFile, error: String) -> RunFile {
     RunFile { state: State::Ended, outcome: Some(Outcome::Failed), error: Some(error), ..file }
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-/// A simulation leaves this fraction (1/n) of a pool unused.
+/// A simulation stops when less than `1 / RESERVE_PART` of a pool is available.
 const RESERVE_PART: u64 = 16;
 
 /// A pool of memory, in bytes: the machine, or a control group.
@@ -40,7 +40,7 @@ const CONTROLLERS: [Controller; 2] = [
     },
 ];
 
-/// Every pool that limits this process; none where the system does not report them.
+/// Returns the pools that limit this process. Empty if the system does not report them.
 pub(crate) fn pools() -> Vec<Memory> {
     pools_below(Path::new("/"))
 }

@@ -10,8 +10,8 @@ use serde::Serialize;
 
 /// Observes a run. It is called on the run's thread, so a slow observer slows the run.
 pub trait Observer: Send {
-    /// Whether this observer needs events. Called once, before the run starts. If it does not and the run is not
-    /// recorded, a simulation emits no events, which is faster.
+    /// Whether this observer needs events. Called once, before the run starts. An unrecorded simulation runs faster if
+    /// no events are needed.
     fn wants_events(&self) -> bool {
         false
     }
@@ -59,7 +59,7 @@ pub struct Progress {
     pub up: u32,
     /// Peers that are up and done.
     pub done: u32,
-    /// Process ids of the peers, when there are processes.
+    /// The ids of the peer processes. Empty in a simulation.
     pub pids: Vec<u32>,
     /// The number of trace events that peer processes dropped.
     pub trace_dropped: u64,

@@ -35,8 +35,7 @@ pub struct Order {
     pub check: Option<Vec<String>>,
     /// Overrides the experiment's time limit.
     pub time_limit: Option<Duration>,
-    /// The number of real peers per process. With 0, up to 50 peers get one process each, and more peers share at
-    /// most 20 processes.
+    /// The number of real peers per process. 0 means a process each for up to 50 peers, otherwise at most 20 processes.
     pub peers_per_process: u32,
     /// The branch point, if this run branches from another.
     pub branch: Option<Branched>,
@@ -166,10 +165,7 @@ impl Resolved {
         settings
     }
 
-    /// Returns the names of the `known` properties that this run checks.
-    ///
-    /// # Errors
-    /// When a requested property is unknown.
+    /// Returns the names of the properties that this run checks. Fails if a requested property is not in `known`.
     pub(super) fn checks(&self, known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
         checks::resolve(self.order.check.as_ref().unwrap_or(&self.experiment.check), known)
     }
@@ -201,7 +197,6 @@ impl Resolved {
     }
 }
 
-/// Converts a protocol's parameter error to a problem with that parameter's field.
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {
     use rumormill_core::ParameterError::{Missing, Range, Type};
     match error {
@@ -212,8 +207,7 @@ pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Probl
     }
 }
 
-/// Attributes errors in the plan to the experiment, because a form has no field such as
-/// `plan.network.conditions.loss`.
+/// Attributes plan errors to the experiment, because the form has no fields like `plan.network.conditions.loss`.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
 }

@@ -93,7 +93,7 @@ impl Running {
         End { outcome: report.outcome.unwrap_or(Outcome::Failed), digest: None, error }
     }
 
-    /// Starts all processes, and on a cluster the agents and their `launchers`.
+    /// Starts all processes. On a cluster, first starts the agents and stores their launchers in `launchers`.
     async fn start_processes(
         &self,
         launchers: &mut Option<Launchers>,

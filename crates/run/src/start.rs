@@ -23,7 +23,7 @@ pub enum StartError {
     /// The recording cannot be created.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The protocol is not in this workbench's registry, though it was in the one that resolved the order.
+    /// The protocol is not in this workbench's registry, or cannot be loaded.
     #[error(transparent)]
     Protocol(#[from] Problem),
     /// The thread cannot be spawned.

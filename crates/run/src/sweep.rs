@@ -213,8 +213,7 @@ impl Sweep {
         Swept { experiment, mode, parameter: self.parameter.clone(), seeds, points, measures, cancelled }
     }
 
-    /// Formats the runs as CSV, one row each: the parameter's value, the seed, the outcome and every metric. A missing
-    /// metric is an empty cell.
+    /// Formats one CSV row per run: parameter value, seed, outcome and metrics. Missing metrics are left empty.
     #[must_use]
     pub fn csv(&self, runs: &[RunOfSweep]) -> String {
         let mut names: Vec<&str> =

@@ -1,4 +1,4 @@
-//! The parameter variants that a search and its shrinker try, and the files of a counterexample.
+//! Generates parameter variants for searching and shrinking, and saves counterexamples.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -63,7 +63,7 @@ impl Variants {
         &self.searched[(seed % self.searched.len() as u64) as usize]
     }
 
-    /// The variant with the parameters of these settings.
+    /// Returns the variant whose parameters match `settings`, falling back to the seed's variant.
     pub(super) fn of_settings(&self, settings: &Settings) -> Resolved {
         let derived = self.derived.lock().unwrap_or_else(PoisonError::into_inner);
         let found = derived.iter().find(|resolved| resolved.setup.parameters == settings.parameters);

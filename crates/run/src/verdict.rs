@@ -17,8 +17,7 @@ use crate::checks::recorded;
 const SLICE: Duration = Duration::from_millis(100);
 
 impl Running {
-    /// Returns the violations of a simulation. If global properties were only sampled, it replays the run to find the
-    /// exact event that first violated them.
+    /// Returns a simulation's violations. If global properties were only sampled, replays it to find the exact event.
     pub(super) fn violations(&self, report: &Report) -> Vec<Violation> {
         let coarse = || report.violations.iter().map(recorded).collect();
         let Some(well_at) = report.well_at else { return coarse() };
@@ -49,7 +48,7 @@ impl Running {
         }
     }
 
-    /// Applies the checker's verdict to the end of a run of real peers. A trace with gaps counts as unchecked.
+    /// Updates the outcome of a real run with the checker's verdict. A trace with gaps counts as unchecked.
     pub(super) fn finish_checking(&mut self, end: End) -> End {
         let Some(mut trace_checker) = self.sinks.lock().trace_checker.take() else { return end };
         if self.control.lock().progress.trace_dropped > 0 {

@@ -1,4 +1,4 @@
-//! Chooses the speed at which a person can follow a simulation.
+//! Chooses a playback speed that makes a simulation easy to follow.
 
 use std::time::{Duration, Instant as Wall};
 

@@ -1,8 +1,7 @@
 //! The format of backup files: a line such as `rumormill store backup 1`, then records, then a checksum.
 //!
-//! A record is a key and a value, each preceded by its length (4 bytes, big-endian). The length `0xFFFFFFFF` ends the
-//! records, and the BLAKE3 hash of everything before follows. A backup can therefore be written and verified as a
-//! stream.
+//! A record is a key and a value, each prefixed with a big-endian `u32` length. The length `0xFFFFFFFF` ends the
+//! records and is followed by a BLAKE3 hash of all preceding bytes, so backups can be written and verified as streams.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek as _, Write};
@@ -36,7 +35,7 @@ impl<W: Write> Writer<W> {
     /// Adds a record.
     ///
     /// # Errors
-    /// When the output fails, or the key or the value has more than 256 MiB.
+    /// When the output fails, or the key or the value exceeds 256 MiB.
     pub fn record(&mut self, key: &[u8], value: &[u8]) -> io::Result<()> {
         [key, value].into_iter().try_for_each(|bytes| {
             let length = u32::try_from(bytes.len()).ok().filter(|&length| length <= MAX_BYTES);
@@ -66,8 +65,8 @@ impl<W: Write> Writer<W> {
     }
 }
 
-/// Calls `visit` with each record of a backup of this kind, and returns their number. The checksum is at the end, so
-/// records are to be trusted only once this has succeeded.
+/// Calls `visit` on each record of a backup and returns the record count. The checksum comes last, so do not trust the
+/// records until this returns `Ok`.
 ///
 /// # Errors
 /// When the input is not a backup of this kind, is incomplete or damaged, or `visit` fails.
@@ -127,7 +126,7 @@ pub fn save(kind: &str, mut input: impl Read, path: &Path) -> io::Result<u64> {
     save_with(kind, path, |file| io::copy(&mut input, file).map(drop))
 }
 
-/// Like [`save`], for a backup that `write` writes.
+/// Like [`save`], but calls `write` to produce the backup.
 ///
 /// # Errors
 /// As for [`save`].

@@ -67,7 +67,7 @@ mod tests {
         address
     }
 
-    /// Sends `text`, and returns all that the server sends until it closes the connection.
+    /// Sends `text` and reads the response until the server closes the connection.
     async fn exchange(stream: &mut TcpStream, text: &str) -> String {
         stream.write_all(text.as_bytes()).await.unwrap();
         let mut exchange = String::new();

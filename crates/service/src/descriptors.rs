@@ -1,4 +1,4 @@
-//! The process's budget of file descriptors for clients, so that idle connections cannot starve a database of them.
+//! Limits the file descriptors that clients may use, so that idle connections cannot starve a database.
 
 use std::sync::LazyLock;
 

@@ -13,8 +13,8 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::problem::Problem;
 use crate::{BODY_WITHIN, connections, middleware, openapi};
 
-/// Builds the router of these routes. It also serves `GET /openapi.json`, refuses cross-site requests, and reports
-/// every error as a [`Problem`].
+/// Builds a router that serves `routes` and `GET /openapi.json`, rejects cross-site requests, and reports every error
+/// as a [`Problem`].
 ///
 /// With a `body_limit` in bytes, a request's whole body is read before its handler runs. Without one, handlers can
 /// stream bodies and must set their own timeouts.

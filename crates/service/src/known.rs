@@ -1,5 +1,4 @@
-//! The peers that a node knew in its previous incarnation, kept in a file so that it can rejoin without bootstrap
-//! contacts.
+//! Persists a node's known peers, so that it can rejoin after a restart without bootstrap contacts.
 
 use std::fs;
 use std::io;

@@ -47,10 +47,10 @@ pub async fn json_errors(request: Request, next: Next) -> Response {
     response
 }
 
-/// Whether a request with these headers is allowed. `authority` is that of its URI, if it has one.
+/// Whether a request passes the cross-site checks. The URI's `authority` is used if there is no `Host` header.
 ///
-/// Against DNS rebinding, the host must be an IP address or `localhost`, unless the request has the server's token,
-/// which another site cannot know. Browsers also send the origin of the requesting page; programs send none.
+/// To prevent DNS rebinding, the host must be an IP address or `localhost`, unless the request has the server's token,
+/// which another site cannot know. `Origin`, which only browsers send, must match the host.
 fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>, is_authenticated: bool) -> bool {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or("?"));
     let host = text(HOST.as_str()).or(authority);

@@ -37,7 +37,7 @@ pub fn contact(entry: Option<book::Contact>) -> Option<Contact> {
     Some(Contact { key: entry.key, address: *entry.addresses.first()? })
 }
 
-/// Checks the range of a setting that is a count.
+/// Validates a count setting.
 ///
 /// # Errors
 /// When `value` is not in `1..=max`.

@@ -42,8 +42,7 @@ pub fn api<S: Clone + Send + Sync + 'static>(
     OpenApiRouter::with_openapi(document)
 }
 
-/// Returns the router of these routes and `GET /openapi.json`, and the document that it serves. A path parameter that a
-/// handler does not declare is described as a string.
+/// Adds `GET /openapi.json` and returns the router and its document. Undeclared path parameters default to strings.
 pub fn finish<S: Clone + Send + Sync + 'static>(routes: OpenApiRouter<S>) -> (Router<S>, Value) {
     let (router, mut document) = routes.split_for_parts();
     let (own_router, own) = OpenApiRouter::default().routes(routes!(openapi)).split_for_parts();
@@ -79,7 +78,7 @@ pub fn operations(document: &mut OpenApi) -> impl Iterator<Item = (&str, &mut Op
     })
 }
 
-/// The schema of a string that has one of these values.
+/// Returns the schema of a string enum.
 #[must_use]
 pub fn one_of(values: &[&str]) -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::String).enum_values(Some(values.iter().copied()))

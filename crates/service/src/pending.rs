@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-/// Requests that wait for a response of type `T`. It has at most one entry for each waiting task.
+/// Requests awaiting a response of type `T`. Holds at most one entry per waiting task.
 pub struct PendingRequests<T> {
     next: AtomicU64,
     waiting: Mutex<BTreeMap<u64, oneshot::Sender<T>>>,
@@ -29,7 +29,7 @@ impl<T> PendingRequests<T> {
         Self { next: AtomicU64::new(first), waiting: Mutex::default() }
     }
 
-    /// Allocates an id without waiting for a response.
+    /// Allocates an id without registering a request.
     pub fn next_id(&self) -> u64 {
         self.next.fetch_add(1, Ordering::Relaxed)
     }

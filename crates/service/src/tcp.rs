@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// The delay after a failed accept, for example when there are no free file descriptors.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The idle time before TCP keepalive probes, as in Redis, so that a vanished client's connection is freed.
+/// The idle time before TCP keepalive probes start (Redis's default). They free the connections of dead clients.
 const KEEPALIVE_AFTER: Duration = Duration::from_secs(300);
 
 /// Accepts the next connection, retrying after errors.

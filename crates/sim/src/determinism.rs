@@ -1,4 +1,4 @@
-//! Detects a nondeterministic protocol: two runs of one seed must be the same.
+//! Detects nondeterminism by comparing two runs of the same seed.
 
 use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant};
@@ -23,7 +23,7 @@ pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
     )
 }
 
-/// Advances both runs in short steps, so that neither trace is kept.
+/// Advances both runs in short steps, so that neither trace has to be held in memory.
 fn first_difference(mut runs: [Stepper<'_>; 2]) -> Option<String> {
     let (mut until, mut step) = (Instant::ZERO, Duration::from_millis(10));
     loop {

@@ -41,7 +41,7 @@ pub(crate) struct Kinds {
     pub(crate) former: &'static str,
 }
 
-/// The nemesis's choices depend on this hash, and must not change when a kind is split.
+/// Hashes only the former kind, so that splitting a message kind does not change the nemesis's choices.
 impl std::hash::Hash for Kinds {
     fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
         self.former.hash(hasher);
@@ -106,7 +106,6 @@ struct Armed {
 }
 
 impl Director {
-    /// Creates a director for these adaptive faults.
     pub(crate) fn new<'a>(seed: u64, peers: u32, faults: impl Iterator<Item = &'a Timed>) -> Self {
         let mut director = Self {
             seed,
@@ -143,7 +142,7 @@ impl Director {
         director
     }
 
-    /// Makes all random decisions from `time` on depend on `seed`. The nemesis may begin with a fault at `focus`.
+    /// Reseeds all random decisions from `time` on. With a `focus` peer, the nemesis starts with faults biased to it.
     pub(crate) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let mut streams = Rng::new(mix(seed ^ 0x6e65_6d65_7369_7321));
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.reseed(streams.next_u64(), time, focus));
@@ -160,7 +159,7 @@ impl Director {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
 
-    /// Whether a nemesis has yet to heal, so that the run must not complete.
+    /// Whether a nemesis is still active, in which case the run must not complete.
     pub(crate) fn is_busy(&self) -> bool {
         self.nemeses.iter().any(|nemesis| nemesis.due().is_some())
     }

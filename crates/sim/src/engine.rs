@@ -90,7 +90,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         Self { settings, shards, scheduler }
     }
 
-    /// Returns the shard of an existing peer and its index in that shard.
+    /// Returns (shard, index within the shard) for a peer, which must exist.
     pub(crate) fn locate(&self, peerid: u32) -> (usize, usize) {
         let per_shard = self.shards[0].shared.per_shard;
         (((peerid - 1) / per_shard) as usize, ((peerid - 1) % per_shard) as usize)
@@ -127,7 +127,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         Outcome::waiting_for_done(&mut running.map(|(peer, meta)| (peer, meta.is(DONE), meta.unmet == 0)))
     }
 
-    /// Rejects a join of a peer whose start the plan does not defer, because that peer boots at time zero.
+    /// Rejects a join unless the plan defers the peer's start. All other peers boot at time zero.
     fn check_join(&self, fault: &Fault) -> Result<(), SettingsError> {
         let Fault::Join { peers } = fault else { return Ok(()) };
         let mut numbers = peers.resolve(self.settings.seed, self.settings.peers).into_iter();
@@ -411,7 +411,7 @@ pub(crate) struct ShardStatus {
     expected: u32,
     done_at: u64,
     failed: bool,
-    /// Whether the plan keeps the run from completing yet.
+    /// Whether a pending `Wait` or an active nemesis prevents the run from completing.
     waits: bool,
     /// The time of a property violation.
     violated: Option<u64>,

@@ -108,9 +108,9 @@ pub(crate) enum Input<M, T> {
     Leave,
     /// Churn restarts the peer.
     Return(DiskFate),
-    /// All peers that are present from the start boot.
+    /// Boots the initial peers.
     Begin,
-    /// The fault at this timeline index. If addressed to a peer, that fault's request.
+    /// Applies the fault at this timeline index or, if addressed to a peer, delivers that fault's request.
     Fault(u32),
     /// Wakes the director.
     Direct,

@@ -19,7 +19,7 @@ pub struct Exploration {
     pub failing: Option<(u64, String)>,
     /// The number of seeds that passed: those below the failing seed, or all that were tried.
     pub held: u64,
-    /// Whether the search was cancelled before all seeds were tried. In that case a lower seed may fail too.
+    /// Whether the search was cancelled before it found a failure or tried all seeds.
     pub cancelled: bool,
 }
 
@@ -81,7 +81,6 @@ pub fn explore(
     Exploration { failing, held, cancelled }
 }
 
-/// The number of threads that this machine can run at once.
 pub(crate) fn available_threads() -> u32 {
     std::thread::available_parallelism().map_or(1, |threads| threads.get() as u32)
 }

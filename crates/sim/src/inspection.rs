@@ -10,7 +10,7 @@ pub struct Inspection {
     pub status: PeerStatus,
     /// The number of activations over all its incarnations.
     pub activations: u32,
-    /// The number of its trace events, or 0 if events are not counted.
+    /// The number of trace events from this peer, or 0 if events are not counted.
     pub recorded: u64,
     /// The peer's clock.
     pub clock: Clock,

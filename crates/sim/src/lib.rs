@@ -13,13 +13,11 @@
 //!   peer observes a fault only through what it does or does not receive: the simulator never calls `on_link`.
 //! - **Bounds.** Every queue of a peer (paused, slow, or waiting for its disk) or of a link is bounded. [`limits`]
 //!   lists the bounds and the behaviour at each.
-//! - **Properties.** [`Simulation::checked`] checks [properties](rumormill_core::property) during the run. A run that
-//!   is neither checked nor recorded executes no code for that.
+//! - **Properties.** [`Simulation::checked`] checks [properties](rumormill_core::property), at no cost to other runs.
 //! - **Compile time.** The engine is compiled once, in this crate, for [type-erased](rumormill_core::dynamic)
 //!   protocols. [`Simulation::monomorphized`] compiles it for one protocol instead, for very large runs.
 //!
-//! [`search::Search`] looks for a run that violates a property, shrinks it and explains it. [`testing`] has short
-//! forms for `cargo test`.
+//! [`search::Search`] finds, shrinks and explains property violations. [`testing`] has shortcuts for `cargo test`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -52,7 +52,6 @@ pub(crate) trait Control: Send {
     fn fault_counts(&self) -> FaultCounts;
 }
 
-/// The faults of a run so far.
 pub(crate) struct FaultCounts {
     /// Timeline entries, plus targeted faults that never entered the timeline.
     pub(crate) planned: u64,
@@ -66,14 +65,14 @@ pub(crate) struct FaultCounts {
 pub(crate) trait Machine<P: Protocol>: Control {
     fn request(&mut self, peerid: u32, request: P::Request);
     fn state(&self, peerid: u32) -> Option<&P>;
-    /// From now on, keeps this peer's state from before its last activation.
+    /// Starts saving a copy of this peer's state before each activation.
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P);
     /// The watched peer's state before its last activation.
     fn before(&self, peerid: u32) -> Option<&P>;
-    /// The watched peer's state just after the event that was sought, if it has been activated since.
+    /// The watched peer's state just after the sought event, if the peer has been activated since.
     fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
-    /// The parts of a saved run, unless its plan is adaptive.
+    /// Returns the head and body of a snapshot, or `None` if the plan is adaptive.
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)>;
 }
 
@@ -132,8 +131,7 @@ pub(crate) fn checked_machine(
     checked(config, settings, checks, record)
 }
 
-/// An engine that is compiled for `P`, with messages and timers inline where they fit. The
-/// settings must be valid.
+/// Creates an engine specialized for `P`, with messages and timers inline where they fit. The settings must be valid.
 pub(crate) fn monomorphized<P: Simulate, R: Recording>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
     fn build<P: Simulate, F: Layout<P>>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
         Box::new(Engine::<P, F>::new(config, settings))

@@ -37,7 +37,7 @@ pub struct Checks<P: Protocol> {
 }
 
 impl<P: Protocol> Checks<P> {
-    /// Checks these properties as often as the number of peers allows.
+    /// Creates checks whose frequency depends on the number of peers.
     #[must_use]
     pub fn new(properties: Vec<Property<P>>) -> Self {
         Self { properties, exactly_from: None }
@@ -68,9 +68,9 @@ impl<P: Protocol> Checks<P> {
 pub(crate) struct InvariantMonitor<P: Protocol> {
     properties: Vec<Property<P>>,
     invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
-    /// Only the first shard has these, because it reads the trace.
+    /// Empty except in the first shard, which reads the trace.
     trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
-    /// The kinds of events that the trace monitors were given, as a set of bits.
+    /// A bit set of the event kinds passed to the trace monitors so far.
     kinds_read: u32,
     /// Global invariants are checked every `every` activations, starting at activation `from`.
     every: u64,
@@ -229,7 +229,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         }
     }
 
-    /// Returns the trace time for a violation found at the end, which is not before any other event.
+    /// Returns a timestamp for an end-of-run violation that is no earlier than any other event.
     pub(crate) fn end_of_trace(&self, ended_at: Instant) -> u64 {
         ended_at.max(self.read_to).as_nanos()
     }

@@ -197,7 +197,7 @@ impl Network {
         packet.time + self.latency(packet).0
     }
 
-    /// A message's latency, and the rest of its random numbers.
+    /// Returns a message's latency, and the generator for its remaining random choices.
     #[inline]
     fn latency(&self, packet: Packet) -> (u64, Rng) {
         let mut draw = Rng::new(self.seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));

@@ -28,7 +28,7 @@ pub(crate) struct PeerMeta {
     pub(crate) sends: u32,
     /// The number of crashes, wrapping. Timers of an earlier incarnation are discarded.
     pub(crate) incarnation: u16,
-    /// The number of targets that the peer has reported in this incarnation and does not meet.
+    /// The number of unmet targets that the peer has reported in this incarnation.
     pub(crate) unmet: u16,
     /// A bit set of the flags below.
     pub(crate) flags: u16,

@@ -8,7 +8,7 @@ use rumormill_core::{Instant, PeerId};
 
 use crate::limits::TRACE_TEXT;
 
-/// The capacity up to which the vector of events is kept between windows.
+/// The event buffer is reused across windows unless its capacity exceeds this.
 const REUSED_MAX: usize = 1 << 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -126,7 +126,7 @@ pub(crate) struct Tracing {
     events: Vec<Event>,
 }
 
-/// The numbers of trace events so far.
+/// Trace event counters, per peer and for the run as a whole.
 #[derive(Clone)]
 struct Counts {
     first: u32,

@@ -12,8 +12,7 @@ use crate::machine::{self, Machine};
 use crate::shard::probe::Body;
 use crate::{Report, Settings, SettingsError, Simulate, Status};
 
-/// A replay of a run. It numbers events as a recording does, so it can stop just after any of them. To go back, clone
-/// it beforehand.
+/// A replay that numbers events like a recording and can stop after any of them. To go back, clone it beforehand.
 ///
 /// ```no_run
 /// # use rumormill_core::{Instant, trace::EventId};
@@ -69,7 +68,7 @@ impl<P: Simulate + Clone> Retrace<P> {
         self.erased_state(peerid)?.downcast_ref()
     }
 
-    /// Drops the protocol's type, for callers that are compiled once for all protocols.
+    /// Erases the protocol's type, so that callers need not be generic.
     #[must_use]
     pub fn erase(self) -> Retrace<dyn Any> {
         Retrace { machine: self.machine, watched: self.watched, clone: self.clone, protocol: PhantomData }
@@ -99,7 +98,7 @@ impl<P: ?Sized> Retrace<P> {
         self.machine.seek(event, until)
     }
 
-    /// From now on, keeps this peer's state from before its last activation. Replaces the previously watched peer.
+    /// Starts saving a copy of this peer's state before each activation. Only one peer is watched at a time.
     pub fn watch(&mut self, peerid: u32) {
         self.watched = peerid;
         self.machine.watch(peerid, self.clone);

@@ -15,8 +15,8 @@ use crate::Digest;
 pub struct Report {
     /// The outcome, or [`Outcome::Stopped`] if the run has not ended.
     pub outcome: Outcome,
-    /// The reason why the run could not continue, if it failed; or why it reached its time limit, if peers meet their
-    /// targets but have not called [`done`](rumormill_core::Context::done).
+    /// Why the run failed. Also explains a timeout in which peers met their targets but did not call
+    /// [`done`](rumormill_core::Context::done).
     pub failure: Option<String>,
     /// The virtual time at which the last peer was done or the time limit was reached, or the current time.
     pub virtual_time: Duration,

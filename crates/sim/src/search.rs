@@ -1,5 +1,4 @@
-//! Searches for a run that violates a property, shrinks it, and explains it. The guide "Find a bug in your protocol"
-//! (`docs/find-a-bug.md`) shows it at work.
+//! Searches for a run that violates a property, shrinks it, and explains it. See `docs/find-a-bug.md` for a tutorial.
 //!
 //! ```no_run
 //! use rumormill_core::Duration;
@@ -101,7 +100,7 @@ pub struct Findings {
     pub causes: Vec<Cause>,
     /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
-    /// Whether the search was cancelled before its end.
+    /// Whether the search was cancelled.
     pub is_cancelled: bool,
 }
 
@@ -114,7 +113,7 @@ pub enum Finding {
     Nondeterminism {
         /// The seed.
         seed: u64,
-        /// A description, with the first differing event.
+        /// A description that includes the first differing event.
         text: String,
     },
     /// The settings or parameters are invalid, or the protocol panicked outside of its handlers.
@@ -136,7 +135,7 @@ pub struct Counterexample {
     pub report: Report,
     /// A description of the failure.
     pub reason: String,
-    /// The faults and the events that led to the failure, one on each line.
+    /// The faults and events that led to the failure, one per line.
     pub explanation: Vec<String>,
     /// The input of [`replay`](crate::testing::replay).
     pub json: String,
@@ -162,8 +161,8 @@ impl fmt::Display for Counterexample {
 impl<'a> Search<'a> {
     /// A search that checks all properties of `P`.
     ///
-    /// `settings` describes the run of a seed, and may vary its parameters too. Its `seed` field is always set to that
-    /// seed, and `peers` is added to its parameters if it is missing.
+    /// `settings` maps a seed to its settings, and may vary the parameters too. The search overwrites the `seed` field
+    /// and adds a `peers` parameter if there is none.
     pub fn new<P: Simulate + Clone>(
         seeds: RangeInclusive<u64>,
         settings: impl Fn(u64) -> Settings + Sync + 'a,
@@ -171,7 +170,7 @@ impl<'a> Search<'a> {
         Self::of(Subject::new::<P>(P::properties()).with_snapshots::<P>(), seeds, settings)
     }
 
-    /// Like [`Search::new`], but allows selecting the properties, and protocols that are not `Clone`.
+    /// Like [`Search::new`], but the caller selects the properties, and the protocol need not be `Clone`.
     pub fn of(subject: Subject, seeds: RangeInclusive<u64>, settings: impl Fn(u64) -> Settings + Sync + 'a) -> Self {
         Self {
             subject,

@@ -23,7 +23,6 @@ fn run(workbench: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunFile,
     (file, events)
 }
 
-/// Records a run of `flood-faults`.
 fn parent(workbench: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let values = [("peers".to_string(), json!(10)), ("messages".to_string(), json!("2"))].into();
     let order = Order { values, seed: 3, ..Order::new("flood-faults") };

@@ -24,7 +24,7 @@ use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 pub(crate) enum Task {
     /// Run shards of the JSON-encoded `job`. Later messages carry the shard numbers. `threads` defaults to all cores.
     Shards { job: String, threads: Option<u32>, bundle: Bundle, remote_python: Option<String> },
-    /// Run peers.
+    /// Run real peers.
     Peers { bundle: Bundle, python: Option<Interpreter>, remote_python: Option<String> },
 }
 

@@ -37,7 +37,6 @@ pub struct Array {
     folder: PathBuf,
     job: Job,
     cluster: Cluster,
-    /// Slurm's id of the last submission.
     id: Option<String>,
 }
 
@@ -46,7 +45,7 @@ pub struct Array {
 pub enum Followed {
     /// No shard is missing.
     Complete,
-    /// Slurm has no more tasks, but shards are missing.
+    /// All tasks have ended, but some results are missing.
     Ended,
     /// A compute node cannot access the job's folder.
     NotShared,
@@ -182,8 +181,7 @@ impl Array {
         String::from_utf8_lossy(&log[log.len().saturating_sub(2_000)..]).trim().into()
     }
 
-    /// Submits these shards. Unless the returned watchdog is disarmed, it cancels them when it is dropped or this
-    /// process dies.
+    /// Submits `shards`. Unless disarmed, the returned watchdog cancels them on drop or when this process dies.
     ///
     /// # Errors
     /// When Slurm rejects the submission.

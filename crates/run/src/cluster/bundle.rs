@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 const BYTES_MAX: u64 = 256 << 20;
 const FILES_MAX: usize = 20_000;
 
-/// The subfolders of a program's folder that are not shipped, besides hidden ones and virtual environments.
+/// Subfolders that are not shipped with a program. Hidden folders and virtual environments are also skipped.
 const EXCLUDED_FOLDERS: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
 
-/// Files by their absolute paths on the submitting machine, each with its mode.
+/// The mode and contents of each file, keyed by its absolute path on the submitting machine.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Bundle {
     files: BTreeMap<PathBuf, (u32, Vec<u8>)>,

@@ -23,7 +23,7 @@ pub enum Work {
     Explore {
         /// See [`Effort::is_guided`](crate::Effort::is_guided).
         is_guided: bool,
-        /// Whether the seeds after a failing one are tried too.
+        /// Whether the search continues after a failure.
         all: bool,
         /// The wall-clock time limit of each shard.
         time_budget: Option<Duration>,
@@ -37,11 +37,11 @@ pub enum Work {
     },
 }
 
-/// Everything that a shard needs to know, apart from its number and its files.
+/// The specification that all shards of a search or a sweep share.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Job {
     pub(super) build: String,
-    /// The experiment as the user named it, and its file.
+    /// The experiment's name or path, as given by the user.
     pub(super) experiment: String,
     pub(super) file: Option<PathBuf>,
     pub(super) fingerprint: String,

@@ -111,7 +111,7 @@ impl Results {
         Self { shards: vec![None; job.shards as usize], job }
     }
 
-    /// Creates the results of this shard's job, containing only this shard.
+    /// Creates a result set that contains only `shard`.
     #[must_use]
     pub fn of(shard: Shard) -> Self {
         let mut results = Self::new(shard.job);
@@ -156,8 +156,7 @@ impl Results {
         }
     }
 
-    /// Returns the required shards that have no result yet. A search that stops at its first failure does not require
-    /// the shards after the failing one.
+    /// Returns the shards that have no result yet. If the search stops at its first failure, later shards are omitted.
     #[must_use]
     pub fn missing(&self) -> Vec<u32> {
         let stops = matches!(self.job.work, Work::Explore { all: false, .. });
@@ -177,8 +176,7 @@ impl Results {
 }
 
 impl Workbench {
-    /// Runs one shard (1-based) of a job. `progress` is called after each run, from any thread. Returns `None` if the
-    /// shard was cancelled.
+    /// Runs shard `number` (1-based), or returns `None` if cancelled. Calls `progress` after each run, from any thread.
     ///
     /// # Errors
     /// When the job is from a different build, or its experiment has changed or cannot run.

@@ -30,7 +30,7 @@ pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
     /// The external programs that this process has loaded from experiment files.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
-    /// The callback for program warnings, and the warnings already reported.
+    /// The callback for warnings from external programs. `warned` deduplicates them.
     warn: Option<fn(&str)>,
     warned: Arc<Mutex<BTreeSet<String>>>,
     /// The cluster on which real processes run, if not on this machine.
@@ -49,7 +49,7 @@ impl Registry {
         Self::default()
     }
 
-    /// The protocols of every system that is linked into this program; see [`Protocols`].
+    /// Returns a registry with the [`Protocols`] of every linked-in system.
     #[must_use]
     pub fn new() -> Self {
         inventory::iter::<Protocols>().fold(Self::empty(), |registry, protocols| (protocols.0)(registry))
@@ -71,8 +71,8 @@ impl Registry {
         self
     }
 
-    /// Like [`Registry::protocol`], but simulations that check no property use
-    /// [`Simulation::monomorphized`]. That makes very large runs faster and smaller, and the build slower.
+    /// Like [`Registry::protocol`], but unchecked simulations use [`Simulation::monomorphized`]. Very large runs take
+    /// less time and memory, at the cost of compile time.
     #[must_use]
     pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
         let entry = Entry {
@@ -139,7 +139,7 @@ pub trait Runnable: Send + Sync {
     /// The statechart that the protocol publishes.
     fn chart(&self) -> Option<Chart>;
 
-    /// The bytes that an unrecorded simulation needs for one peer's state, without the state's own allocations.
+    /// The size of one peer's state in an unrecorded simulation, excluding the state's own allocations.
     fn state_bytes(&self) -> usize;
 
     /// Validates the protocol-specific settings: requests and parameter changes.
@@ -168,7 +168,7 @@ pub trait Runnable: Send + Sync {
         sink: Option<Box<dyn Sink + Send>>,
     ) -> Result<Box<dyn Simulated>, SimulateError>;
 
-    /// Like `simulate`, and checks the given properties.
+    /// Like `simulate`, but also checks the given properties.
     ///
     /// # Errors
     /// When the parameters or settings are invalid.
@@ -298,8 +298,7 @@ type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation
 type RecordedConstructor<P> =
     fn(<P as Protocol>::Config, Settings, BoxedSink) -> Result<Simulation<P, BoxedSink>, SettingsError>;
 
-/// The memory that the erased engine needs for a state of `bytes`: a wide pointer and a heap block, which allocators
-/// round up to 16 bytes.
+/// The size of a state in the erased engine: a wide pointer plus a heap block, rounded up to a multiple of 16 bytes.
 pub(crate) const fn boxed_bytes(bytes: usize) -> usize {
     size_of::<Dynamic>() + bytes.next_multiple_of(16)
 }
@@ -406,7 +405,6 @@ impl<P: Simulate> Runnable for Entry<P> {
     }
 }
 
-/// A type-erased sink.
 struct BoxedSink(Box<dyn Sink + Send>);
 
 impl Sink for BoxedSink {

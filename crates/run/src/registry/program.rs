@@ -24,7 +24,7 @@ pub(crate) const PROGRAM_PARAMETER: &str = "the program";
 /// The parameter that passes the Python interpreter to a peer process on another host.
 pub(crate) const INTERPRETER_PARAMETER: &str = "the interpreter";
 
-/// The approximate memory of a small Python peer.
+/// The approximate memory use of a small Python peer.
 const STATE_BYTES: usize = 1_000;
 
 struct External {

@@ -14,8 +14,7 @@ use super::{At, Rewind, RewindError, Seen, Tree};
 /// The maximum number of checkpoints of one run.
 const CHECKPOINTS_MAX: usize = 64;
 
-/// The limit on the estimated size of all checkpoints of one run. States may share data through an `Arc`, so actual
-/// use is usually lower.
+/// The limit on the estimated size of a run's checkpoints. Actual use is usually lower, as states may share `Arc`s.
 const BYTES_MAX: u64 = 256 << 20;
 
 /// The initial number of activations between checkpoints. At either limit, every second checkpoint is dropped and the
@@ -138,8 +137,7 @@ impl Cache {
         }
     }
 
-    /// Estimates the size of a checkpoint of the front: the encoded states, doubled for heap overhead, and the messages
-    /// in flight.
+    /// Estimates the size of `front`: the encoded states, doubled for heap overhead, plus the messages in flight.
     fn bytes(&self) -> u64 {
         let step = (self.peers / SAMPLE).max(1);
         let sample = (1..=self.peers).step_by(step as usize).filter_map(|peer| self.front.erased_state(peer));

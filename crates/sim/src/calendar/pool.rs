@@ -1,5 +1,4 @@
-//! Chunked lists allocated from one pool, so that millions of short lists waste little memory and the entries of a list
-//! are adjacent.
+//! Chunked lists that share one pool, so that millions of short lists stay compact and cache-friendly.
 
 /// The number of entries in a chunk.
 const CHUNK: usize = 32;

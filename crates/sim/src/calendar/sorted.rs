@@ -46,7 +46,8 @@ impl Sorted {
         sort(&mut self.keys, &mut self.scratch, &mut self.counts);
     }
 
-    /// Sorts more than 16 million entries. That is rare enough in 65 µs for a plain comparison sort.
+    /// The fallback for more than 16 million entries in one bucket, which is rare enough to use a plain comparison
+    /// sort.
     fn fill_wide<E: Entry>(&mut self, pool: &Pool<E>, list: List) {
         let mut order: Vec<(u64, u32)> = Vec::with_capacity(list.len());
         for &chunk in &self.chunks {

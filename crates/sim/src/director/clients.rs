@@ -13,7 +13,7 @@ pub(super) struct ActiveClients {
     peers: Vec<u32>,
     /// The maximum think time between two calls, drawn once per seed.
     pause: u64,
-    /// For each client, the time of its next call and the operation that it awaits until then.
+    /// For each client: the time of its next call, and the id of its pending operation.
     clients: Vec<(u64, Option<u64>)>,
     rng: Rng,
 }
@@ -44,8 +44,8 @@ impl ActiveClients {
         self.clients.iter().map(|(next, _)| *next).filter(|next| *next < self.until).min()
     }
 
-    /// Makes the calls that are due. `call` sends an operation to a peer and returns its id. Returns `None` if the
-    /// protocol has no operations.
+    /// Issues the due calls through `call`, which returns an operation id. Returns `None` if the protocol has no
+    /// operations.
     pub(super) fn wake(
         &mut self,
         time: u64,

@@ -28,7 +28,7 @@ pub(super) struct ActiveNemesis {
     next_random: u64,
     /// Scheduled faults, with their times and targets.
     injections: Vec<(u64, Injection, u32)>,
-    /// The scheduled recoveries from the active faults.
+    /// The scheduled recovery for each active fault.
     recoveries: Decided,
     /// The peers that the nemesis has crashed and not restarted. `killed` counts those that never restart.
     down: Vec<u32>,
@@ -152,7 +152,7 @@ impl ActiveNemesis {
         if time < *earliest || !self.rng.chance(reaction.probability) {
             return;
         }
-        // Half of the time the next signal may follow at once, such as the next message of a broadcast.
+        // Skip the cooldown half of the time, so that consecutive signals, as in a broadcast, can each trigger a fault.
         *earliest = time + if self.rng.chance(0.5) { 0 } else { reaction.pause };
         let Reaction { injection, delay, at_receiver, .. } = *reaction;
         let action = match injection.action {
@@ -264,12 +264,12 @@ impl ActiveNemesis {
         1 + self.rng.below(self.peers.into()) as u32
     }
 
-    /// The target and a random half of the others.
+    /// Returns `target` plus each other peer with probability 1/2.
     fn group(&mut self, target: u32) -> Vec<u32> {
         (1..=self.peers).filter(|&peer| peer == target || self.rng.chance(0.5)).collect()
     }
 
-    /// The senders and receivers of some of the target's links.
+    /// Picks random inbound or outbound links of `target`, as (senders, receivers).
     fn links(&mut self, target: u32) -> (Peers, Peers) {
         let other = self.any_peer();
         let others = if other == target || self.rng.chance(0.4) { Peers::All } else { one(other) };

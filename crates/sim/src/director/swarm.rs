@@ -5,20 +5,20 @@ use rumormill_core::plan::{FaultKind, Nemesis};
 
 use super::log_uniform;
 
-/// One way to cause a kind of fault around a target peer.
+/// A specific way to inject a `FaultKind` at a target peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Crash,
-    /// A crash with an immediate restart.
+    /// Crashes the target and restarts it immediately.
     Reboot,
-    /// A crash of the target and some others.
+    /// Crashes the target and a random set of other peers.
     CrashSeveral,
     Kill,
-    /// A partition of the target from the rest.
+    /// Partitions the target from all other peers.
     Isolate,
-    /// A partition of the target and some others from the rest.
+    /// Partitions the peers into two random groups.
     Split,
-    /// A cut of some of the target's links.
+    /// Cuts some of the target's links.
     Cut,
     Pause,
     /// Drops all messages on some links.
@@ -31,7 +31,7 @@ pub(super) enum Action {
     Reorder,
     Duplicate,
     Clock,
-    /// The request with this index.
+    /// Sends the request at this index in `Nemesis::requests`.
     Request(usize),
 }
 

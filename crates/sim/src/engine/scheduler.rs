@@ -54,7 +54,7 @@ impl Scheduler {
         }
     }
 
-    /// Returns whether this (loaded) scheduler is consistent with the settings.
+    /// Returns whether a scheduler loaded from a snapshot is consistent with `settings`.
     pub(crate) fn is_consistent_with(&self, settings: &Settings) -> bool {
         let fresh = Self::new(settings, Model::new(&settings.plan.network.latency).minimum());
         let time_fits = self.time <= u64::MAX >> 1;
@@ -65,7 +65,7 @@ impl Scheduler {
             && self.window.is_none_or(holds_now)
     }
 
-    /// Returns the current time. All events up to it have occurred, and no later one.
+    /// Returns the current time. Exactly the events up to this time have been processed.
     pub(crate) fn now(&self) -> u64 {
         self.time
     }
@@ -125,7 +125,7 @@ impl Scheduler {
         (self.window, self.time) = (Some(end), time);
     }
 
-    /// Advances the time to `until`. No event occurs by then.
+    /// Advances the clock to `until` when no event is due by then.
     fn pause(&mut self, until: u64) -> Step {
         self.time = self.time.max(until.min(self.time_limit));
         Step::Pause

@@ -39,8 +39,7 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         }
     }
 
-    /// Advances by about `activations` and at least one window, but not beyond `until`. Returns the outcome if the run
-    /// has ended.
+    /// Runs about `activations` more activations (at least one window), up to `until`. Returns the outcome, if any.
     pub(super) fn advance_activations(&mut self, until: u64, activations: u64) -> Option<Outcome> {
         self.set_sought_event(None);
         let enough = self.tally().events.saturating_add(activations);
@@ -57,7 +56,6 @@ impl<P: Simulable, F: Layout<P>> Engine<P, F> {
         self.scheduler.ended
     }
 
-    /// Sets the event to seek, replacing the previous one.
     pub(super) fn set_sought_event(&mut self, event: Option<EventId>) {
         for shard in &mut self.shards {
             shard.recorder.seek(event);

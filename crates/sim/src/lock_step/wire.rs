@@ -1,5 +1,4 @@
-//! The lines of the lock-step protocol. Each is one JSON value. The fields of a variant may be given by name or, as an
-//! array, by position.
+//! The lock-step wire format: one JSON value per line. A variant's fields may be an object or a positional array.
 #![allow(missing_docs, reason = "docs/lock-step.md specifies every field")]
 
 use std::borrow::Cow;
@@ -17,8 +16,7 @@ pub const VERSION: u32 = 1;
 /// The maximum length of a line from the child.
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
-/// The prefix of an error that concerns the program's source rather than the run. Such an error ends a search without
-/// a counterexample.
+/// The prefix of errors in the program's source rather than in the run. They end a search without a counterexample.
 pub const REFUSED: &str = "invalid program: ";
 
 /// A host-assigned id of an object in the child: a configuration, a peer, or a property's state.
@@ -33,7 +31,7 @@ pub struct Greeting {
     pub hello: Hello,
     /// Warnings about the program's source.
     pub warnings: Vec<String>,
-    /// Whether [`Command::State`] of a trace property's memory returns its evidence.
+    /// Whether [`Command::State`] returns a trace property's evidence when given its `memory` handle.
     pub reports_evidence: bool,
 }
 
@@ -43,9 +41,9 @@ pub struct Greeting {
 pub struct Hello {
     pub lock_step: u32,
     pub properties: Vec<PropertyInfo>,
-    /// A Jepsen model, whose operations the host draws and whose history it checks.
+    /// The name of a Jepsen model. The host generates its operations and checks the history.
     pub workload: Option<String>,
-    /// Whether the child draws operations itself.
+    /// Whether the child generates client operations itself.
     pub draws_operations: bool,
     /// Whether activations can be batched: the child receives its disk at startup and never queries the host.
     pub batches: bool,
@@ -193,7 +191,7 @@ pub enum Query {
     VerifyKey(Octets, Octets, Octets),
 }
 
-/// Bytes, as a string with one character from U+0000 to U+00FF for each.
+/// Bytes, serialized as a string with one character (U+0000 to U+00FF) per byte.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Octets(pub Vec<u8>);

@@ -114,7 +114,7 @@ mod tests {
     fn lognormal_latencies_match_the_configured_median_and_sigma() {
         let all = drawn(&Latency::LogNormal { min: 2 * MS, median: 20 * MS, sigma: 0.5 }, 1, 2);
         assert!((21_500_000..22_500_000).contains(&all[5_000]), "median {}", all[5_000]);
-        // One standard deviation above the median is at exp(0.5) times it.
+        // The 84th percentile is `min + median * exp(sigma)`.
         assert!((33_500_000..36_500_000).contains(&all[8_413]), "84th percentile {}", all[8_413]);
     }
 

@@ -28,9 +28,9 @@ pub(crate) struct Disk<W> {
 /// The state needed to simulate disk faults.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct FaultState {
-    /// The contents to which a rollback returns.
+    /// The contents that a rollback restores.
     copy: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// For each of the last commits, oldest first, the values that it replaced.
+    /// The undo log: the values that each recent commit replaced, oldest commit first.
     undo: VecDeque<Vec<Write>>,
     pub(crate) is_full: bool,
     /// Whether to report a rollback at the peer's next start.
@@ -126,7 +126,7 @@ impl<W> Disk<W> {
         self.apply(writes);
     }
 
-    /// Starts the writes of one activation. If they are awaited, earlier writes become durable with them at the latest.
+    /// Starts the writes of one activation. Awaited writes also flush all earlier ones by `durable_at`.
     pub(crate) fn write(&mut self, durable_at: u64, writes: Vec<Write>, is_awaited: bool) -> Result<(), OutOfMemory> {
         self.behind.push_back((durable_at, writes));
         while is_awaited && let Some((at, writes)) = self.behind.pop_front() {

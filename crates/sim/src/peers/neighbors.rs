@@ -22,7 +22,7 @@ pub(crate) enum Neighbors {
     },
 }
 
-/// Up to this many peers, each has its own list even in a complete graph.
+/// A complete graph uses the shared list only above this number of peers.
 const ROWS_MAX: u32 = 1_024;
 
 impl Neighbors {

@@ -14,16 +14,16 @@ const KINDS_MAX: usize = 16;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Activity {
-    /// The simulated time of all runs together.
+    /// The total simulated time of all runs.
     pub virtual_time: Duration,
-    /// The calls of each handler.
+    /// Call counts by handler.
     pub handlers: Handlers,
     /// Operation counts by kind. Counts client calls or, in a run without any, the operations that peers
     /// [began](rumormill_core::Context::begin_operation).
     pub operations: BTreeMap<String, Operations>,
     /// The faults that were applied, by [name](rumormill_core::plan::Fault::name).
     pub faults: BTreeMap<String, u64>,
-    /// The runs that ended at time zero with timers or messages pending.
+    /// The number of runs that ended at time zero with timers or messages pending.
     pub ended_at_zero: u64,
 }
 
@@ -47,11 +47,11 @@ pub struct Handlers {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Operations {
-    /// All operations.
+    /// The number of operations invoked.
     pub invoked: u64,
-    /// The operations that completed with a result.
+    /// The number of operations that completed with a result.
     pub succeeded: u64,
-    /// The operations that were refused.
+    /// The number of operations that were rejected.
     pub failed: u64,
 }
 
@@ -64,7 +64,7 @@ impl Operations {
 }
 
 impl Activity {
-    /// Returns the operations of all kinds together.
+    /// Returns the operation counts summed over all kinds.
     #[must_use]
     pub fn all_operations(&self) -> Operations {
         let mut all = Operations::default();

@@ -18,7 +18,7 @@ const CELLS_MAX: usize = 1 << 18;
 /// The maximum number of paths kept for one value.
 const PATHS_MAX: usize = 16;
 
-/// The maximum number of sampled values among which the rarest is chosen.
+/// The maximum sample size when choosing a rare value.
 const CANDIDATES_MAX: u64 = 12;
 
 /// When ranking values by rarity, each selection as a branch point counts as this many runs.

@@ -21,8 +21,7 @@ const CHAIN_MAX: usize = 6;
 /// The maximum number of characters shown of a message or an indication.
 const TEXT_MAX: usize = 100;
 
-/// Returns why a run fails, and a line for each fault, operation and recent change of state, and for the causal chain
-/// that ends in the violation.
+/// Returns why a run fails, and a timeline of its faults, operations, recent state changes and final causal chain.
 pub(super) fn explain(subject: &Subject, settings: &Settings) -> Result<(String, Vec<String>), String> {
     let mut run = subject.start(settings, Purpose::Record)?;
     let (mut recent, mut faults, mut states) = (VecDeque::new(), Vec::new(), Vec::new());

@@ -1,4 +1,4 @@
-//! The result of searching some of the seeds, and the merging of such results.
+//! Partial search results, and how they are merged.
 
 use std::time::Duration;
 

@@ -21,7 +21,7 @@ use crate::shard::coverage::Hit;
 use crate::testing::Summary;
 use crate::{SeedResult, Settings, explore};
 
-/// The numbers of seeds and of branch points in one round of a guided search.
+/// The number of seeds, and of branch points, per round of a guided search.
 const SEEDS_PER_ROUND: u64 = 8;
 const POINTS_PER_ROUND: usize = 24;
 
@@ -46,7 +46,7 @@ enum Job {
 struct JobOutput {
     totals: Summary,
     witnessed: Witnessed,
-    /// Each run's path, coverage, and the times at which faults were possible.
+    /// Each run's path, coverage and fault window.
     runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
     failure: Option<Failed>,
 }
@@ -240,7 +240,7 @@ pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
     run.shards[0].direct(|director, _| director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus));
 }
 
-/// A snapshot of a run with its monitors, if they can be copied.
+/// Clones a run with its monitors. Returns `None` if a monitor cannot be cloned.
 fn fork(run: &CheckedEngine, clone: fn(&Dynamic) -> Dynamic) -> Option<Box<CheckedEngine>> {
     let original = &run.shards[0];
     let monitor = match &original.monitor {

@@ -17,7 +17,7 @@ use super::{Case, Counterexample, Finding, Progress, Search, explain};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
-/// The maximum number of runs that shrinking tries. It also ends after 30 million events.
+/// The maximum number of runs while shrinking. Shrinking also stops after 30 million events.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
 const EVENTS_MAX: u64 = 30_000_000;
 
@@ -27,7 +27,7 @@ const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 /// Selections of up to this many peers are replaced with their numbers.
 const NAMED_MAX: usize = 16;
 
-/// The maximum numbers of per-message faults, before and after shrinking, that may replace random link conditions.
+/// Link conditions are replaced with at most this many per-message faults, before and after shrinking respectively.
 const ITEMIZED_MAX: (usize, usize) = (2_000, 20);
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -238,8 +238,8 @@ impl Shrinker<'_> {
         });
     }
 
-    /// Removes ever smaller chunks of faults, from the end backwards (Zeller and Hildebrandt, TSE 2002). A fault's
-    /// recovery goes with it.
+    /// Delta debugging (Zeller and Hildebrandt, TSE 2002): removes ever smaller chunks of faults, along with their
+    /// recoveries, starting from the end.
     fn remove_faults(&mut self) -> bool {
         let removable = |plan: &Plan, with_recoveries: bool| -> Vec<usize> {
             let is_removable = |fault: &Fault| *fault != Fault::Wait && (with_recoveries || !is_recovery(fault));
@@ -279,7 +279,7 @@ impl Shrinker<'_> {
         has_shrunk
     }
 
-    /// Removes churn and the network's own conditions, and makes its latency constant.
+    /// Tries to remove churn, remove default link conditions, or make the latency constant.
     fn simplify_network(&mut self) -> bool {
         let lighter = lighter_plans(&Plan { faults: Vec::new(), ..self.best.plan.clone() });
         lighter
