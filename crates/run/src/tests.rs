@@ -93,7 +93,7 @@ fn a_recorded_run_is_replayed_to_the_same_digest() {
 }
 
 #[test]
-fn a_run_in_real_time_can_be_stopped() {
+fn a_paced_run_can_be_stopped() {
     let workbench = workbench();
     let order = Order { speed: Speed::Times(0.01), ..order(&[]) };
     let handle = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap();

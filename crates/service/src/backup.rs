@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn every_truncation_and_every_flipped_bit_is_refused() {
+    fn truncation_or_a_bit_flip_at_any_offset_is_rejected() {
         let whole = backup();
         for place in 0..whole.len() {
             assert!(read("store", &whole[..place], |_, _| Ok(())).is_err(), "{place} bytes");
