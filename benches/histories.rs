@@ -1,4 +1,4 @@
-//! The time that the checkers take on a history of 10,000 operations:
+//! Benchmarks the consistency checkers on a history of 10,000 operations:
 //! `cargo bench -p rumormill-benches --bench histories`.
 
 use rumormill_check::history::{Builder, Promise, SessionHistory};

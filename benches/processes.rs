@@ -1,4 +1,4 @@
-//! Helpers for benchmarks of processes: the binary under test, and the CPU time of processes.
+//! Helpers for multi-process benchmarks: locating the binary under test and measuring CPU time.
 
 use std::path::PathBuf;
 

@@ -1,9 +1,8 @@
-//! The time that an overlay node takes to select its neighbours, and to simulate 1,000 nodes for ten hours:
+//! Benchmarks overlay neighbor selection, and a ten-hour simulation of 1,000 nodes:
 //! `cargo bench -p rumormill-benches --bench wirings`.
 //!
-//! Nodes lie on a plane, delay equals distance, and the other nodes link to their nearest and to random nodes. With 3
-//! links among 50 nodes the search is exhaustive; otherwise local search swaps one link at a time until the cost stops
-//! falling.
+//! Nodes lie on a plane, delay grows with distance, and the other nodes have both short and long links. With 3 links
+//! among 50 nodes the search is exhaustive; otherwise it swaps one link at a time until it reaches a local optimum.
 #![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::sync::Arc;
@@ -27,7 +26,7 @@ struct Overlay {
     degree: usize,
 }
 
-/// Places nodes at random in a square, and returns the delay between two nodes in milliseconds.
+/// Places nodes at random in a square, and returns a function that gives their pairwise delay in milliseconds.
 fn square(nodes: usize, rng: &mut Rng) -> impl Fn(usize, usize) -> f64 + use<> {
     let positions: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
     move |one, other| {

@@ -1,5 +1,5 @@
-//! A catalogue of known bugs, from the literature and from this project's history. All bugs of one protocol are
-//! searched with the same settings: for a built-in system, those of `rumormill explore`.
+//! A catalogue of known bugs, from the literature and from this project's history. Every search of a protocol uses the
+//! same settings. Built-in systems use the settings of `rumormill explore`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub struct System {
     pub name: &'static str,
     /// The names of its bugs. `none` is the correct version.
     pub bugs: Vec<&'static str>,
-    /// Whether it declares the abstract states that guidance needs.
+    /// Whether the protocol declares abstract states, which guided search requires.
     #[allow(dead_code, reason = "only the benchmark reads it")]
     pub has_abstract_states: bool,
     subject: fn() -> Subject,

@@ -2,8 +2,8 @@
 //!
 //! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]
 //! [--save]`. A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in seconds,
-//! 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`,
-//! from which the tests replay the bugs that take long to find.
+//! 60 by default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`. The
+//! tests replay these files for bugs that are slow to find.
 
 mod catalogue;
 

@@ -1,7 +1,7 @@
 //! Benchmarks the community database: `cargo bench -p rumormill-benches --bench communities`.
 //!
-//! It compares the two methods of synchronization, and our signed messages with pyipv8's; `-- signed` runs only the
-//! latter. `RUMORMILL_PYTHON` names an interpreter that has pyipv8; without one, that peer is reported as skipped.
+//! Compares range-based with Bloom filter synchronization, and signed-message throughput with pyipv8's; `-- signed`
+//! runs only the latter. pyipv8 is skipped unless `RUMORMILL_PYTHON` (default `python3`) can import it.
 #![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 
 use std::io::{BufRead as _, BufReader};

@@ -1,7 +1,7 @@
 //! Event delivery between the charts of two programs, compared with plain clients of two brokers on the same machine
 //! and in the same run: `cargo bench -p rumormill-benches --bench meshes`.
 //!
-//! Messages are 256 bytes. Throughput is measured by sending as fast as the receiver accepts, and all messages must
+//! Messages are 256 bytes. Throughput is measured by sending as fast as backpressure allows, and all messages must
 //! arrive in order. Latency is measured at one message per millisecond. The systems are measured in turn, several
 //! times, and the medians are shown. Both endpoints are in this process; RabbitMQ and NATS are separate processes. A
 //! system that is not installed is reported as skipped.
@@ -32,12 +32,11 @@ const PACED: usize = 1_000;
 /// The timeout of one measurement.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The publishing side of a system.
 trait Publish: Clone + Send + Sync + 'static {
     fn send_text(&self, text: String) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// The subscribing side of a system, which returns the number in each message.
+/// A subscriber that decodes the number in each message.
 trait Receive: Send {
     fn receive_number(&mut self) -> impl Future<Output = Result<usize>> + Send;
 }

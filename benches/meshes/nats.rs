@@ -10,10 +10,10 @@ use futures_util::StreamExt as _;
 
 use super::{Pair, Publish, Receive, Row, number};
 
-/// Candidate paths of the server. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
+/// Candidate paths of the server binary. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
 const PROGRAMS: [&str; 2] = ["nats-server", "/usr/sbin/nats-server"];
 
-/// The size of a burst. The server buffers 64 MiB per subscriber, and disconnects one that needs more.
+/// Messages per burst. The server disconnects a subscriber whose backlog exceeds 64 MiB.
 const BURST_SIZE: usize = 200_000;
 
 /// A server on loopback, killed on drop.

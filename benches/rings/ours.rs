@@ -30,7 +30,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     let mut settings = Settings::new(folder.path().join("here"), ([127, 0, 0, 1], 0).into());
     settings.join.push(contact);
     let node = runtime.block_on(Node::start(settings)).unwrap();
-    // Wait until the neighbors know all virtual nodes.
+    // Give the neighbors time to discover all virtual nodes.
     std::thread::sleep(Duration::from_secs(3));
     let pids: Vec<u32> = nodes.0.iter().map(Child::id).collect();
     let before = processes::cpu_nanos(&pids);

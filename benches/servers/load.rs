@@ -41,7 +41,7 @@ impl Load {
         format!("{} ", self.name()).starts_with(&format!("{} ", filter.trim()))
     }
 
-    /// The number of calls: about one second's worth, so that a server's once-a-second work is included.
+    /// Returns enough calls to last about a second, so that the measurement includes the server's periodic work.
     pub fn calls(self, scale: u64) -> u64 {
         let calls = match (self.clients, self.pipeline) {
             (1, _) => 2_000,

@@ -6,7 +6,7 @@
 //! servers are measured in turn, several times, and the medians are shown; each runs only while it is measured.
 //! `-- get "set 50 1"` selects workloads by a prefix of their command, clients and pipeline depth.
 //!
-//! Rows are comparable only where their guarantees are, so each row names them:
+//! Rows are comparable only if their guarantees match, so each row states its guarantee:
 //! - *rumormill fsync*: three replicas; an update is on one replica's disk when it is acknowledged, and sessions are
 //!   causally consistent. *rumormill fsync 2* has two replicas, the same replication factor as Redis.
 //! - *redis always*: a primary with one replica; an acknowledged update is on the primary's disk.
@@ -98,7 +98,7 @@ fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     }
 }
 
-/// Formats the median and range of our throughput over theirs. Repetitions are paired to cancel machine drift.
+/// Formats the median and range of the throughput ratio `ours / theirs`. Pairing the repetitions cancels machine drift.
 fn ratio(ours: &[Figures], theirs: &[Figures]) -> String {
     let pairs = || ours.iter().zip(theirs).map(|(ours, theirs)| ours.per_second / theirs.per_second);
     let (least, most) = (pairs().fold(f64::MAX, f64::min), pairs().fold(0.0, f64::max));

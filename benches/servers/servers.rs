@@ -1,4 +1,4 @@
-//! The servers under test. Their processes and directories are removed on drop.
+//! The servers under test. Dropping a server stops its processes and removes its directory.
 
 use std::collections::BTreeSet;
 use std::fmt;

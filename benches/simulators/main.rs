@@ -17,7 +17,6 @@ mod ping;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// The measurements of one case.
 struct Figures {
     events: u64,
     seconds: f64,

@@ -58,7 +58,6 @@ mod loads {
         Runtime::with_seed_and_config(seed, config)
     }
 
-    /// The address of a node on the simulated network.
     fn address(peerid: u32) -> SocketAddr {
         let [_, high, mid, low] = peerid.to_be_bytes();
         SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, high, mid, low)), PORT)

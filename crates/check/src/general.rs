@@ -5,7 +5,7 @@ use rumormill_core::property::Property;
 
 use crate::{DeliveredWasSent, DoneMeansTargetsMet, NobodyActsWhileDown};
 
-/// The general properties that only a runtime can violate, not a protocol.
+/// The general properties that check the runtime itself. A protocol cannot violate them.
 pub const RUNTIME_PROPERTIES: [&str; 2] = ["delivered_was_sent", "down_is_silent"];
 
 /// Returns the properties that apply to every protocol. All are trace properties.

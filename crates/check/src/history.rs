@@ -2,8 +2,8 @@
 //!
 //! A [`SessionHistory`] consists of operations in sessions and is independent of the store's implementation. It may
 //! also include the calls that each replica executed and the replicas' final states, which have their own checkers. A
-//! checker returns a [`Verdict`]: the guarantee holds, it is violated (with a witness), or the history does not decide
-//! it (with the reason). A checker always reports what it could not decide.
+//! checker returns a [`Verdict`]: holds, violated (with a witness), or undecided (with the reason). An inconclusive
+//! check is never reported as a pass.
 //!
 //! Checkers are pure functions of a history. They can be called from a protocol's properties on the peers' state, at
 //! the end of a simulation, or by a command that reads a history from a file.
@@ -66,10 +66,9 @@ pub type History = SessionHistory;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replica {
-    /// The replica's peer number, used in messages. A replica that restarts without its disk counts as a new replica.
+    /// The peer number shown in diagnostics. A replica that restarts without its disk counts as a new replica.
     pub replica: u64,
-    /// The steps that produced its state. Executions that a crash undid, because they had not reached the disk, are
-    /// omitted.
+    /// The steps that produced the replica's state, excluding unpersisted executions that were lost in a crash.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
     /// A digest of its final state in quiescence, or `None` if it was down.
@@ -83,8 +82,7 @@ pub struct Replica {
 pub enum Step {
     /// The replica executed this update.
     Executed(OperationId),
-    /// State transfer: the replica's state was replaced by that of another replica, which had executed these calls in
-    /// any order.
+    /// State transfer: the replica installed another replica's state, which reflects this unordered set of calls.
     Received(Vec<OperationId>),
 }
 
@@ -104,7 +102,7 @@ pub enum Malformed {
     /// A session token covers an operation that never returned or is not in the history.
     #[error("{0} depends on {1} of another session, which never completed")]
     After(OperationId, OperationId),
-    /// A read names as its source an operation that did not write the value that was read.
+    /// A read's recorded source did not write the returned value.
     #[error("the read {0} names {1} as its source, but that operation did not write this value to this key")]
     Source(OperationId, OperationId),
 }
@@ -116,7 +114,7 @@ impl SessionHistory {
         Builder::default()
     }
 
-    /// Returns the sub-history of the operations of one ordering class.
+    /// Returns the history restricted to one ordering class.
     #[must_use]
     pub fn only(&self, order: Order) -> Self {
         let operations = self.operations.iter().filter(|operation| operation.order == order).cloned();

@@ -7,8 +7,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 
 /// Checks that a crashed peer does nothing until it restarts. Stores one event id for each peer that is down.
 ///
-/// Events that a real peer produced before it was killed may arrive late. They are accepted because their ids are lower
-/// than that of the crash.
+/// A killed process's last events may arrive after the crash event. They are accepted because their IDs are lower.
 #[derive(Debug, Default)]
 pub struct NobodyActsWhileDown {
     crashed: BTreeMap<u32, EventId>,

@@ -37,7 +37,7 @@ pub use txn::Consistency;
 #[allow(deprecated)]
 pub use workload::Workload;
 
-/// The maximum number of operations of a witness that an explanation lists.
+/// The maximum number of witness operations listed in an explanation.
 const LISTED_MAX: usize = 20;
 
 const RAISE_LIMIT: &str = "; `rumormill check` raises the limit with --scale-limits";
@@ -48,7 +48,7 @@ const RAISE_LIMIT: &str = "; `rumormill check` raises the limit with --scale-lim
 pub enum Model {
     /// A linearizable register with `read`, `write` and `cas`.
     CasRegister,
-    /// Linearizable strings under keys, with `get`, `put` and `append`.
+    /// A linearizable key-value store of strings, with `get`, `put` and `append`.
     Kv,
     /// A linearizable lock with `acquire` and `release`.
     Mutex,
@@ -197,7 +197,7 @@ impl Analysis {
     }
 }
 
-/// An operation as a model sees it: without its key, if keys are independent.
+/// A model's view of an operation. If keys are checked independently, the key is stripped from the values.
 #[derive(Clone, Copy)]
 struct Entry<'a> {
     index: usize,
@@ -206,7 +206,7 @@ struct Entry<'a> {
     result: &'a Datum,
 }
 
-/// A step of a transaction: whether it writes, its key and its value.
+/// A transaction's micro-operation: `(is_write, key, value)`.
 type Step<'a> = (bool, &'a Datum, &'a Datum);
 
 impl<'a> Entry<'a> {

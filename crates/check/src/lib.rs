@@ -1,10 +1,9 @@
 //! Properties that apply to every protocol, a checker for trace properties, and consistency checkers for histories.
 //!
-//! A protocol declares its own properties ([`rumormill_core::property`]). The properties here forbid what no protocol
-//! may do, such as receiving a message that was never sent or acting while crashed. They read only the trace, so they
-//! can be checked in every mode and on any recorded run. [`history`] checks the guarantees of a replicated store
-//! against what its clients observed, and [`workload`] gives a protocol such clients. [`jepsen`] reads and checks
-//! histories in Jepsen's format.
+//! A protocol declares its own properties ([`rumormill_core::property`]). The ones here are universal, such as that no
+//! peer receives an unsent message or acts while crashed. They read only the trace, so they work in every mode and on
+//! any recorded run. [`history`] checks a replicated store's guarantees against what its clients observed, [`workload`]
+//! generates client operations, and [`jepsen`] reads and checks histories in Jepsen's format.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

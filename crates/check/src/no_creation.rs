@@ -10,8 +10,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 /// The number of most recent sends that are remembered. Deliveries of older messages are not checked.
 pub const SENT_MAX: usize = 1 << 20;
 
-/// The maximum number of deliveries that wait for their send event to arrive in the trace. Beyond it, the oldest are
-/// not checked.
+/// The maximum number of deliveries buffered until their send event arrives. Evicted deliveries are not checked.
 pub const PENDING_MAX: usize = 1 << 16;
 
 /// Checks that every delivered message was sent to this peer, by the claimed sender, and with the same kind.

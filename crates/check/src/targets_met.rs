@@ -1,4 +1,4 @@
-//! The property that a peer that is done meets its targets.
+//! The property that every finished peer meets its targets.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{Event, Kind};
 
-/// Checks at the end of the run that every peer that declared itself done meets its targets. Stores each peer's few
-/// targets.
+/// Checks at the end of the run that every peer that reported done meets its targets. Stores only the targets.
 #[derive(Clone, Debug, Default)]
 pub struct DoneMeansTargetsMet {
     peers: BTreeMap<u32, Peer>,

@@ -1,4 +1,4 @@
-//! Tests of the traces that the general properties accept and reject.
+//! Tests of the general trace properties.
 
 use rumormill_core::property::Monitor;
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -19,7 +19,7 @@ fn delivered(peer: u32, count: u64, from: u32, cause: u64) -> Event {
     Event { other: Some(PeerId(from.into())), name: "push".into(), cause, ..event(peer, count, Kind::Delivered) }
 }
 
-/// Feeds the events and then the end to a monitor. The error has the failing event's index, or the length for the end.
+/// Runs a monitor over the events. The error holds the failing event's index, or `events.len()` if `end` failed.
 fn check(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, String)> {
     for (place, event) in events.iter().enumerate() {
         monitor.event(event).map_err(|why| (place, why))?;

@@ -7,7 +7,7 @@
 //! and lists [`linearizable`] among its properties. [`Clients`](rumormill_core::plan::Clients) in the plan make the
 //! calls. The guide "Find a bug in your protocol" has a complete example.
 //!
-//! Invocations and completions are trace events, so a history survives crashes and ignores wrong clocks.
+//! Invocations and completions are trace events, so a history survives crashes and is unaffected by clock skew.
 
 use std::fmt::{self, Debug};
 
@@ -24,7 +24,7 @@ mod recorder;
 
 pub use models::{Counter, CounterOp, KeyValue, KeyValueOp, Register, RegisterOp, Set, SetOp};
 
-/// Operations and their sequential specification. The implementing type is the state, and its default the initial one.
+/// Operations and their sequential specification. `Self` is the state, and `Self::default()` is the initial state.
 pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
     /// A client's operation.
     type Operation: Clone + Debug + Send + Serialize + DeserializeOwned;
@@ -37,7 +37,7 @@ pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
     /// Applies an operation to a single copy of the state.
     fn apply(&mut self, operation: &Self::Operation) -> Self::Reply;
 
-    /// Describes an operation to the checkers of [`history`](crate::history), if it is one of the kinds that they know.
+    /// Converts an operation for the [`history`](crate::history) checkers, or returns `None` if they do not support it.
     /// `reply` is `None` if the operation never completed.
     fn kind(operation: &Self::Operation, reply: Option<&Self::Reply>) -> Option<Kind> {
         let _ = (operation, reply);
@@ -56,7 +56,7 @@ pub struct Call<W: Workload> {
 }
 
 impl<W: Workload> Call<W> {
-    /// Draws the text of a call.
+    /// Generates a random call in text form.
     #[must_use]
     pub fn draw(rng: &mut Rng, id: u64) -> Option<String> {
         Some(format!("#{id} {}", serde_json::to_string(&W::draw(rng, id)).ok()?))
@@ -90,7 +90,7 @@ pub struct Record<W: Workload> {
     pub operation: W::Operation,
     /// The invocation time on the run's clock.
     pub invoked: Instant,
-    /// The time of its completion and the reply, unless its outcome is unknown.
+    /// The completion time and the reply, or `None` if the outcome is unknown.
     pub completed: Option<(Instant, W::Reply)>,
 }
 

@@ -74,7 +74,7 @@ pub(crate) fn seeds(text: &str) -> Result<Seeds, &'static str> {
     if first > last { Err("the first seed is greater than the last") } else { Ok(Seeds::Range(first, last)) }
 }
 
-/// Returns the first and last seed. A single number is easily mistaken for a count, so it prints a note.
+/// Returns the first and last seed. Prints a note for a single number, which is easily mistaken for a count.
 pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
     match seeds {
         Seeds::Range(first, last) => (first, last),

@@ -75,8 +75,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Creates a client for an address such as `http://127.0.0.1:7300` or `127.0.0.1:7300`, with the timeout `within`.
-    /// It sends no request.
+    /// Creates a client for an address such as `http://127.0.0.1:7300` or `127.0.0.1:7300`, without connecting.
+    /// `within` is the response timeout.
     pub fn at(address: &str, within: Duration) -> Result<Self, Failure> {
         let url = if address.contains("://") { address.to_string() } else { format!("http://{address}") };
         let url = url.trim_end_matches('/').to_string();
@@ -166,7 +166,7 @@ impl Server {
     }
 }
 
-/// Percent-encodes a path segment or a query value: all but the unreserved characters of RFC 3986.
+/// Percent-encodes a path segment or query value, leaving only RFC 3986's unreserved characters unescaped.
 #[must_use]
 pub fn escaped(text: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');

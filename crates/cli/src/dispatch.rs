@@ -66,7 +66,6 @@ fn find(name: &str) -> Option<(&'static Command, clap::Command)> {
     inventory::iter::<Command>().map(|it| (it, (it.definition)())).find(|(_, it)| it.get_name() == name)
 }
 
-/// Builds the definitions of all commands.
 fn all() -> Vec<clap::Command> {
     let mut registered: Vec<_> = inventory::iter::<Command>().map(|command| (command.definition)()).collect();
     registered.sort_by(|left, right| left.get_name().cmp(right.get_name()));
@@ -111,7 +110,7 @@ pub(crate) fn main(registry: Registry, gallery: Gallery) -> ExitCode {
     exit((command.run)(matches, &context).map_err(|failure| options::with_suggestions(failure, name)))
 }
 
-/// Builds the command-line definition under the name of the executable, which differs for a user's own lab.
+/// Builds the command-line definition. It uses the executable's name, so that help is correct in a user's own binary.
 fn table(commands: Vec<clap::Command>) -> clap::Command {
     let table = Cli::command().subcommands(commands);
     let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();

@@ -26,12 +26,12 @@ pub enum Failure {
 pub type CommandResult = Result<Exit, Failure>;
 
 impl Failure {
-    /// An error in the usage or input.
+    /// Wraps a usage or input error.
     pub fn input(error: impl Into<anyhow::Error>) -> Self {
         Self::Input(error.into())
     }
 
-    /// A failure while the command ran.
+    /// Wraps a runtime error.
     pub fn run(error: impl Into<anyhow::Error>) -> Self {
         Self::Run(error.into())
     }

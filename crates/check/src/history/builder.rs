@@ -39,8 +39,7 @@ impl Builder {
         self
     }
 
-    /// Adds a state transfer to the last replica: it received a state that contains `received`, and then executed
-    /// further calls.
+    /// Appends a state transfer containing `received` to the last replica's steps, followed by the calls in `executed`.
     pub fn received(&mut self, received: &[(u64, u64)], executed: &[(u64, u64)]) -> &mut Self {
         if let Some(replica) = self.history.replicas.last_mut() {
             replica.steps.push(Step::Received(ids(received).collect()));

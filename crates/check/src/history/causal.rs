@@ -9,12 +9,11 @@
 //! which no session revises an order that it has observed, is also violated by contradictions in the order that one
 //! session's reads imply.
 //!
-//! A set is modelled as one key for each member, which updates insert or remove. A read of the set reads each of these
-//! keys from the newest updates in its causal past. If only one update explains the result, that update is in its
-//! causal past.
+//! A set is modelled as one key per member. A set read takes each key's value from the latest updates in the read's
+//! causal past. If only one update can explain the result, the checker infers a reads-from edge from that update.
 //!
-//! An operation that never returned counts if its value was read. A read with several possible sources is assigned one
-//! of them; if none of the assignments that were tried fits, the verdict is undecided.
+//! An operation that never returned is included only if its value was read. If a read has several possible sources, the
+//! checker guesses one; if the guess yields a bad pattern, the verdict is undecided.
 
 mod ambiguous;
 mod convergence;

@@ -6,21 +6,20 @@ use super::causal::{self, relation::Relation};
 use super::index::{Index, Node, Source};
 use super::{OperationId, Replica, SessionHistory, Step, Verdict};
 
-/// The updates that a replica must execute before an update of a session.
+/// Selects the dependencies that a replica must execute before an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Needs {
     /// The session's earlier updates.
     OwnUpdates,
     /// The writes that the session has read.
     ReadWrites,
-    /// All updates in its causal past.
+    /// All updates in the causal past.
     Everything,
 }
 
 /// Checks causal delivery: no replica executes an update before its dependencies.
 ///
-/// This is stricter than what sessions can observe ([`causal::consistency`]), and it covers every update, not only
-/// writes of keys.
+/// This is stricter than client-visible [`causal::consistency`], and covers all updates, not just register writes.
 #[must_use]
 pub fn causal_delivery(history: &SessionHistory) -> Verdict {
     let index = match Index::new(history) {

@@ -10,13 +10,12 @@ use super::{Kind, Operation, OperationId, Replica, SessionHistory, Step, Value, 
 /// Checks that no update is applied more than once, however often it was retried.
 ///
 /// - No replica executes a call twice, or a call that no client made.
-/// - A counter stays within the bounds given by applying once the updates that were invoked before the read returned.
+/// - A counter read is within the bounds implied by the updates invoked before it returned, each applied at most once.
 ///   In quiescence ([`SessionHistory::quiet`]) it equals the sum of the acknowledged updates, give or take the
 ///   unacknowledged ones.
 /// - A set contains only members that were inserted. In quiescence it contains every member that was not removed later,
 ///   and none that was. Repeating an insert or a removal has no effect unless another update came between.
-/// - In quiescence a register holds the value of the newest write, if the store reports which that is
-///   ([`Operation::version`]).
+/// - In quiescence a register holds the newest write, if the store reports versions ([`Operation::version`]).
 #[must_use]
 pub fn exactly_once(history: &SessionHistory) -> Verdict {
     let operations = match history.sorted() {
@@ -128,7 +127,7 @@ fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usiz
     Ok(checked)
 }
 
-/// Checks that a counter's total is within bounds. Each update's flag is set if the read must reflect it.
+/// Checks that a counter's total is within bounds. The flags in `asked` mark updates that the read must reflect.
 fn counter<'a>(
     read: &'a Operation,
     total: i64,
@@ -156,8 +155,7 @@ fn counter<'a>(
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
-/// Checks that a read in quiescence returned the newest required write, or one that may be newer. Each update's flag is
-/// set if the read must reflect it.
+/// Checks that a quiescent read is no older than the newest required write. The flags in `asked` mark required updates.
 fn newest<'a>(
     read: &'a Operation,
     (value, from): (Option<&Value>, Option<OperationId>),

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use super::{SessionHistory, Verdict, causal, linear, session};
 use super::{causal_delivery, convergence, exactly_once, nothing_lost, one_order};
 
-/// A guarantee of a store against which a history can be checked.
+/// A consistency guarantee that a history can be checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Promise {
@@ -64,7 +64,7 @@ impl Promise {
         Self::Convergence,
     ];
 
-    /// Returns the name used in commands and as a property: `read_your_writes`.
+    /// Returns the name used for the CLI and for the property, such as `read_your_writes`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

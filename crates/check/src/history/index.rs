@@ -44,8 +44,7 @@ pub(super) struct Index<'a> {
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
     /// The candidates of each ambiguous read: [`Source::Initial`] or writes.
     pub ambiguous: BTreeMap<Node, Vec<Source>>,
-    /// The updates that never returned and that no read observed, each with its predecessor in its session. They are
-    /// not in `operations`.
+    /// Maps each pending, unobserved update to its session predecessor. These updates are omitted from `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
     /// The inserts and removals of all sets, including unobserved ones.
     pub sets: Sets<'a>,
@@ -100,7 +99,7 @@ impl<'a> Index<'a> {
         self.operations.binary_search_by_key(&id, |operation| operation.id).ok().map(|place| place as Node)
     }
 
-    /// Returns the last of `writes`, which belong to one chain, among that chain's first `count` operations.
+    /// Returns the last of `writes` whose chain position is below `count`. All `writes` must belong to one chain.
     pub fn last_before(&self, writes: &[Node], count: u32) -> Option<Node> {
         let known = writes.partition_point(|&write| self.place[write as usize].1 < count);
         known.checked_sub(1).map(|place| writes[place])
@@ -192,7 +191,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// Returns the inserts that are the only insert of a member that was read. They took effect even without a response.
+/// Returns the insert of each observed member that was inserted only once. It took effect even if it never returned.
 fn observed_inserts(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     let mut seen = BTreeSet::new();
     for read in operations.iter().filter(|operation| operation.is_answered()) {

@@ -84,8 +84,7 @@ pub fn linearizability(history: &SessionHistory) -> Verdict {
     }
 }
 
-/// Checks the linearizability of the operations for which it is guaranteed: immediate operations on keys that no other
-/// operations change.
+/// Checks the linearizability of immediate operations, skipping keys that also have causal or forced updates.
 #[must_use]
 pub fn immediate_linearizability(history: &SessionHistory) -> Verdict {
     let operations = match history.sorted() {

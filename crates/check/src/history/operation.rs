@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The name of a register, counter or set.
 pub type Key = String;
 
-/// Identifies an operation, or call, by its session and its number within the session. All retries of a call are one
-/// operation.
+/// Identifies an operation (a call) by session and sequence number. Retries of a call share one ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OperationId {
     /// The session's number.
@@ -25,8 +24,8 @@ pub struct OperationId {
 #[serde(transparent)]
 pub struct Value(pub String);
 
-/// The store's own order of the writes to one key, if it reports one. The lexicographically greater version wins, for
-/// example by (clock, session, number).
+/// A write's position in the store's per-key order, such as (clock, session, number). Versions are compared
+/// lexicographically, and the greater one wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Version(pub u64, pub u64, pub u64);
 
@@ -127,8 +126,7 @@ pub struct Operation {
     /// The response time, or `None` if the operation never returned. Such an operation may have taken effect, may do so
     /// later, or may never do so.
     pub returned: Option<Instant>,
-    /// A completed operation of another session that precedes this one, because this session received a session token
-    /// that covers it.
+    /// A completed operation in another session that this one depends on through a session token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<OperationId>,
     /// The vector timestamp of the response, if known.

@@ -10,12 +10,11 @@
 //! | monotonic writes | any observer of a session's write | that session's earlier writes |
 //! | writes follow reads | any observer of a session's write | the writes that that session read earlier |
 //!
-//! A read misses a write if its result is older: the key is initially absent, or the value was overwritten before that
-//! write. The order of two writes to a key is given by the store's versions, or else by the labels of causal writes, or
-//! else by the causal order. If responses carry labels, a read's label must cover those of the session's earlier writes
-//! (or reads). If the replicas' executions are known, they must respect the order that the last two guarantees require.
-//! A session may see either of two writes that are not known to be ordered. The first two guarantees are also checked
-//! on the members of sets.
+//! A read misses a write if it returns the initial state or an older value. Writes to a key are ordered by the store's
+//! versions, falling back to the labels of causal writes and then to the causal order. If responses carry labels, a
+//! read's label must cover those of the session's earlier writes (or reads). If the replicas' executions are known,
+//! they must respect the order that the last two guarantees require. A session may see either of two unordered writes.
+//! The first two guarantees are also checked on set members.
 
 use super::delivery::{self, Needs};
 use super::index::{Index, Node, Source};
@@ -80,7 +79,7 @@ impl Guarantee {
         observed::find(self, &order)
     }
 
-    /// Repeats the check of read values with each ambiguous read assigned its most likely source.
+    /// Resolves each ambiguous read to its most likely write, then rechecks the values.
     fn probable(self, index: &Index<'_>) -> Result<(), Verdict> {
         if index.ambiguous.is_empty() {
             return Ok(());
@@ -136,7 +135,7 @@ impl Guarantee {
         matches!(self, Self::ReadYourWrites | Self::MonotonicReads)
     }
 
-    /// Returns the write that this operation obliges later observers to reflect: the operation itself, or its source.
+    /// Returns the write that later reads must reflect because of `node`: either `node` itself or the write it read.
     fn required_write(self, index: &Index<'_>, node: Node) -> Option<Node> {
         match self {
             Self::ReadYourWrites | Self::MonotonicWrites => {

@@ -1,8 +1,7 @@
 //! Sets with insertion and removal: finds the updates that explain why a read did or did not return a member.
 //!
-//! A member is in a set if the newest of its applied updates is an insert. Of two updates, the newer one has the
-//! greater [`Version`] or, if versions are unknown, is later in the causal order. Of two updates that are not known to
-//! be ordered, either may be the newer.
+//! A member is present if its newest applied update is an insert. Updates are ordered by [`Version`], or by causal
+//! order if versions are unknown. Unordered updates may resolve either way.
 
 use std::collections::BTreeMap;
 
@@ -42,14 +41,13 @@ struct Found<'a> {
 /// The explanation for a member's presence or absence in a read.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Reason<'a> {
-    /// The updates known to precede the read explain it.
+    /// An update known to precede the read explains the result, or the initial state does.
     Known,
-    /// Only this update explains it, so the update must precede the read.
+    /// Only this update explains the result, so it must precede the read.
     Only(Update<'a>),
-    /// Several updates could explain it.
+    /// Several updates could explain the result.
     Several,
-    /// No update explains the observation. Holds an earlier update that contradicts it, or `None` if the member was
-    /// never inserted.
+    /// Nothing explains the result. Holds a contradicting earlier update, or `None` if the member was never inserted.
     None(Option<Update<'a>>),
 }
 
@@ -109,7 +107,7 @@ impl<'a> Sets<'a> {
         self.keys.get(key)?.binary_search_by_key(&member, |(name, _)| *name).ok()
     }
 
-    /// Returns each member that was updated or returned, whether the read returned it, and the explanation.
+    /// Yields `(member, is_present, reason)` for every member that was updated or that the read returned.
     pub fn reasons<'s>(
         &'s self,
         read: &Operation,
@@ -162,7 +160,6 @@ struct Contradicting<'a> {
     /// The contradicting update with the highest version.
     newest: Option<(Version, Update<'a>)>,
     all: Vec<Update<'a>>,
-    /// Whether every contradicting update has a version.
     all_have_versions: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Tests of the histories that the checkers accept and reject.
+//! Tests of the history checkers.
 
 mod causal;
 mod causal_store;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::index::Index;
 use super::{Operation, OperationId, Order, Replica, SessionHistory, Step, Verdict, Version, causal};
 
-/// Checks that forced updates are totally ordered: the sequences that any two replicas executed are prefixes of one
-/// sequence, no update in it precedes a dependency, and the later of two updates wins ([`Operation::version`]).
+/// Checks that forced updates are totally ordered: every replica executes a prefix of one sequence, the sequence
+/// respects causality, and [`Operation::version`] increases along it.
 ///
 /// The check uses the replicas' executions. Immediate updates are part of the sequence, because they are ordered
 /// relative to all operations.
@@ -41,12 +41,12 @@ struct Sequence<'a> {
     calls: BTreeMap<OperationId, &'a Operation>,
     order: Vec<OperationId>,
     place: BTreeMap<OperationId, usize>,
-    /// For each position, the replica whose execution revealed it.
+    /// For each position, the first replica seen to execute that update.
     names: Vec<u64>,
 }
 
 impl<'a> Sequence<'a> {
-    /// Merges the replicas' executions. A replica with a state transfer is deferred until its updates have positions.
+    /// Merges the replicas' executions, deferring any replica whose state transfer contains updates not yet ordered.
     fn read_all(&mut self, replicas: &[Replica]) -> Result<usize, Verdict> {
         let mut checked = 0;
         let mut open: Vec<&Replica> = replicas.iter().collect();

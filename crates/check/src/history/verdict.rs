@@ -14,7 +14,7 @@ use super::{Malformed, Operation, OperationId};
 pub enum Verdict {
     /// The guarantee holds.
     Holds {
-        /// The number of operations, or calls at replicas, that were checked. With zero, the guarantee holds vacuously.
+        /// The number of operations or replica executions checked. If zero, the guarantee holds vacuously.
         #[doc(alias = "checked")]
         judged: usize,
     },
@@ -64,7 +64,7 @@ impl Verdict {
     /// ids, so that the lab and the report can draw them.
     ///
     /// # Errors
-    /// Unless the guarantee holds.
+    /// When the verdict is violated or undecided.
     pub fn naming(self, id_in_trace: impl Fn(OperationId) -> Option<u64>) -> Result<(), String> {
         let Self::Violated(Witness { pattern, text, operations }) = self else {
             return property::CheckResult::verdict(self);

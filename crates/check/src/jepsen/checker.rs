@@ -1,4 +1,4 @@
-//! A model's options, and the steps of a check that all models share.
+//! Checker options, and the checking logic common to all models.
 
 use super::order::ByTime;
 use super::{
@@ -14,8 +14,8 @@ pub struct Checker {
     pub model: Model,
     /// The consistency models that transactions must satisfy. The default is strict serializability.
     pub consistency: Vec<Consistency>,
-    /// Whether each key is checked independently. The key is in the field `key`, or else every value is a pair `[key
-    /// value]`. For registers, pairs are detected automatically.
+    /// Whether each key is checked independently. Keys come from the `key` field or from `[key value]` pairs. For
+    /// registers, pairs are detected automatically.
     pub is_independent: bool,
     /// The expected sum of a bank's balances. Defaults to the sum in the first read.
     pub total: Option<i64>,
@@ -23,13 +23,13 @@ pub struct Checker {
     pub allows_negative_balances: bool,
     /// The initial value of every register, string or counter. For transactions, it may be a map from key to value.
     pub initial: Datum,
-    /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Strict models from
-    /// repeatable read up imply it.
+    /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Implied by strict
+    /// models at repeatable read or stronger.
     pub has_linearizable_keys: bool,
-    /// For `rw-register`: whether each key's versions follow process order (`sequential-keys?`). Strong-session models
-    /// from repeatable read up imply it.
+    /// For `rw-register`: whether each key's versions follow process order (`sequential-keys?`). Implied by
+    /// strong-session models at repeatable read or stronger.
     pub has_sequential_keys: bool,
-    /// For `rw-register`: whether a write follows the version that its transaction read (`wfr-keys?`). The default is true.
+    /// For `rw-register`: whether writes follow reads within a transaction (`wfr-keys?`). The default is true.
     pub has_wfr_keys: bool,
     /// A multiplier for the search limits, beyond which a check is undecided. The default is 1.
     pub limit_scale: usize,
@@ -68,7 +68,7 @@ impl Checker {
     /// Checks a history.
     ///
     /// # Errors
-    /// When an operation does not belong to the model, or the history lacks something that the model needs.
+    /// When the model does not support an operation, or needs values or ordering that the history does not record.
     pub fn check(&self, history: &History) -> Result<Analysis, BadInput> {
         self.validate_input(history)?;
         let mut analysis = Analysis { notes: history.source.notes.clone(), ..Analysis::default() };

@@ -73,13 +73,13 @@ impl Datum {
         if let Self::Map(entries) = self { Some(entries) } else { None }
     }
 
-    /// Returns the value of a map's key.
+    /// Looks up a text key in a map.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&Self> {
         self.entries()?.iter().find(|(known, _)| known.text() == Some(key)).map(|(_, value)| value)
     }
 
-    /// Formats the value in at most about 160 characters.
+    /// Formats the value, eliding the middle if it exceeds 160 characters.
     #[must_use]
     pub fn brief(&self) -> String {
         let text = self.to_string();

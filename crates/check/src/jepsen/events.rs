@@ -22,7 +22,7 @@ pub struct EventCounts {
     pub other_lines: usize,
 }
 
-/// Information about a history's file, apart from its operations.
+/// Metadata collected while parsing a history file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Source {
     pub(super) counts: EventCounts,
@@ -54,7 +54,7 @@ impl Type {
     }
 }
 
-/// An invocation, a completion or a step of the nemesis.
+/// An invocation, a completion or a nemesis event.
 #[derive(Default)]
 pub(super) struct Event {
     pub(super) line: usize,
@@ -262,7 +262,7 @@ impl Pairing {
         if let Type::Completion(outcome) = kind {
             let is_nil_read = outcome == Outcome::Ok && !has_value && operation.is_read();
             history.complete(process, outcome, event.value, time);
-            // JSON writers often omit nulls, but an unknown field that only the completion has may hold the value.
+            // JSON writers often omit nulls. But if the completion adds an unknown field, it may be a misnamed `value`.
             let added = event.unknown & !self.fields[index].1;
             self.fields[index].1 |= event.unknown;
             if is_nil_read && added != 0 {

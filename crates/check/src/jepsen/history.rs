@@ -46,13 +46,13 @@ pub struct Operation {
     pub argument: Datum,
     /// The completion's value.
     pub result: Datum,
-    /// The completion's type. It is `Info` without a completion.
+    /// The completion's type, or `Info` if the operation never completed.
     pub outcome: Outcome,
     /// The index of the invocation among all events. It identifies the operation in explanations.
     pub invoked: usize,
     /// The index of the completion, if there is one.
     pub completed: Option<usize>,
-    /// The times of both events in nanoseconds, or 0.
+    /// The invocation and completion times in nanoseconds, or 0 if unknown.
     pub times: [u64; 2],
     /// The line of the invocation in its file, or 0.
     pub line: usize,
@@ -66,7 +66,7 @@ impl Operation {
         matches!(&*self.f, "read" | "get")
     }
 
-    /// Returns the index of the event by which the operation has certainly taken effect.
+    /// Returns the completion's event index if the operation succeeded.
     #[must_use]
     pub fn acknowledged(&self) -> Option<usize> {
         self.completed.filter(|_| self.outcome == Outcome::Ok)
@@ -97,7 +97,7 @@ pub struct BadInput {
     pub(super) text: String,
 }
 
-/// The operations of all clients, with any function and value, ordered by the indexes of their events.
+/// A Jepsen-style history: arbitrary client operations, ordered by event index.
 ///
 /// For sessions, replicas and causal consistency, see [`crate::history::SessionHistory`].
 #[derive(Clone, Debug, Default)]
@@ -129,7 +129,7 @@ impl History {
         self.source.counts
     }
 
-    /// Appends an invocation. An operation that the process still has in flight keeps its unknown outcome.
+    /// Appends an invocation. If the process already has an operation in flight, that one remains indeterminate.
     pub fn invoke(&mut self, process: i64, f: &str, argument: Datum, time: u64) -> &mut Operation {
         let index = self.operations.len();
         self.pending.insert(process, index);

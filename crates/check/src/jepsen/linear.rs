@@ -11,7 +11,7 @@ use crate::history::OperationId;
 use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
 use cell::Cell;
 
-/// The limits of witness minimization: the memory of each search in words, and the number of operations.
+/// Limits for shrinking a witness: memory per search in words, and the number of operations to try removing.
 const WITNESS_WORDS_MAX: usize = 1 << 18;
 const WITNESS_OPERATIONS_MAX: usize = 512;
 

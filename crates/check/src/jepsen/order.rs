@@ -30,11 +30,10 @@ impl Order {
 pub(super) struct ByTime {
     /// Each event's position when sorted by time.
     positions: Vec<usize>,
-    /// Whether `time` orders a successful operation before an invocation and the file does not, so that a valid history
-    /// may become invalid.
+    /// Whether sorting by `time` adds a real-time constraint, which could make a valid history invalid.
     pub(super) may_invalidate: bool,
-    /// Whether the file orders a successful operation before an invocation, `time` does not, and no `index` confirms
-    /// the file's order, so that an invalid history may become valid.
+    /// Whether sorting by `time` removes a real-time constraint, which could make an invalid history valid. False if
+    /// `index` confirms the file's order.
     pub(super) may_validate: bool,
 }
 

@@ -16,7 +16,7 @@ impl History {
     /// verdict, the check is undecided.
     ///
     /// # Errors
-    /// When the text is malformed, an event has no counterpart, or there is no operation.
+    /// When the text is malformed, its events cannot be paired, or there is no operation.
     pub fn read(bytes: &[u8]) -> Result<Self, BadInput> {
         Self::read_in_order(bytes, None)
     }
@@ -24,7 +24,7 @@ impl History {
     /// Like [`History::read`], but if `order` is given, it alone determines the order of events.
     ///
     /// # Errors
-    /// Also when an event lacks the field of that order.
+    /// As for `read`, and when an event lacks the field that `order` sorts by.
     pub fn read_in_order(bytes: &[u8], order: Option<Order>) -> Result<Self, BadInput> {
         let text = decode(bytes)?;
         let mut events = Events::default();
@@ -41,8 +41,8 @@ impl History {
         events.into_history(order)
     }
 
-    /// Estimates the bytes of memory that reading and checking this text takes, apart from the text and the search. It
-    /// errs on the high side, and is at most [`History::MEMORY_PER_BYTE_MAX`] times the text's length.
+    /// Conservatively estimates the bytes needed to parse and check this input, excluding the input itself and the
+    /// search. The result is at most [`History::MEMORY_PER_BYTE_MAX`] times the input's length.
     #[must_use]
     pub fn memory_needed(bytes: &[u8]) -> u64 {
         let (mut values, mut containers, mut is_in_atom) = (0, 0, false);
@@ -65,7 +65,7 @@ impl History {
         copies * (values + containers + bytes.len() as u64 + 3 * largest.max(values - event_start))
     }
 
-    /// An upper bound of [`History::memory_needed`] for each byte of text.
+    /// An upper bound on [`History::memory_needed`] per byte of input.
     pub const MEMORY_PER_BYTE_MAX: u64 = 1 << 10;
 }
 
@@ -73,7 +73,7 @@ impl Datum {
     /// Parses one value in EDN or JSON.
     ///
     /// # Errors
-    /// When the text is neither.
+    /// When the text is not a single valid value in either format.
     pub fn parse(text: &str) -> Result<Self, String> {
         let parse = |is_json| {
             let mut reader = Reader::new(text, is_json);

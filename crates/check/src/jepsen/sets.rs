@@ -92,7 +92,7 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
 
 /// Returns the final reads by index. They start after the last `add` and must contain every acknowledged element.
 ///
-/// `set-full` tolerates stale reads, so only reads marked `final?` count or, if none is, each process's last read.
+/// `set-full` tolerates stale reads, so it uses only reads marked `final?`, falling back to each process's last read.
 fn final_reads<'a>(model: Model, entries: &'a [Entry<'a>]) -> BTreeMap<usize, &'a Entry<'a>> {
     let additions = entries.iter().map(|entry| entry.operation).filter(|operation| !operation.is_read());
     let settled = additions.map(|add| add.acknowledged().unwrap_or(add.invoked)).max();

@@ -1,4 +1,4 @@
-//! A reader of EDN (<https://github.com/edn-format/edn>) as Clojure prints it, and of JSON. Tags and metadata are ignored.
+//! A parser for JSON and for EDN (<https://github.com/edn-format/edn>) as Clojure prints it. Ignores tags and metadata.
 //!
 //! JSON is parsed as EDN with different delimiters and atoms. Unlike `serde_json::Value`, this keeps large integers
 //! exact, exposes duplicate fields, and avoids copying values.
@@ -12,7 +12,7 @@ pub const DEPTH_MAX: usize = 64;
 
 const ODD_MAP: &str = "a map has a key without a value";
 
-/// A position in a text. After an error, `at` is the error's position.
+/// A cursor over the input. After an error, `at` is the error's byte offset.
 pub(super) struct Reader<'a> {
     text: &'a str,
     is_json: bool,

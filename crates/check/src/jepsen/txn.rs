@@ -1,5 +1,5 @@
-//! Transactions, checked as Elle does (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
-//! Observations", VLDB 14(3), 2020): infer Adya's dependencies from the values, and search them for cycles.
+//! A transaction checker modelled on Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+//! Observations", VLDB 14(3), 2020). It infers Adya's dependency graph from the values and searches it for cycles.
 
 mod append;
 mod consistency;
@@ -44,12 +44,12 @@ struct Txns<'a> {
     writers: Vec<BTreeMap<&'a Datum, Writer>>,
     /// The key and the transaction of each write.
     versions: Vec<(u32, u32)>,
-    /// Whether each transaction succeeded, or has an unknown outcome and a write that was read.
+    /// Whether each transaction is known to have committed: it succeeded, or is indeterminate and its write was read.
     is_committed: Vec<bool>,
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.
     found: Analysis,
-    /// Why the inferred dependencies are insufficient for a verdict, if they are.
+    /// The anomalies, if any, that the inferred dependencies cannot rule out.
     unknown: Option<String>,
 }
 
@@ -73,7 +73,7 @@ pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Ana
     }
     graph.add_client_orders(entries);
     graph.report_cycles(&checker.consistency, entries, &keys, analysis);
-    // A cycle of transactions explains the same anomaly better.
+    // Report a version cycle only as a last resort: a transaction cycle is a clearer witness.
     if analysis.anomalies.is_empty() {
         analysis.anomalies = cyclic;
     }

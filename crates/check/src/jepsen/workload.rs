@@ -1,4 +1,4 @@
-//! Jepsen's models as workloads of a simulation.
+//! Simulation workloads for Jepsen's models.
 
 #![allow(deprecated, reason = "implements the deprecated `Workload`")]
 
@@ -60,8 +60,7 @@ impl Model {
 }
 
 impl Checker {
-    /// The property that the clients' history is valid. Its name is `linearizable` or `valid_history`, depending on the
-    /// model.
+    /// Returns a property that checks the client history. It is named `linearizable` or `valid_history`, by model.
     #[must_use]
     pub fn property<P: Protocol>(&self) -> Property<P> {
         let checker = self.clone();
@@ -111,7 +110,6 @@ impl Workload {
 struct Recorder {
     checker: Checker,
     history: History,
-    /// Whether the checker has reached a verdict.
     is_decided: bool,
 }
 

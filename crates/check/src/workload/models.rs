@@ -19,9 +19,9 @@ pub struct Register(Option<u64>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RegisterOp {
-    /// The reply is the value, or `None` before the first write.
+    /// Reads the value, which is `None` before the first write.
     Read,
-    /// The reply is ignored.
+    /// Writes a value. The reply is ignored.
     Write(u64),
 }
 
@@ -82,7 +82,7 @@ impl Workload for KeyValue {
     }
 }
 
-/// A set that only grows.
+/// A grow-only set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Set(BTreeSet<u64>);
 
@@ -90,9 +90,9 @@ pub struct Set(BTreeSet<u64>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SetOp {
-    /// The reply is the members.
+    /// Reads all members.
     Read,
-    /// The reply is ignored.
+    /// Inserts a member. The reply is ignored.
     Insert(u64),
 }
 
@@ -128,9 +128,9 @@ pub struct Counter(i64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CounterOp {
-    /// The reply is the total.
+    /// Reads the total.
     Read,
-    /// The reply is ignored.
+    /// Adds to the total. The reply is ignored.
     Add(i64),
 }
 

@@ -36,8 +36,8 @@ impl Workload for Tickets {
     }
 }
 
-/// The violations in thirty calls to one peer, which loses its state before each call from `forgets_from` on. Every
-/// seventh reply is lost.
+/// Makes thirty calls to one peer and returns the violations. Starting at call `forgets_from`, the peer loses its state
+/// before every call. Every seventh reply is lost.
 fn violations<W: Workload>(property: Property<Nothing>, forgets_from: u64) -> Vec<String> {
     let (mut checker, mut state, mut rng) = (TraceChecker::new(&[property]), W::default(), Rng::new(1));
     for id in 1..=30 {

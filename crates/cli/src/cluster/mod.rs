@@ -1,4 +1,4 @@
-//! Searches and sweeps in shards: `--on`, `--shard`, `rumormill collect` and `rumormill merge`.
+//! Sharded searches and sweeps: `--on`, `--shard`, `rumormill collect` and `rumormill merge`.
 
 pub(crate) mod args;
 
@@ -61,8 +61,8 @@ pub(crate) fn run(
         coordinator.run_on_agents(&cluster, None)?;
         return coordinator.finish(None);
     }
-    // Only sbatch knows the effective job limit, which depends on Slurm's configuration, associations, QOS and the
-    // user's other jobs.
+    // Halve the shard count until `sbatch` accepts the array. The limit cannot be queried up front: it depends on
+    // Slurm's configuration, associations, QOS and the user's other jobs.
     let (array, submitted) = loop {
         let mut array = workbench.create_array(coordinator.results.job(), &cluster, Path::new(JOBS))?;
         let error = match array.submit(&coordinator.results.missing()) {

@@ -16,8 +16,8 @@ pub(in super::super) struct Resolved<'a> {
     pub guessed: usize,
 }
 
-/// Assigns a source to each ambiguous read. A candidate is impossible if it follows the read or was overwritten before
-/// it. A sole remaining candidate extends the causal order, so elimination is repeated. The rest are then guessed.
+/// Assigns a source to each ambiguous read. Eliminates candidates that follow the read or were overwritten before it.
+/// Each resolved read extends the causal order, so this repeats until a fixpoint. The remaining sources are guessed.
 ///
 /// # Errors
 /// When a read has no possible source, or the causal order is cyclic or too large.

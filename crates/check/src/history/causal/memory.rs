@@ -8,8 +8,7 @@ use super::{explain, too_large};
 /// Searches each session's happened-before relation for a contradiction. That relation is the least extension of the
 /// causal order in which write `a` precedes write `b` of the same key if the session read `b` after `a` happened.
 ///
-/// The relation of a session's last operation includes those of its earlier ones, so it suffices to consider all reads
-/// of a session together.
+/// The relation only grows along a session, so it suffices to check it once, for all of the session's reads.
 pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     order.index.chains.iter().try_for_each(|chain| {
         let mut relation = HappenedBefore::new(order, chain);
@@ -29,7 +28,7 @@ struct HappenedBefore<'o, 'i, 'a> {
     absent: Vec<Node>,
     /// The writes that the session read, sorted.
     read: Vec<Node>,
-    /// The past of each of those writes, if it is larger than its causal past.
+    /// The happened-before past of each write in `read`, or `None` if it equals the causal past.
     past: Vec<Option<Vec<u32>>>,
     /// The inferred edges, each with its target's index in `read`.
     edges: Vec<(Edge, usize)>,
@@ -100,14 +99,14 @@ impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
         more
     }
 
-    /// Adds the past of an edge's source to that of its target, and detects a cycle. Returns whether anything changed.
+    /// Propagates the source's past along `edge`, and records any cycle. Returns whether anything changed.
     fn apply_edge(&mut self, edge: Edge, place: usize) -> bool {
         let known = self.known(edge.from);
         self.contradicts |= self.order.is_in(edge.to, &known);
         self.extend_past(known, place)
     }
 
-    /// Merges `known` into the past of a write that was read. Returns whether anything changed.
+    /// Merges `known` into the past of the write `self.read[place]`. Returns whether anything changed.
     fn extend_past(&mut self, known: Vec<u32>, place: usize) -> bool {
         let past = self.past[place].as_deref().unwrap_or_else(|| self.order.past(self.read[place]));
         if known.iter().zip(past).all(|(known, past)| known <= past) {

@@ -17,7 +17,7 @@ pub(in super::super) enum Why {
     Token,
     /// The second operation read the first one's write.
     Reads,
-    /// Both write the key of this read, which returned the second's value with the first in its past.
+    /// Both operations write one key. This read returned the second write's value with the first in its causal past.
     Conflict(Node),
     /// Both write one key, and the second has the higher version.
     Version,
@@ -149,8 +149,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         session.into_iter().chain(token).chain(reads).chain(self.further[at].iter().copied())
     }
 
-    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). If there is a cycle, the error marks the operations
-    /// that are on or after one.
+    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). On failure, flags those reachable from a cycle.
     fn topological(&self) -> Result<Vec<Node>, Vec<bool>> {
         let mut next = vec![Vec::new(); self.index.len()];
         let mut waits_for = vec![0_u32; self.index.len()];
@@ -175,7 +174,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// Returns a cycle with few edges between sessions: the shortest through any edge into the nodes of one cycle.
+    /// Finds any cycle, then tries to find one with fewer cross-session edges through the edges into its nodes.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();
@@ -244,7 +243,7 @@ impl<'i, 'a> Relation<'i, 'a> {
     }
 }
 
-/// Ranks a cycle for display: by its edges between sessions, then by all its edges.
+/// The sort key for choosing a cycle to display: cross-session edges, then total edges.
 fn length(cycle: &[Edge]) -> (usize, usize) {
     (cycle.iter().filter(|edge| edge.why != Why::Session).count(), cycle.len())
 }

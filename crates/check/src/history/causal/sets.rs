@@ -35,7 +35,7 @@ fn reads(index: &Index<'_>) -> impl Iterator<Item = Node> {
     index.nodes().filter(|&node| matches!(index.operations[node as usize].kind, Kind::Members { .. }))
 }
 
-/// Returns the new reads-from edges that set reads imply: those from an update that alone explains a result.
+/// Infers a reads-from edge wherever exactly one update can explain a member's presence or absence in a set read.
 pub(super) fn shown(order: &Relation<'_, '_>) -> Vec<Edge> {
     let index = order.index;
     let mut edges = Vec::new();

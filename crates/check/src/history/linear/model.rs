@@ -21,14 +21,14 @@ pub trait Model {
         None
     }
 
-    /// Returns whether the operation never changes the state. If unsure, return false, which only costs time.
+    /// Returns whether the operation is read-only. Returning `false` is always safe, but slows the search.
     fn is_read(&self, operation: &Self::Operation) -> bool {
         let _ = operation;
         false
     }
 
-    /// Returns whether two operations have the same effect on every state and the same result, so that they are
-    /// interchangeable. If unsure, return false, which only costs time.
+    /// Returns whether two operations are interchangeable: they have the same result and the same effect on every
+    /// state. Returning `false` is always safe, but slows the search.
     fn is_alike(&self, one: &Self::Operation, other: &Self::Operation) -> bool {
         let _ = (one, other);
         false

@@ -147,7 +147,7 @@ impl<'s, M: Model> Search<'s, M> {
         self.mark(operation, true);
         let configuration = self.configuration(next.clone());
         let explain = CONFIGURATION_WORDS + configuration.further.len() + self.pending.len();
-        // Prune if this configuration was reached with a subset of these pending operations, which allows more.
+        // Prune if an earlier visit used only a subset of these pending operations: that visit subsumes this one.
         let earlier = self.tried.entry(configuration).or_default();
         if earlier.iter().any(|pending| pending.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
@@ -164,7 +164,7 @@ impl<'s, M: Model> Search<'s, M> {
         self.after[operation].is_none_or(|before| self.taken[before])
     }
 
-    /// Returns whether an equivalent operation that returns earlier can be linearized now, which is at least as good.
+    /// Returns whether an equivalent operation with an earlier response can be linearized instead.
     fn is_dominated(&self, operation: usize, state: &M::State) -> bool {
         let end = |operation: usize| match self.operations[operation].returned {
             Some(returned) => (returned, 0),

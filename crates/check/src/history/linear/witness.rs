@@ -8,8 +8,7 @@ use super::{Found, Model, Timed, search};
 /// The maximum number of operations listed before the offending one.
 const LISTED_MAX: usize = 4;
 
-/// Finds the first response that makes the history non-linearizable. The history before that response has a
-/// linearization, whose last operations are listed.
+/// Reports the first response that breaks linearizability, and the tail of a linearization of the history before it.
 pub(super) fn explain<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Verdict {
     let mut responses: Vec<usize> =
         (0..operations.len()).filter(|&place| operations[place].returned.is_some()).collect();

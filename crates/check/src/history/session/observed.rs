@@ -13,7 +13,6 @@ type Accesses = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
 struct Search<'o, 'i, 'a> {
     guarantee: Guarantee,
     order: &'o Relation<'i, 'a>,
-    /// The operations that make a write required, each with that write.
     required: Accesses,
 }
 
@@ -148,7 +147,7 @@ impl<'a> Search<'_, '_, 'a> {
         Verdict::violated(self.guarantee.name(), text, &operations)
     }
 
-    /// Returns a write that the reader's session read earlier and that follows `origin` in that operation's session.
+    /// Among the writes observed before `read` in its session, returns the last that follows `origin` in session order.
     fn seen_of(&self, origin: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];

@@ -143,7 +143,7 @@ fn a_write_without_a_response_counts_only_if_it_was_read() {
         build.session(2).read("y", 3).read("x", 1).read("x", 2);
     });
     assert_eq!(found(&late), [""; 3]);
-    // It still depends on its session's earlier operations.
+    // The pending write still depends on its session's earlier operations.
     let early = history(|build| {
         build.session(1).write("x", 1).write("y", 2).lost();
         build.session(2).read("y", 2).absent("x");
@@ -208,7 +208,7 @@ fn a_history_round_trips_through_json() {
     assert_eq!(serde_json::from_str::<SessionHistory>(&text).unwrap(), written, "{text}");
 }
 
-/// Guards the differential tests against a generator that misses a pattern.
+/// Ensures that the differential tests exercise every ordering violation.
 #[test]
 fn random_histories_include_valid_ones_and_each_order_violation() {
     use proptest::strategy::ValueTree;
@@ -243,7 +243,7 @@ proptest! {
         }
     }
 
-    /// Includes reported versions. Histories with few writes are also checked against all orders of their writes.
+    /// Histories with at most six writes are also checked by brute force over all write orders.
     #[test]
     fn convergence_with_versions_matches_the_definition(history in with_versions()) {
         let (naive, verdict) = (Naive::new(&history), causal::convergence(&history));

@@ -19,7 +19,7 @@ pub(super) enum Bug {
     UpdatesDoNotWait,
     /// A retried call is executed again.
     NoCallTable,
-    /// Among concurrent writes, the last to arrive at a replica wins there.
+    /// Each replica resolves concurrent writes by arrival order.
     ArrivalWins,
     /// Forced updates are executed in any causal order.
     ForcedIsCausal,
@@ -415,7 +415,7 @@ fn missing_optional_data_causes_no_false_violation() {
     assert!(decided * 10 >= checked * 9, "{decided} of {checked}");
 }
 
-/// The largest supported history, 10,000 operations, should take well under five seconds.
+/// The full run checks 10,000 operations, which should take well under five seconds.
 #[test]
 fn a_large_causal_history_is_decided() {
     let history = Store::history(Bug::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);

@@ -1,4 +1,4 @@
-//! Linearizability: hand-written histories, and differential tests against another checker on many small histories.
+//! Linearizability: example histories, and differential tests against Stateright on small random histories.
 
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -119,7 +119,7 @@ fn immediate_linearizability_checks_only_immediate_operations() {
 
 #[test]
 fn a_search_that_exceeds_its_limit_is_undecided() {
-    // Many concurrent additions of distinct amounts, and a total that no subset of them gives.
+    // Many concurrent additions of distinct amounts, and a total that matches no subset sum.
     let verdict = check(|build| {
         for session in 0..40 {
             build.session(session).add("n", 1 << session).during(0, 9);
@@ -188,8 +188,7 @@ fn kind(request: &Request, response: &Response) -> Kind {
     }
 }
 
-/// One step of a session: an invocation or a response. An operation takes effect at either of the two, and some
-/// responses are computed from an older state.
+/// A session's next invocation or response. The operation may take effect at either point, and reads may be stale.
 type Move = (u64, Request, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {
@@ -268,7 +267,7 @@ proptest! {
     }
 }
 
-/// Makes the operations sequential.
+/// Assigns the operations consecutive, non-overlapping intervals in one session.
 fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
     let at = |number: u64| Instant::from_nanos(number);
     let timed = |(number, operation): (u64, O)| {

@@ -75,7 +75,7 @@ impl Naive {
         self.consistency() && self.is_completed(&mut Vec::new(), &writes)
     }
 
-    /// Returns whether the prefix `order` can be extended to such a total order.
+    /// Returns whether the prefix `order` extends to a total order that satisfies `has_winners`.
     fn is_completed(&self, order: &mut Vec<usize>, writes: &[usize]) -> bool {
         if order.len() == writes.len() {
             return (0..self.operations.len()).all(|read| {

@@ -54,7 +54,7 @@ pub(super) fn reads_and_writes() -> impl Strategy<Value = SessionHistory> {
     })
 }
 
-/// Like `reads_and_writes`, with reported versions on some writes. They are often inconsistent.
+/// Like `reads_and_writes`, but gives some writes versions, which often contradict the reads.
 pub(super) fn with_versions() -> impl Strategy<Value = SessionHistory> {
     let clocks = prop::collection::vec(prop::option::weighted(0.7, 0..8_u64), 32);
     (reads_and_writes(), clocks, any::<bool>()).prop_map(|(mut history, clocks, in_time)| {

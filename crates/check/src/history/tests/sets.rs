@@ -201,7 +201,7 @@ fn a_removal_that_undoes_a_later_insert_is_detected() {
     assert!(Promise::ExactlyOnce.check(&build.history()).is_violated());
 }
 
-/// A read that finds a member gone has its removal in its causal past, and with it the removal's own past.
+/// Observing a removal adds the removal and its dependencies to the read's causal past.
 #[test]
 fn a_set_read_causally_follows_the_updates_that_it_reflects() {
     let mut build = SessionHistory::build();
@@ -211,7 +211,7 @@ fn a_set_read_causally_follows_the_updates_that_it_reflects() {
     let Verdict::Violated(witness) = causal::consistency(&build.history()) else { panic!("nothing found") };
     assert_eq!(witness.pattern, "WriteCOInitRead");
     assert!(witness.operations.contains(&OperationId { session: 2, number: 1 }), "{witness}");
-    // Likewise, a read that finds a member has observed its insert.
+    // Likewise, observing a member adds its insert to the read's causal past.
     let mut build = SessionHistory::build();
     build.session(2).write("x", 1).insert("s", "a");
     build.session(1).members("s", &["a"]).absent("x");

@@ -17,7 +17,7 @@ enum Stage {
 
 pub(super) struct SingleCopy {
     rng: Rng,
-    /// Each key's values in write order. `totals` is the same for the counter.
+    /// Each key's successive values. `totals` holds the counter's.
     values: Vec<Vec<u64>>,
     totals: Vec<i64>,
     /// The percentage of reads that return an older value.
@@ -117,7 +117,7 @@ fn a_large_linearizable_history_is_accepted() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(300, 3_000)))]
 
-    /// The zone algorithm applies because no value is written twice.
+    /// Gibbons and Korach's zone algorithm applies because no value is written twice.
     #[test]
     fn the_zone_algorithm_agrees_with_the_search(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
         let history = SingleCopy::history(seed, operations, sessions, 1, 20);

@@ -1,4 +1,4 @@
-//! Necessary conditions for the linearizability of one register, which need no search.
+//! Necessary conditions for a register's linearizability that can be checked without a search.
 
 use std::collections::BTreeMap;
 
@@ -53,8 +53,7 @@ impl<'a> Cell<'a> {
         })
     }
 
-    /// Returns a candidate initial value: one observed before any write of it began and before any other write
-    /// succeeded.
+    /// Returns the first value read if no write explains it, which suggests a different initial value.
     pub(super) fn other_initial(&self) -> Option<&'a str> {
         let (read, value, end) = self.reads().min_by_key(|(.., end)| *end)?;
         let explains = |(entry, _, written): &(&Entry<'_>, _, Option<&str>)| {

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::{BadInput, Call, Cell, Checker, Datum, Entry, Specification, search};
 use crate::history::linear::{self, Found};
 
-/// A value that satisfies every read.
+/// A wildcard that matches every read.
 const ANY: u32 = u32::MAX;
 
-/// A read or a write. Keys and values are numbered.
+/// A read or a write, with its key and value interned as integers.
 #[derive(PartialEq)]
 pub(super) struct Step {
     is_write: bool,

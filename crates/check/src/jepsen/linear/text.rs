@@ -142,9 +142,9 @@ impl<'a> Specification<'a> for Register<'a> {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
-    /// A prefix of an observed text: the index of the first such text, and the length.
+    /// A prefix of an observed string, as (index of the first matching string, prefix length).
     Prefix(u32, u32),
-    /// Any other text.
+    /// Any other string.
     Unobserved,
     /// An unknown state, which satisfies every precondition.
     Any,
@@ -176,8 +176,8 @@ impl Text<'_> {
 
 impl<'a> linear::Model for Text<'a> {
     type Operation = Access<'a, State>;
-    /// The string, and whether the last operation was optional. Overwriting an optional operation at once is pruned,
-    /// because it equals omitting that operation.
+    /// The string, and whether the last operation was optional. The search never overwrites an optional operation
+    /// immediately, because that is equivalent to omitting it.
     type State = (State, bool);
 
     fn start(&self) -> Self::State {

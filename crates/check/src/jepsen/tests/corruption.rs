@@ -1,4 +1,4 @@
-//! Tests that corrupting the file of an invalid history never makes it pass without a warning.
+//! Tests that file corruption never makes an invalid history pass without a warning.
 
 use rumormill_core::Rng;
 

@@ -14,7 +14,7 @@ fn verdict(checker: &Checker, history: Result<History, String>) -> String {
     format!("{verdict}: {}", anomalies.chain(analysis.undecided).chain(analysis.notes).collect::<Vec<_>>().join("\n"))
 }
 
-/// `expected` is the verdict, a colon, and a part of the messages.
+/// `expected` has the form `verdict: substring`, where the substring must occur in the messages.
 #[track_caller]
 fn assert_verdict(checker: &Checker, history: Result<History, String>, expected: &str) {
     let (actual, (start, part)) = (verdict(checker, history), expected.split_once(':').unwrap());

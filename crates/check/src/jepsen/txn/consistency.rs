@@ -2,7 +2,7 @@
 
 use super::cycles::{PROCESS, REALTIME, Shape};
 
-/// An isolation level, and the order that clients must observe.
+/// An isolation level, optionally strengthened with process or real-time order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Consistency {
     isolation: Isolation,

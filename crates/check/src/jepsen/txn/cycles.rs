@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::{Analysis, Consistency, Datum, Entry};
 
-/// The kinds of edges, as bits.
+/// Bit flags for the edge kinds.
 pub(super) const WW: u8 = 1;
 pub(super) const WR: u8 = 2;
 pub(super) const RW: u8 = 4;
 pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
-/// The edge count at which `Graph::add_all` stops adding edges. A truncated graph without a cycle is undecided.
+/// The edge count at which `Graph::add_all` stops adding edges. If no cycle is found then, the verdict is undecided.
 pub(super) const EDGES_MAX: usize = 1 << 24;
 
 /// The cycle search tries at most `max(CANDIDATES_MIN, VISITS_MAX / states)` starting edges.

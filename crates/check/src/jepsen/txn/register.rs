@@ -25,7 +25,7 @@ impl Access {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Precedence {
     versions: [u32; 2],
-    /// Whether the later transaction only read the later version.
+    /// Whether the second transaction read the second version rather than writing it.
     is_read: bool,
     txns: [u32; 2],
 }
@@ -76,8 +76,7 @@ pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
         else {
             continue;
         };
-        // Within a cycle, `ww` edges inferred from a stale read would make it look like a write cycle. Omit them, so
-        // that the reported cycle shows the read.
+        // Omit edges inferred from a read inside a version cycle, or a stale read would be reported as a write cycle.
         if !is_read || components[2 * from as usize] != components[2 * to as usize] {
             txns.graph.add(earlier, later, WW, key);
             readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));
@@ -179,7 +178,7 @@ fn contradictions(txns: &mut Txns<'_>, precedences: &[Precedence], order: u8) ->
     for (precedence, index) in precedences.iter().zip(0..) {
         graph.add(precedence.versions[0], precedence.versions[1], WW, index);
     }
-    // Only an initial version that follows another can be in a cycle.
+    // The initial version precedes all others, so any edge into it closes a cycle.
     for &Precedence { versions: [from, to], .. } in precedences.iter().filter(|it| it.versions[1] >= written) {
         graph.add(to, from, WW, u32::MAX);
     }
