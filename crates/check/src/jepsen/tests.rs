@@ -106,7 +106,7 @@ fn the_witness_of_a_stale_read_has_two_operations() {
 }
 
 #[test]
-fn keys_of_registers_are_independent() {
+fn register_keys_are_checked_independently() {
     let read = |value| {
         events(&format!("0 invoke write [1 5] | 0 ok write [1 5] | 0 invoke read [2 nil] | 0 ok read [2 {value}]"))
     };
@@ -142,7 +142,7 @@ fn counter_set_and_bank_anomalies_are_detected() {
 }
 
 #[test]
-fn each_anomaly_is_forbidden_at_its_isolation_level_and_above() {
+fn each_anomaly_is_forbidden_at_its_isolation_level_and_allowed_at_a_weaker_one() {
     let long_fork = ["[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y []]", "[:r :x []] [:r :y [1]]"];
     let aborted = events("0 invoke txn [[:append :x 1]] | 0 fail txn nil | 1 invoke txn [] | 1 ok txn [[:r :x [1]]]");
     let stale = events("0 invoke txn [] | 0 ok txn [[:append :x 1]] | 1 invoke txn [] | 1 ok txn [[:r :x []]]");

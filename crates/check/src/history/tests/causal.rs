@@ -57,7 +57,7 @@ fn the_litmus_histories_have_their_published_verdicts() {
 }
 
 #[test]
-fn each_bad_pattern_has_an_explanation() {
+fn bad_patterns_are_explained_in_the_witness() {
     let out_of_thin_air = history(|build| _ = build.session(1).write("x", 1).read("x", 9));
     assert_eq!(found(&out_of_thin_air), ["ThinAirRead"; 3]);
     let expected = "session 1 read x = 9, but no operation wrote that value to x";
@@ -109,7 +109,7 @@ fn each_bad_pattern_has_an_explanation() {
 }
 
 #[test]
-fn reading_a_later_write_of_its_own_session_is_a_cycle() {
+fn reading_a_later_write_of_the_same_session_is_a_cycle() {
     let future = history(|build| _ = build.session(1).read("x", 1).write("x", 1));
     assert_eq!(found(&future), ["CyclicCO"; 3]);
 }
@@ -132,7 +132,7 @@ fn a_session_token_carries_the_causal_past() {
 }
 
 #[test]
-fn a_write_without_a_response_counts_only_if_it_was_read() {
+fn a_pending_write_counts_only_if_it_was_read() {
     let unread = history(|build| {
         build.session(1).write("x", 1).write("x", 2).lost().read("x", 1);
     });

@@ -70,7 +70,7 @@ fn concurrent_operations_may_linearize_in_any_order() {
 }
 
 #[test]
-fn operations_that_meet_at_an_instant_are_concurrent_across_sessions() {
+fn operations_with_touching_intervals_are_concurrent_only_across_sessions() {
     let touching = |session: u64| {
         check(|build| {
             build.session(1).write("x", 1).during(0, 1);
@@ -82,7 +82,7 @@ fn operations_that_meet_at_an_instant_are_concurrent_across_sessions() {
 }
 
 #[test]
-fn an_operation_without_a_response_takes_effect_at_most_once() {
+fn a_pending_operation_takes_effect_at_most_once() {
     let unanswered = |totals: &[i64]| {
         check(|build| {
             build.session(1).add("n", 1).unanswered(0);

@@ -117,7 +117,7 @@ fn a_final_read_must_return_the_newest_write() {
 }
 
 #[test]
-fn no_call_is_executed_twice() {
+fn duplicate_and_uninvoked_executions_violate_exactly_once() {
     let once = |executed: &[(u64, u64)]| {
         verdict_text(Promise::ExactlyOnce, |build| {
             build.session(1).add("n", 1).add("n", 2).lost();

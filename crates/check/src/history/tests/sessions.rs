@@ -29,7 +29,7 @@ fn a_consistent_history_satisfies_all_four_guarantees() {
 }
 
 #[test]
-fn missing_an_own_write_violates_read_your_writes() {
+fn a_session_that_misses_its_own_write_violates_read_your_writes() {
     let (found, text) = broken(|build| _ = build.session(3).write("x", 5).absent("x"));
     assert_eq!(found, ["ReadYourWrites"]);
     assert_eq!(

@@ -31,7 +31,7 @@ fn edn(text: &str) -> String {
 }
 
 #[test]
-fn values_and_keys_in_other_fields_are_not_guessed() {
+fn misnamed_value_fields_and_ambiguous_keys_are_reported() {
     let write = "0 invoke write :value 1 | 0 ok write :value 1 | 1 invoke read";
     let keyed = "0 invoke write :key 1 :value 1 | 0 ok write | 1 invoke read :key 2 | 1 ok read :value nil";
     for (model, history, expected) in [
@@ -168,7 +168,7 @@ fn transactions_may_omit_process_ids_and_read_values() {
 }
 
 #[test]
-fn initial_values_can_be_set_and_are_suggested() {
+fn the_initial_option_is_honored_and_suggested_when_missing() {
     for (model, initial, history, without) in [
         ("cas-register", "0", "read 0 | cas [0 3]", "invalid: --initial"),
         ("cas-register", "0", "cas [0 3] | write 0", "invalid: --initial"),
@@ -251,7 +251,7 @@ fn every_final_read_of_a_set_is_checked() {
 }
 
 #[test]
-fn the_versions_of_a_register_follow_the_chosen_orders() {
+fn version_order_is_inferred_from_real_time_process_order_or_wfr_as_configured() {
     let stale = |reader| {
         let txns = [(0, "[:w :k 10]"), (0, "[:w :k 20]"), (reader, "[:r :k 10]")];
         Ok(events(
