@@ -3,9 +3,9 @@
 //! A collection has an id, and each step must be complete on all nodes before the next begins:
 //!
 //! 1. [`Dht::begin_collection`]. From now on the node records the blocks that are written to it, and hands off no keys,
-//!    so that a new block stays on a node that knows it to be new.
-//! 2. [`Dht::roots`], once all uploads that began earlier have ended. If the nodes' ranges make up the circle, these
-//!    are all roots, and everything that is reachable from them is marked.
+//!    so that a new block stays on a node that will protect it from the sweep.
+//! 2. [`Dht::roots`], once all earlier uploads have ended. If the nodes' ranges cover the circle, no root is missing,
+//!    and every block reachable from the roots is marked.
 //! 3. [`Dht::sweep_blocks`] of the unmarked blocks. It keeps the new ones, and anti-entropy does not restore the
 //!    others.
 //! 4. [`Dht::end_collection`].
@@ -37,7 +37,7 @@ pub(super) struct Collection {
 pub struct Roots {
     /// The owned ranges for which the node has every key.
     pub ranges: Vec<Range>,
-    /// Each key with the root of its content, from all ranges.
+    /// `(key, content root)` pairs for all stored keys, including those outside `ranges`.
     pub keys: Vec<(Id, Id)>,
 }
 
@@ -107,7 +107,7 @@ impl Dht {
         self.collection.take_if(|collection| now.since(collection.since) > TIMEOUT);
     }
 
-    /// Keeps a block that a client writes from being swept.
+    /// Protects a newly written block from the sweep.
     pub(super) fn protect(&mut self, key: Id, versions: &Versions) {
         if let Some(collection) = self.collection.as_mut().filter(|_| versions.block().is_some()) {
             collection.written.insert(key);

@@ -55,7 +55,7 @@ pub struct Config {
     pub quota: Option<u64>,
     /// The attack that the attackers perform, if any.
     pub attack: Option<Attack>,
-    /// The peers from this number on are attackers.
+    /// The lowest peer number of an attacker.
     pub(super) attackers: u32,
     /// Injected bug, to show that the checks find it.
     #[doc(hidden)]
@@ -72,7 +72,7 @@ pub enum InjectedBug {
     /// A leaving node still stores keys for others. Nodes that leave together hand their keys to each other, and all
     /// delete them.
     LeavingNodesStore,
-    /// A node answers that a key is missing although none of the key's replicas is up.
+    /// A node reports a key as missing even when all its replicas are down.
     NoCoverage,
     /// Tombstones expire after 100 ms, before every replica has them, so deleted values come back.
     ForgetsTombstones,

@@ -26,7 +26,6 @@ pub(super) struct Calls {
     full: BTreeSet<PeerId>,
 }
 
-/// An in-flight call.
 #[derive(Clone, Debug, Serialize)]
 struct Call {
     #[serde(rename = "asker")]
@@ -48,7 +47,7 @@ struct Call {
     /// The length of the prefix of `nodes` that has been contacted.
     asked: usize,
     answered: SmallVec<[PeerId; 4]>,
-    /// The number of responses from replicas whose data is complete, as far as they know.
+    /// The number of responses from replicas that report their data as complete.
     #[serde(rename = "whole")]
     complete_responses: usize,
     /// The fingerprint of each response, in the order of `answered`.
@@ -113,7 +112,7 @@ impl Calls {
         self.open.len()
     }
 
-    /// Sets the first ticket. Those of an earlier incarnation must not be reused, as responses may still be in flight.
+    /// Sets the first ticket. Tickets must not be reused after a restart, as responses may still be in flight.
     pub(super) fn set_first_ticket(&mut self, number: u64) {
         self.next = number;
     }

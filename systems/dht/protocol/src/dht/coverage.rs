@@ -114,7 +114,7 @@ impl Dht {
         1 + self.ring.neighbors().successors().len()
     }
 
-    /// Handles a change of neighbors. Only a graceful leave lowers the quorum that is awaited after a restart.
+    /// Handles a change of neighbors. Only a graceful leave lowers the quorum required after a restart.
     pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
         if !self.is_isolated() {
             self.coverage.awaited = 0;
@@ -124,8 +124,7 @@ impl Dht {
         self.set_coverage(cx, Record { quorum, ..record });
     }
 
-    /// Records that this node has received all keys of these ranges. Coverage is limited to `reach`, the arc that it
-    /// replicates.
+    /// Records that this node has received all keys in `ranges`. Coverage is limited to `reach`, its replicated arc.
     pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
         let mut record = self.coverage.record;
         while ranges.iter().any(|&range| record.extend(range)) {}

@@ -31,7 +31,6 @@ pub(super) struct HintedHandoff {
     skipped: Vec<PeerId>,
 }
 
-/// The state of a graceful leave.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Leaving {
     /// The deadline for the handoff.
@@ -105,8 +104,7 @@ impl Dht {
         }
     }
 
-    /// Handles the lookup result for a key. If the key awaits handoff, sends it and all others up to the owner's
-    /// position to `owners`.
+    /// Handles a lookup result. If `key` awaits handoff, sends `owners` all keys from `key` up to the owner's position.
     pub(super) fn hand_off(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
         let Some(job) = self.handoff.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
         let Some(owner) = owners.first() else { return };

@@ -146,7 +146,7 @@ impl KeyStore {
         self.index.iter().filter(|(_, summary)| summary.has_block).map(|(key, _)| *key)
     }
 
-    /// Each key that refers to content, with the content's root.
+    /// Returns a `(key, content root)` pair for each reference to content.
     pub(super) fn roots(&self) -> impl Iterator<Item = (Id, Id)> {
         self.roots.iter().flat_map(|(key, roots)| roots.iter().map(|root| (*key, *root)))
     }
@@ -212,8 +212,8 @@ impl KeyStore {
         record.is_some() && self.change(cx, hash, record, |versions, _| Ok(versions.remove_block())) == Ok(true)
     }
 
-    /// Removes expired values, and tombstones after twice their retention. During the second half a tombstone is left
-    /// out of anti-entropy, so that it does not return to a node that has already removed it.
+    /// Removes expired values, and tombstones older than twice `remember`. A tombstone older than `remember` is
+    /// excluded from anti-entropy, so that it does not return to a node that has already removed it.
     pub(super) fn sweep(&mut self, cx: &mut Context<'_, Dht>, remember: Duration) {
         let now = cx.now;
         let due = |(key, summary): (&Id, &Summary)| (summary.expires <= now).then_some(*key);
@@ -234,8 +234,7 @@ impl KeyStore {
         self.evict(cx);
     }
 
-    /// Changes a key's record and writes it if it differs. `change` returns whether the replicas must learn of the
-    /// change.
+    /// Applies `change` to a record and persists any difference. `change` returns whether replication is needed.
     fn change(
         &mut self,
         cx: &mut Context<'_, Dht>,
@@ -291,8 +290,8 @@ impl KeyStore {
         record.is_some()
     }
 
-    /// Evicts the oldest records while the cache is too large. Reads see only durable writes, so it stops at a record
-    /// that the disk does not yet return.
+    /// Evicts the oldest records while the cache is too large. Stops at a record that is not yet durable, because a
+    /// disk read would miss it.
     fn evict(&mut self, cx: &Context<'_, Dht>) {
         let Some(limit) = cx.config.cache_bytes else { return };
         while let Some(&key) = self.eviction_order.front() {

@@ -118,7 +118,7 @@ impl Load {
         self.false_misses
     }
 
-    /// Counts a read that found `key` missing.
+    /// Counts a false miss if this node's last acknowledged write to `key` stored a value.
     pub(super) fn note_miss(&mut self, key: Id) {
         self.false_misses += usize::from(matches!(self.mine.get(&key), Some(Mine { acknowledged: Some(Some(_)), .. })));
     }
@@ -130,7 +130,6 @@ impl Load {
     }
 }
 
-/// Returns a peer's key with this number.
 fn key(peerid: u32, number: u64) -> Id {
     Id::of(format!("{peerid}/{number}").as_bytes())
 }
@@ -154,7 +153,6 @@ impl Dht {
         cx.set_timer(pause, Timer::Load);
     }
 
-    /// Issues the next call.
     pub(super) fn next_call(&mut self, cx: &mut Context<'_, Self>) {
         let operations = self.operations(cx);
         if self.load.finished >= operations {

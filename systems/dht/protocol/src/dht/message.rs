@@ -19,7 +19,7 @@ pub(super) const OVER_QUOTA: u64 = 1 << 63;
 pub(super) const IS_NEW: u64 = 1 << 63;
 
 /// A message between nodes. `ticket` identifies a call at its coordinator or a request of an anti-entropy session, and
-/// the response repeats it.
+/// is echoed in the response.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// A message of the underlying ring.
@@ -30,8 +30,7 @@ pub enum Message {
         ticket: u64,
         /// The key.
         key: Id,
-        /// If the sender believes that the receiver owns the key, a hash of the replicas that it assumes: see
-        /// [`Have::route`](Message::Have).
+        /// A hash of the sender's preference list, sent only to the presumed owner: see [`Have::route`](Message::Have).
         view: Option<u64>,
     },
     /// Read response: the replica's versions of the key.
@@ -128,7 +127,7 @@ pub enum Message {
     Fetched {
         /// The session's ticket.
         ticket: u64,
-        /// The number of requested keys that this response covers, from the first. Keys not stored are omitted.
+        /// This response covers the first `keys` requested keys, omitting any that the sender does not store.
         keys: u32,
         /// The versions.
         copies: ReplicaBatch,
@@ -147,7 +146,7 @@ pub enum Message {
     },
 }
 
-/// The response to the view of the replicas in a [`Message::Read`].
+/// The result of checking the `view` of a [`Message::Read`] against the responder's preference list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Route {
     /// The view is correct, or the request had none.
@@ -167,7 +166,7 @@ pub struct ReplicaBatch {
     pub now: Instant,
 }
 
-/// A replica's versions of one key, with the sender's clock reading, to which their timestamps are relative.
+/// A replica's versions of one key, with the sender's clock reading for converting their timestamps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaState {
     /// The versions.

@@ -153,7 +153,7 @@ impl Dht {
             match indication {
                 ring::Indication::Found { key, owners, .. } => {
                     if self.is_unknown_to(cx, &owners) {
-                        // The calls that wait for this lookup retry on their timeout.
+                        // Calls waiting for this lookup retry when they time out.
                         continue;
                     }
                     let owners = preference_list::distinct(owners);
@@ -175,7 +175,7 @@ impl Dht {
                     self.moved(cx);
                 }
                 ring::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
-                // The calls that wait for this lookup retry on their timeout.
+                // Calls waiting for this lookup retry when they time out.
                 ring::Indication::NotFound { .. } => {}
             }
         }

@@ -33,7 +33,7 @@ pub struct OwnedRanges {
     owners: BTreeMap<Id, ReplicatedRange>,
 }
 
-/// An anti-entropy round over the owned ranges, of which each virtual node has one.
+/// An anti-entropy round over the owned ranges, one per virtual node.
 #[derive(Clone, Debug, Serialize)]
 struct Round {
     ranges: Vec<Range>,
@@ -73,7 +73,7 @@ impl Dht {
         self.ring.owns(key) || self.owned_ranges.owners.values().any(is_kept)
     }
 
-    /// Whether this node's data for a key is complete, as far as it can know.
+    /// Whether this node believes that its data for `key` is complete.
     pub(super) fn has_complete_data(&self, cx: &Context<'_, Self>, key: Id) -> bool {
         let has = |range: &Range| range.has(key);
         let is_fresh = |replicated: &&ReplicatedRange| {
@@ -204,7 +204,7 @@ impl Dht {
         self.extend_coverage(cx, &ranges, reach);
     }
 
-    /// Handles a range announcement: an owner makes this node a replica, or a replica reports the range that it covers.
+    /// Handles a range announcement: an owner's replica assignment, or a replica's coverage report.
     pub(super) fn handle_replica_assignment(
         &mut self,
         cx: &mut Context<'_, Self>,

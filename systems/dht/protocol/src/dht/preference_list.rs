@@ -54,7 +54,7 @@ impl Routes {
         self.0.insert(upto, list);
     }
 
-    /// Evicts the route for a key, whose owner is wrong or unresponsive.
+    /// Evicts the route for `key`.
     pub(super) fn forget(&mut self, key: Id) {
         if let Some(upto) = self.find(key).map(|list| list.range.upto) {
             self.0.remove(&upto);
@@ -90,7 +90,7 @@ impl PreferenceList {
     }
 }
 
-/// Returns a hash of the first `copies` peers, by which nodes compare their views of a key's replicas.
+/// Hashes the first `copies` peers, so that nodes can compare their views of a key's replicas.
 pub(super) fn view(nodes: &[Node], copies: usize) -> u64 {
     nodes.iter().take(copies).fold(0, |sum, node| mix(sum ^ node.peer().0))
 }

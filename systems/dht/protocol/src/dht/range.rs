@@ -28,7 +28,7 @@ impl Range {
         is_all || (other.after != other.upto && self.has(other.upto) && first < last)
     }
 
-    /// Returns the part of the range after one of its identifiers, or `None` if that is the last.
+    /// Returns `(after, upto]`, or `None` if that is empty. `after` must be in the range.
     #[must_use]
     pub fn rest(self, after: Id) -> Option<Self> {
         (after != self.upto).then_some(Self { after, ..self })

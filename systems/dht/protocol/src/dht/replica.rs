@@ -57,13 +57,12 @@ impl Dht {
         }
         self.replicate(cx, (from, ticket), key, others);
         let versions = self.key_store.read(cx, key);
-        // The writer has not seen any siblings, so it must not receive a causal context that covers them.
+        // Return no causal context if there are siblings: the next write would overwrite them unseen.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
         self.send_or_handle(cx, from, Message::Kept { ticket, seen });
     }
 
-    /// Replicates a key to other peers.
     pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>, call: (PeerId, u64), key: Id, to: &[PeerId]) {
         let copy = self.replica_state(cx, key);
         for &peer in to {
@@ -102,7 +101,6 @@ impl Dht {
             .collect()
     }
 
-    /// Returns this node's versions of a key.
     fn replica_state(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
         ReplicaState { versions: self.key_store.read(cx, key).unwrap_or_default(), now: cx.now }
     }

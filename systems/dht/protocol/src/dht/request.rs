@@ -14,7 +14,7 @@ use rumormill_core::Bytes;
 pub enum Request {
     /// Reads a key. The response is [`Indication::Got`].
     Get {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The key. Use [`Id::of`] to derive one from a name.
         key: Id,
@@ -23,7 +23,7 @@ pub enum Request {
     },
     /// Writes a value. The response is [`Indication::Done`].
     Put {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The key.
         key: Id,
@@ -34,7 +34,7 @@ pub enum Request {
     },
     /// Deletes a key. The response is [`Indication::Done`].
     Delete {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The key.
         key: Id,
@@ -44,7 +44,7 @@ pub enum Request {
     /// Writes or deletes a value under a key that only this node can write: the [`signed_key`](super::signed_key) of
     /// its public key and the name. The response is [`Indication::Done`], with that key.
     Sign {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The hash of the name.
         name: Id,
@@ -58,7 +58,7 @@ pub enum Request {
     /// [`content::Builder`](crate::content::Builder), put the blocks a few at a time, and then put a [`Value::Content`]
     /// under the key.
     PutBlock {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The block, of 1 to [`BLOCK_MAX`](crate::content::BLOCK_MAX) bytes.
         block: Bytes,
@@ -67,7 +67,7 @@ pub enum Request {
     },
     /// Reads a block. The response is [`Indication::Block`].
     GetBlock {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The block's hash.
         hash: Id,
@@ -76,14 +76,14 @@ pub enum Request {
     },
     /// Finds a key's replicas. The response is [`Indication::Located`].
     Locate {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The key.
         key: Id,
     },
     /// Lists the keys that this node stores. The response is [`Indication::Held`].
     Held {
-        /// An id that the response repeats.
+        /// The request's id, echoed in the response.
         call: u64,
         /// The listing starts after this key, or at the first key for `None`.
         after: Option<Id>,
@@ -150,8 +150,7 @@ pub enum Indication {
         call: u64,
         /// The key.
         key: Id,
-        /// The preference list (the owner and its successors, each peer once, replicas first), or why the lookup
-        /// failed.
+        /// The preference list (the owner, then its successors on distinct peers), or why the lookup failed.
         result: Result<Vec<Node>, Failure>,
     },
     /// The response to [`Request::Held`].
@@ -172,7 +171,7 @@ pub enum Indication {
         /// The number of keys that could not be handed off. Other nodes may or may not have them.
         behind: usize,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer violated the protocol.
     Misbehaved {
         /// The sender.
         peer: PeerId,
@@ -271,7 +270,7 @@ pub struct Status {
     pub successors: Vec<Node>,
     /// The number of stored keys, including tombstones.
     pub keys: usize,
-    /// Hinted handoff backlog: how many of these keys are stored for other nodes until they take them.
+    /// Hinted handoff backlog: the number of keys waiting to be transferred to their replicas.
     #[doc(alias = "hinted_handoff")]
     pub strays: usize,
     /// The total size of all values in bytes.

@@ -1,8 +1,8 @@
 //! Signed values, which only their author can replace (the mutable items of BitTorrent's DHT, BEP 44).
 //!
 //! The key is derived from the author's public key and a name, so any node that knows the key can verify the value
-//! without an author registry or a third party. The author numbers its values and the highest number wins. Other writes
-//! are ordered and then replicated by one replica; these go unchanged to every replica, since none could alter them.
+//! without an author registry or a third party. The highest sequence number wins. Unlike an ordinary write, which one
+//! replica versions and forwards, a signed value goes directly to every replica.
 
 use rumormill_core::{Context, Signature};
 use serde::{Deserialize, Serialize};

@@ -10,13 +10,13 @@ mod space;
 use super::*;
 use crate::content::{Builder, Kind, Reader};
 
-/// Nodes that start as a ring, and their indications.
+/// A bootstrapped ring of test nodes, and the indications that they have emitted.
 struct Table {
     nodes: Vec<TestPeer<Dht>>,
     heard: Vec<(u64, Indication)>,
     /// The number of digests and fingerprints exchanged.
     hashes: usize,
-    /// The effects of each node's start.
+    /// The effects that each node emitted on startup.
     started: Vec<Vec<EffectOf<Dht>>>,
 }
 

@@ -18,12 +18,12 @@ use rumormill_core::Bytes;
 /// Maximum number of siblings. A write whose causal context lacks this many values is refused.
 pub const SIBLINGS_MAX: usize = 8;
 
-/// Maximum number of siblings after merging diverged replicas, including a block. The excess with the lowest dots is
-/// dropped, except for the first, which may be the block.
+/// Maximum number of siblings after merging diverged replicas, including a block. Beyond that, the siblings with the
+/// lowest dots are dropped, except the first, which may be the block.
 const MERGED_MAX: usize = 33;
 
-/// Maximum number of actors in a [`VersionVector`], which gains one whenever another replica begins to take writes of
-/// the key. At the limit, the actor with the fewest writes is pruned.
+/// Maximum number of actors in a [`VersionVector`]. Each replica that coordinates a write to the key adds one. Beyond
+/// the limit, the actor with the fewest writes is pruned.
 const ACTORS_MAX: usize = 64;
 
 /// The identity under which a replica numbers its writes of one key, for as long as it stores the key. A replica that
@@ -40,8 +40,8 @@ pub struct Dot {
     pub count: u64,
 }
 
-/// The causal context of a key: for each actor, the number up to which its writes were seen. A reader receives it with
-/// the values and passes it to its next write, which then replaces those values.
+/// The causal context of a key: the highest counter seen from each actor. A reader receives it with the values and
+/// passes it to its next write, which then replaces those values.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct VersionVector(#[serde(deserialize_with = "list")] SmallVec<[Dot; 1]>);
 
@@ -95,7 +95,7 @@ impl VersionVector {
         self.0.iter().copied()
     }
 
-    /// Encodes the vector, for clients that keep it elsewhere.
+    /// Encodes the vector as an opaque token for clients.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
@@ -144,7 +144,7 @@ const RETRIED_CALLS_MAX: usize = 8;
 /// The reserved actor of a block. A key has at most one block, whose hash is the key, and no write replaces it.
 const BLOCKS: Actor = Actor(0);
 
-/// The reserved actor of a signed value, whose count is the author's sequence number. Only a higher one replaces it.
+/// The reserved actor of a signed value. Its counter is the author's sequence number, and the highest wins.
 const AUTHOR: Actor = Actor(u64::MAX);
 
 /// Maximum size of a value with its author and signature.
@@ -351,7 +351,7 @@ impl Versions {
     /// Merges another replica's versions. Returns whether the siblings or the causal context changed.
     pub fn merge(&mut self, other: &Self, now: Instant) -> bool {
         let (dots, seen) = (self.dots().collect::<SmallVec<[Dot; 8]>>(), self.seen.clone());
-        // If a replica knows a retried call but has no sibling of it, the call was overwritten, under any of its dots.
+        // If a replica remembers a retried call but no longer stores its value, every copy of that write is obsolete.
         let is_old = |sibling: &Sibling, there: &Self| {
             there.again.contains(&sibling.call) && there.siblings.iter().all(|other| other.call != sibling.call)
         };

@@ -27,14 +27,14 @@ pub struct Config {
     /// The length r of a successor list, 1 to [`SUCCESSORS_MAX`]. Up to r − 1 consecutive nodes may fail at once, and a
     /// ring with more than r permanent members stays connected. A peer's virtual nodes all fail together.
     pub successors: usize,
-    /// Proximity neighbor selection: the candidates measured in each refresh of a finger. With 0, a finger is the first
+    /// Proximity neighbor selection: the number of candidates probed per finger refresh. With 0, a finger is the first
     /// node in its interval.
     pub proximity: usize,
     /// The number of disjoint paths per lookup, 1 to 16. A liar corrupts only its own path. Recursive lookups use one.
     pub paths: usize,
     /// Kademlia's parameters.
     pub kademlia: kademlia::Settings,
-    /// Bootstrap nodes: this many peers start as an ideal ring, and the others join it.
+    /// The number of bootstrap peers, which start as an ideal ring. The other peers join it.
     #[doc(alias = "bootstrap")]
     pub founders: u32,
     /// End of the bootstrap phase: a peer that first boots later joins the ring instead of creating it.
@@ -65,11 +65,11 @@ pub struct Config {
     virtual_nodes: Arc<[u64]>,
     /// The number of synthetic lookups of each peer.
     lookups: Arc<[u64]>,
-    /// The bootstrap nodes in ring order, with the peer ids of a simulation.
+    /// The bootstrap nodes in ring order, precomputed for simulated peer ids.
     table: Arc<[Node]>,
-    /// The peers from this number on misroute lookups.
+    /// Peers with this number or higher misroute lookups.
     liars: u32,
-    /// The peers from this number on mount an eclipse attack.
+    /// Peers with this number or higher mount an eclipse attack.
     eclipsers: u32,
     /// The colluding malicious nodes, in ring order.
     accomplices: Arc<[Node]>,

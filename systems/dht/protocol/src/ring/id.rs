@@ -47,8 +47,7 @@ impl Id {
         std::array::from_fn(|index| self.0[index / 8].to_be_bytes()[index % 8])
     }
 
-    /// Replaces the last 64 bits with the suffix of a signed key, which holds only its author's values. No hash ends in
-    /// this suffix by accident.
+    /// Replaces the last 64 bits with the suffix that marks a signed key. An accidental match is negligibly likely.
     #[must_use]
     pub(crate) const fn into_signed_key(self) -> Self {
         let Self([first, second, third, _]) = self;
@@ -109,7 +108,7 @@ impl Id {
         Self(std::array::from_fn(keep))
     }
 
-    /// Returns whether it lies in the open clockwise interval `(after, before)`. Equal bounds exclude only themselves.
+    /// Returns whether `self` is in the open clockwise interval `(after, before)`. `(x, x)` contains every id but `x`.
     #[must_use]
     pub fn is_between(self, after: Self, before: Self) -> bool {
         let (here, end) = (after.distance(self), after.distance(before));

@@ -23,7 +23,7 @@ pub(super) struct Load {
     found: BTreeMap<Id, Node>,
 }
 
-/// A lookup's result, which counts only once one of the owners responds, since a client would contact them too.
+/// A lookup result awaiting a liveness check. It counts only once an owner responds, as a real client would require.
 #[derive(Clone, Debug, Serialize)]
 struct Check {
     key: Id,
@@ -57,7 +57,6 @@ impl Ring {
         }
     }
 
-    /// Starts the next lookup.
     pub(super) fn start_synthetic_lookup(&mut self, cx: &mut Context<'_, Self>) {
         if self.phase == Phase::Member && self.load.started < cx.config.lookups(self.seat.peerid) {
             self.load.started += 1;

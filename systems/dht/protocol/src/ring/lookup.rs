@@ -75,7 +75,7 @@ impl Lookup {
         }
     }
 
-    /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
+    /// Handles the response to a query sent to `from`. `place` is the virtual node that actually responded.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         match self {
             Self::Chord(lookup) if place == from.place() => lookup.hear(from, step),

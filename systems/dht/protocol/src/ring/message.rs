@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Id, Node};
 
-/// A message between ring nodes. A response repeats its request's ticket. A `place` is the index of one of a peer's
-/// virtual nodes, from 0.
+/// A message between ring nodes. A response echoes its request's ticket. A `place` is a 0-based virtual node index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Stabilize request: asks for the receiver's predecessor and successor list.
@@ -48,7 +47,7 @@ pub enum Message {
     Found {
         /// The RPC's ticket.
         ticket: u64,
-        /// The sender's virtual node that responds.
+        /// The responding virtual node.
         place: u16,
         /// The next step of the lookup.
         step: Step,
@@ -99,7 +98,7 @@ pub struct RecursiveLookup {
     pub number: u64,
     /// The key.
     pub key: Id,
-    /// The number of nodes that have accepted it.
+    /// The number of hops so far.
     pub hops: u32,
     /// The number of hops that timed out.
     pub timeouts: u32,

@@ -11,18 +11,17 @@ use super::{Config, Id, Message, Node, Phase, Ring, Step};
 const NEARER_NODES: usize = 4;
 
 impl Ring {
-    /// Responds to a lookup query.
     pub(super) fn handle_find(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
         let (before, step) = self.respond_to(cx.config, key);
         cx.send(to, Message::Found { ticket, place: before.place(), step });
     }
 
-    /// Returns the response to another node's query, which a liar falsifies, and the virtual node that gives it.
+    /// Returns the responding virtual node and its response to a remote query. A liar falsifies the response.
     pub(super) fn respond_to(&self, config: &Config, key: Id) -> (Node, Step) {
         if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
     }
 
-    /// Returns the honest next step for a key, and the virtual node that gives it.
+    /// Returns the responding virtual node and the honest next step for `key`.
     pub(super) fn step(&self, config: &Config, key: Id) -> (Node, Step) {
         match config.overlay {
             Overlay::Chord => self.step_clockwise(config, key),

@@ -15,7 +15,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Returns a peer's virtual node with the index `place`, from 0.
+    /// Returns virtual node `place` (0-based) of `peer`.
     #[must_use]
     pub fn new(peer: PeerId, place: u16) -> Self {
         let mut name = [0; 10];
@@ -24,13 +24,13 @@ impl Node {
         Self { id: Id::of(&name), peer, place }
     }
 
-    /// Returns its position on the circle.
+    /// Returns the node's position on the circle.
     #[must_use]
     pub const fn id(self) -> Id {
         self.id
     }
 
-    /// Returns the peer that runs it.
+    /// Returns the peer that hosts this virtual node.
     #[must_use]
     pub const fn peer(self) -> PeerId {
         self.peer

@@ -1,5 +1,4 @@
-//! Starts and drives a node's lookups: for the layer above, for joining, for fingers and k-buckets, and for synthetic
-//! load.
+//! Starts and drives a node's lookups: client requests, joins, routing table refresh and synthetic load.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,7 +23,6 @@ pub(super) struct PendingLookups {
     next: u64,
 }
 
-/// An in-flight lookup.
 #[derive(Clone, Debug, Serialize)]
 struct Open {
     purpose: Purpose,
@@ -36,9 +34,9 @@ struct Open {
 pub(super) enum Purpose {
     /// A request from the layer above.
     Asked,
-    /// Finding a virtual node's position to join at.
+    /// Finding the position of a joining virtual node.
     Join,
-    /// Refreshing the finger for this power.
+    /// Refreshing the finger with this index.
     Finger(u32),
     /// Refreshing a k-bucket.
     Bucket,
@@ -165,7 +163,6 @@ impl Ring {
         }
     }
 
-    /// Handles the result of a successful lookup.
     pub(super) fn lookup_succeeded(
         &mut self,
         cx: &mut Context<'_, Self>,

@@ -17,7 +17,7 @@ use super::{Id, Indication, Message, Node, RecursiveLookup, Ring, Step, Timer};
 /// A recursive lookup is dropped after this many hops.
 const HOPS_MAX: u32 = 256;
 
-/// A recursive lookup is retransmitted after the time it takes to detect this many unresponsive nodes in sequence.
+/// The retransmission timeout of a recursive lookup, as a multiple of the time needed to detect a dead node.
 const RETRY_AFTER_TIMEOUTS: u32 = 8;
 
 /// This node's in-flight recursive lookups, keyed by unguessable numbers.

@@ -1,5 +1,4 @@
-//! Routing table refresh (Chord's `fix_fingers`, Kademlia's bucket refresh) in each round, and periodic partition
-//! recovery.
+//! Periodic routing table refresh (Chord's `fix_fingers`, Kademlia's bucket refresh) and partition recovery.
 
 use rumormill_core::Context;
 
@@ -9,14 +8,14 @@ use super::pending_lookups::Purpose;
 use super::rpc::RpcPurpose;
 use super::{BITS, Id, Message, Node, Ring};
 
-/// A node attempts partition recovery once in this many rounds.
+/// The mean number of rounds between attempts at partition recovery.
 const PARTITION_RECOVERY_ROUNDS: u64 = 16;
 
 /// For this many rounds after a restart, a node attempts partition recovery in every round.
 const RESTART_ROUNDS: u32 = 64;
 
 impl Ring {
-    /// Asks a peer that may be known from outside the ring for the successor of one of this peer's virtual nodes. This
+    /// Asks a random known peer, which may be in another ring, for the successor of a local virtual node. This
     /// merges the separate rings that form during a long partition (Shafaat, Ghodsi and Haridi, "Dealing with network
     /// partitions in structured overlay networks", Peer-to-Peer Networking 2(4), 2009).
     pub(super) fn recover_partition(&mut self, cx: &mut Context<'_, Self>) {
@@ -36,8 +35,8 @@ impl Ring {
         self.start_lookup_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
     }
 
-    /// Handles the owner that another peer found for a virtual node's id. A node of another ring is either a better
-    /// successor or, if the current one is closer, lacks this node as its predecessor. Both cases start a merge.
+    /// Handles the result of a partition recovery lookup. An owner from another ring is either a better successor, or
+    /// is notified of this node as a possible predecessor. Both cases start a merge.
     pub(super) fn handle_recovery_lookup(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
         let (Some(neighbors), Some(&owner)) = (self.virtual_nodes.get(place), owners.first()) else { return };
         if neighbors.is_better(owner) {
@@ -79,7 +78,7 @@ impl Ring {
         }
     }
 
-    /// Updates a finger from `owners`: the owner of the start of its interval, and that node's successors.
+    /// Updates finger `power` from `owners`, the lookup result for the start of the finger's interval.
     pub(super) fn fix_finger(&mut self, cx: &mut Context<'_, Self>, power: u32, owners: &[Node]) {
         let me = self.node();
         let others = || owners.iter().copied().filter(|node| node.peer() != me.peer());

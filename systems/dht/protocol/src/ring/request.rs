@@ -24,7 +24,7 @@ pub enum Indication {
     Joined,
     /// The node has left the ring.
     Left,
-    /// The node's neighbors have changed, and so its owned ranges may have.
+    /// The node's neighbors have changed, and possibly its owned ranges too.
     Moved,
     /// A lookup found a key's owner.
     Found {
@@ -45,7 +45,7 @@ pub enum Indication {
         /// The key.
         key: Id,
     },
-    /// A peer sent something that no correct peer sends.
+    /// A peer violated the protocol.
     Misbehaved {
         /// The sender.
         peer: rumormill_core::PeerId,

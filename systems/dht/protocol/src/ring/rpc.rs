@@ -22,7 +22,7 @@ pub(super) struct PendingRpcs {
 
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Rpc {
-    /// The node that is called.
+    /// The callee.
     of: Node,
     #[serde(rename = "why")]
     purpose: RpcPurpose,
@@ -43,7 +43,7 @@ pub(super) enum RpcPurpose {
     Missing(Node),
     /// Checks that the owner found by this synthetic lookup is live.
     Owner(u64),
-    /// Measures the round-trip time of a candidate for the finger of this power.
+    /// Measures the round-trip time of a candidate for the finger with this index.
     Near(u32),
     /// A query of an iterative lookup.
     Lookup { number: u64, key: Id },

@@ -77,7 +77,7 @@ impl Ring {
         cx.set_timer(pause, Timer::Stabilize);
     }
 
-    /// Looks up the position of the next virtual node: the first through a random peer, the others as a member.
+    /// Looks up the next virtual node's position: via a random peer for the first, via the routing table for the rest.
     pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
         if self.lookups.has(|purpose| purpose == Purpose::Join) {
             return;
@@ -157,7 +157,7 @@ impl Ring {
         self.virtual_nodes.get(place)?.first()
     }
 
-    /// Handles the first successor's response: queries its predecessor if that is nearer, or else notifies it.
+    /// Handles a stabilize response. Queries `before_it` if that is a nearer successor, and otherwise notifies `first`.
     pub(super) fn handle_successor(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -256,7 +256,7 @@ impl Ring {
         let me = cx.me;
         let is_other = |node: &Node| node.peer() != me;
         for place in self.virtual_nodes.iter() {
-            // All of this peer's virtual nodes leave, so name only neighbors of other peers.
+            // All local virtual nodes are leaving, so list only neighbors hosted by other peers.
             let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
             let mut predecessor = place.predecessor();
             for _ in 0..self.virtual_nodes.count() {

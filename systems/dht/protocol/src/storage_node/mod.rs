@@ -4,7 +4,7 @@
 //! peers that want it. A node that shares content periodically announces itself to the nodes that own the content's
 //! hash, so these act as its tracker (Cohen, "Incentives Build Robustness in BitTorrent", 2003).
 //!
-//! **Bounds.** Contents shared by one node: [`SHARED_MAX`].
+//! **Bounds.** Shares per node: [`SHARED_MAX`].
 
 mod protocol;
 
@@ -21,23 +21,23 @@ use crate::content::{Swarm, swarm};
 use crate::dht::{self, Dht, Failure};
 use crate::ring::{Id, Node};
 
-/// Maximum number of contents that a node shares. A directory counts as one.
+/// Maximum number of shares per node. A directory counts as one.
 pub const SHARED_MAX: usize = 10_000;
 
-/// The mean interval between announcements of a content, well below the time after which they expire.
+/// The mean interval between announcements of a share, well below their expiry time.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Shorter intervals for the first announcements, as lookups may find the wrong owners during startup or ring repair.
 const FIRST_ANNOUNCE_INTERVALS: [Duration; 3] =
     [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
 
-/// The delay before a failed lookup of a content's trackers is retried.
+/// The delay before a failed tracker lookup is retried.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
 /// The first call number that the node uses itself. The layer above must use lower ones.
 pub const OWN_CALLS: u64 = 1 << 63;
 
-/// The prefix of the disk keys that record the shared contents.
+/// The disk key prefix for shares.
 const SHARED: &[u8] = b"shared/";
 
 /// Configuration shared by all storage nodes.
@@ -54,10 +54,10 @@ pub struct Config {
 pub struct StorageNode {
     table: Dht,
     swarm: Swarm,
-    /// Each shared content with its generation, which invalidates the timers of an earlier share of the same content.
+    /// The generation of each share, by content ID. Sharing again after an unshare invalidates the earlier timers.
     shared: BTreeMap<Id, u64>,
     shares: u64,
-    /// The number of announcements made for each content.
+    /// The number of announcements made for each share.
     #[serde(rename = "greetings")]
     announcements: BTreeMap<Id, usize>,
     /// The content and generation of each pending tracker lookup, by call number.
@@ -79,13 +79,13 @@ impl StorageNode {
         &self.swarm
     }
 
-    /// Returns the roots of the shared contents.
+    /// Returns the root hash of each share.
     #[must_use]
     pub fn shared(&self) -> BTreeSet<Id> {
         self.shared.keys().copied().collect()
     }
 
-    /// Resumes sharing the contents recorded on disk.
+    /// Resumes the shares recorded on disk.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
         let mut shared = BTreeSet::new();
         cx.scan(SHARED, |key, _| {
@@ -98,7 +98,7 @@ impl StorageNode {
         }
     }
 
-    /// Downloads the missing blocks of a content, and seeds it.
+    /// Downloads any missing blocks under `root`, and seeds the content.
     fn share(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.len() >= SHARED_MAX && !self.shared.contains_key(&root) {
             let why = "the node has reached its limit of shared content";
@@ -113,7 +113,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Fetch { root, holders: Vec::new() });
     }
 
-    /// Stops downloading and seeding a content, and removes it.
+    /// Stops downloading and seeding the content under `root`, and removes it.
     fn unshare(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.remove(&root).is_some() {
             self.announcements.remove(&root);
@@ -123,7 +123,7 @@ impl StorageNode {
         self.ask_swarm(cx, swarm::Request::Drop { root, keep });
     }
 
-    /// Looks up the owners of a content's hash, if it is still shared.
+    /// Looks up the trackers of `root`, unless generation `share` is stale.
     fn locate_trackers(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
         if self.shared.get(&root) == Some(&share) {
             let call = OWN_CALLS + self.calls;
@@ -133,7 +133,7 @@ impl StorageNode {
         }
     }
 
-    /// Announces a content to the owners that the lookup found, and schedules the next announcement.
+    /// Announces a share to its trackers, and schedules the next announcement.
     fn announce(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
         let Some((root, share)) = self.tracker_lookups.remove(&call) else { return };
         let found = owners.is_ok();

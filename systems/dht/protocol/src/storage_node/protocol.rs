@@ -24,7 +24,7 @@ pub enum Timer {
     Table(dht::Timer),
     /// A timer of the swarm.
     Swarm(swarm::Timer),
-    /// Announces this content to the owners of its hash. The number distinguishes this share from an earlier one.
+    /// Announces a share to its trackers. Carries the share's root and generation.
     Greet(Id, u64),
 }
 
@@ -35,13 +35,13 @@ pub enum Request {
     Table(dht::Request),
     /// A request to the swarm, to store or read blocks.
     Swarm(swarm::Request),
-    /// Downloads a content recursively from the nodes that share it, and shares it, including after a restart. Stored
-    /// blocks are not downloaded again, so to share local data, store its blocks first. The swarm reports the progress.
+    /// Downloads all content under `root` and seeds it, resuming after a restart. Stored blocks are not downloaded
+    /// again, so to share local data, store its blocks first. The swarm reports progress.
     Share {
         /// The content's root.
         root: Id,
     },
-    /// Stops sharing a content, and removes it.
+    /// Stops sharing the content under `root`, and removes it.
     Unshare {
         /// The content's root.
         root: Id,
@@ -51,9 +51,9 @@ pub enum Request {
 /// An indication to the layer above.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// From the hash table.
+    /// An indication from the hash table.
     Table(dht::Indication),
-    /// From the swarm.
+    /// An indication from the swarm.
     Swarm(swarm::Indication),
 }
 

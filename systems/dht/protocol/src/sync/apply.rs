@@ -28,8 +28,7 @@ impl Round<'_> {
             }
             self.commit()?;
         }
-        // Deletions come last, so that a moved file can be copied from its old path. Deletions that make room for
-        // another change come first.
+        // Delete last, so that a moved file can be copied from its old path, unless the deletion unblocks a change.
         let mut order: Vec<_> = changes.iter().collect();
         order.sort_by_cached_key(|(path, change)| {
             let depth = ancestors(path).count() as i64;

@@ -28,7 +28,7 @@ pub struct Content {
     pub root_length: u32,
 }
 
-/// The item at a path. Among concurrent items, the greatest keeps the path.
+/// The item at a path. In a conflict, the greatest item by `Ord` keeps the path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
     /// A tombstone.
@@ -37,7 +37,7 @@ pub enum Item {
     File {
         /// Its modification time, in nanoseconds since 1970.
         modified: i64,
-        /// Its bytes.
+        /// A reference to its content.
         content: Content,
         /// Whether its owner may execute it.
         is_executable: bool,
@@ -63,7 +63,7 @@ impl Item {
     }
 }
 
-/// A version vector: for each device, its counter at its last change of the path.
+/// A version vector: the counter at which each device last changed the path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version(BTreeMap<u64, u64>);
 
@@ -89,7 +89,7 @@ impl Version {
 /// An item with its version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The changes that led to the item.
+    /// The item's version vector.
     pub version: Version,
     /// The item.
     pub item: Item,

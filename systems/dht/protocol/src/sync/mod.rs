@@ -2,16 +2,14 @@
 //!
 //! Each device publishes an [`Index`]: for every path, an item and its version vector (Parker et al., TSE 1983). A
 //! [round](State::round) scans the folder, merges the indexes of the other devices, and applies the result through the
-//! [`Folder`] trait. Clocks only decide which of two concurrent edits keeps the name; the other becomes a conflict
-//! copy.
+//! [`Folder`] trait. Clocks decide only which concurrent edit keeps the name; the other becomes a conflict copy.
 //!
 //! No edit is lost if the process or the machine stops at any point, or a user writes at any point:
 //!
 //! - The changes are saved before they are applied, so the next scan can tell them from edits.
-//! - A file is never overwritten. It is exchanged with the new one, and deleted only if it is what the scan saw.
+//! - A file is never overwritten. It is swapped with its replacement, and deleted only if unchanged since the scan.
 //! - A missing file counts as deleted only if the previous scan could have seen it. Otherwise it is downloaded again.
-//! - A conflict copy is durable before its original is replaced, and all files are before the state that describes
-//!   them.
+//! - A conflict copy is flushed before its original is replaced, and all files are flushed before the state is saved.
 //!
 //! [`simulation`] checks this with a model of a folder.
 
@@ -30,11 +28,11 @@ pub use index::{Content, Entry, Index, Item, METADATA, Path, Version, conflict_o
 /// File attributes that change with every edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
-    /// The file's number in its file system.
+    /// The inode number.
     pub inode: u64,
-    /// Its length.
+    /// The size in bytes.
     pub size: u64,
-    /// The time of its last change of any kind, in nanoseconds.
+    /// The ctime, in nanoseconds.
     pub changed: i64,
 }
 
@@ -45,8 +43,7 @@ pub enum Found {
     File(Stamp),
     /// A directory.
     Directory,
-    /// Something that is not synchronized, such as a symbolic link. Nothing at or below it is written or counts as
-    /// deleted.
+    /// An unsynchronized entry, such as a symbolic link. Nothing at or below it is written or counts as deleted.
     Skipped,
 }
 
@@ -59,7 +56,7 @@ pub enum Place<'a> {
     Slot(&'a [u8]),
 }
 
-/// A file to put into the slot of its path.
+/// A file to download into its slot.
 #[derive(Clone, Debug)]
 pub struct Download<'a> {
     /// Its path.
@@ -146,12 +143,12 @@ pub struct State {
     index: Index,
     /// The stamps of the files that need not be read again.
     stamps: BTreeMap<Path, Stamp>,
-    /// The changes that were being applied.
+    /// The intent log: changes that may be only partly applied.
     pending: Index,
     /// The paths of a mass deletion that awaits confirmation.
     held: BTreeSet<Path>,
-    /// The paths of the index that no scan has seen since they were ignored or skipped, or since the folder was copied.
-    /// A different file there is an edit of the indexed one only if it was modified after this time.
+    /// Indexed paths not scanned since they were ignored or skipped, or since the folder was copied. A differing file
+    /// at such a path counts as an edit, rather than a conflict, only if it was modified after the recorded time.
     #[serde(default)]
     unwatched: BTreeMap<Path, i64>,
 }
@@ -163,15 +160,14 @@ impl State {
         self.device
     }
 
-    /// Continues under a new random id. A state needs one when it is new, was copied, or [was rolled
-    /// back](Self::is_rolled_back): two different edits must never get the same version.
+    /// Sets the device id. A state that is new, copied or [rolled back](Self::is_rolled_back) needs a fresh random id,
+    /// so that two different edits never get the same version.
     pub const fn set_device(&mut self, device: u64) {
         self.device = device;
     }
 
-    /// Continues under a new random id in a folder that was copied or restored from a backup, whose files need not
-    /// match the index. Those that are missing are downloaded, and those that differ are conflicts unless they were
-    /// modified after `arrived`.
+    /// Adopts a copied or restored folder under a fresh device id. Its files need not match the index: missing files
+    /// are downloaded, and differing files are conflicts unless they were modified after `arrived`.
     pub fn continue_in_copy(&mut self, device: u64, arrived: i64) {
         self.device = device;
         self.stamps.clear();
@@ -219,7 +215,7 @@ impl State {
     /// Synchronizes the folder with these published indexes, which may be stale and should include the device's own.
     ///
     /// # Errors
-    /// When the folder or the ring fails as a whole. Discard this value then, and continue from the saved state.
+    /// If the whole folder or ring fails. The caller must then discard `self` and reload the saved state.
     pub fn round(
         &mut self,
         folder: &mut dyn Folder,

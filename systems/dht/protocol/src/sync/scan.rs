@@ -9,7 +9,7 @@ use super::{Content, Entry, Found, Index, Item, MassDeletion, Path, Place, Round
 /// Deleting up to this number of files at once needs no confirmation, unless no file remains.
 const DELETIONS_MAX: usize = 10;
 
-/// The state that a scan compares the folder with, besides the device's index.
+/// The inputs to a scan other than the device's own index.
 struct Known<'a> {
     /// The changes that the last round may not have finished.
     pending: Index,
@@ -37,7 +37,7 @@ impl Round<'_> {
         };
         let needs_reading = |(path, found): (&Path, &Found)| matches!(found, Found::File(it) if !is_unchanged(&self.state.stamps, path, *it));
         if found.iter().any(needs_reading) {
-            // A write through a memory map changes the stamp only if its page has been written back since the last one.
+            // A memory-mapped write updates the stamp only if the page is clean, so write back dirty pages first.
             self.folder.flush()?;
         }
         let mut new_contents = BTreeSet::new();
@@ -99,7 +99,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Returns the paths of the index that the folder lacks, and marks those that the scan could not see as unwatched.
+    /// Returns the indexed paths that are missing from the folder. Excluded paths are marked as unwatched instead.
     fn find_missing(&mut self, found: &BTreeMap<Path, Found>) -> Vec<(Path, Option<Content>)> {
         let unseen =
             self.state.index.iter().filter(|(path, entry)| entry.item != Item::Deleted && !found.contains_key(*path));
@@ -149,8 +149,8 @@ impl Round<'_> {
         stays
     }
 
-    /// Treats an item at an unwatched path as concurrent with the indexed one, which its writer may never have seen.
-    /// One of the two becomes a conflict copy. Returns whether the found item keeps the path.
+    /// Treats `found` as concurrent with the indexed item, because its author may never have seen that item. One of the
+    /// two becomes a conflict copy. Returns whether `found` keeps the path.
     fn keep_unwatched(&mut self, path: &Path, found: Item, known: &Known<'_>) -> bool {
         let Some(indexed) = self.state.index.get(path).cloned() else { return true };
         let mut others = known.published.iter().filter_map(|index| index.get(path));

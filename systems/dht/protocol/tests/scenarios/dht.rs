@@ -60,7 +60,7 @@ fn keys_move_when_nodes_join_and_leave() {
     }
 }
 
-/// A node that has just joined a ring of one must not acknowledge a write that only one of the two has.
+/// A node that has just joined a single-node ring must not acknowledge a write until both nodes have it.
 #[test]
 fn a_write_right_after_a_join_reaches_both_replicas() {
     for seed in seeds(1..=20) {
@@ -84,7 +84,7 @@ fn a_write_right_after_a_join_reaches_both_replicas() {
     }
 }
 
-/// The injected bug acknowledges a write that only one node has, which a lost disk exposes.
+/// The injected bug acknowledges a write before replicating it, so a disk failure loses the write.
 #[test]
 fn the_loss_of_an_unreplicated_write_is_detected() {
     let violations_with = |seed: u64, bug: &str| {

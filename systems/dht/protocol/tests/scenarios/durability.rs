@@ -73,7 +73,7 @@ fn a_restarting_ring_never_reports_a_stored_key_as_missing() {
         }
         let report = simulation.run();
         let first = simulation.state(1).unwrap();
-        // A sloppy quorum's write can miss the one before it, which then stays as a sibling.
+        // With a sloppy quorum, a write may not see the previous one, which then survives as a sibling.
         let violations = report.violations.iter().filter(|it| !(is_writing && it.text.ends_with("has reappeared")));
         let mut problems: Vec<_> = violations.map(|it| format!("seed {seed}: {}", it.text)).collect();
         problems
@@ -101,7 +101,7 @@ fn new_keys_are_available_during_a_long_repair() {
     assert_eq!(simulation.state(1).unwrap().load().failed(), 0);
 }
 
-/// If more adjacent nodes join than the replication factor, none synchronizes with the node that covered their ranges.
+/// If more than N adjacent nodes join at once, some never synchronize with the previous owner of their range.
 #[test]
 fn reads_of_absent_keys_succeed_after_many_concurrent_joins() {
     for seed in 1..=scaled(2, 20) {

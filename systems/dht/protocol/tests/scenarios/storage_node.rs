@@ -16,7 +16,7 @@ use rumormill_test_kit::world::{World, one};
 
 const NODES: u32 = 16;
 
-/// Stores a content's blocks at a node, without sharing it.
+/// Stores `bytes` as blocks at `node` without sharing them, and returns the root hash.
 fn store(simulation: &mut Simulation<StorageNode>, node: u32, kind: Kind, bytes: &[u8]) -> Id {
     let mut builder = Builder::new(kind);
     let mut blocks = builder.push(bytes);

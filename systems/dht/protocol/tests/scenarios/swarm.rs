@@ -77,7 +77,7 @@ fn downloads_are_intact_despite_crashes_loss_late_joins_and_liars() {
     }
 }
 
-/// The injected bug skips the verification of blocks, which one liar exposes.
+/// The injected bug skips block verification, so a single liar can corrupt a download.
 #[test]
 fn accepting_an_unverified_block_is_detected() {
     let violations_with = |bug: &str| {

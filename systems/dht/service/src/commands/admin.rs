@@ -16,7 +16,7 @@ use crate::ring::{BACKUP_KIND, FORMAT};
 /// The number of backup records restored in one commit.
 const BATCH: usize = 256;
 
-/// Makes a node leave its ring. Fails if keys remain that no other node took.
+/// Makes a node leave its ring. Fails if any key could not be handed off.
 pub(super) fn leave(args: &AskArgs) -> CommandResult {
     let left = Client::find(args.server.as_deref())?.leave()?;
     if args.json.json {
@@ -42,7 +42,7 @@ pub(super) fn gc(args: &GcArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Downloads a node's backup and verifies it before it replaces the file.
+/// Downloads a node's backup, and replaces the target file only after verification.
 pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     let source = Client::find(args.ask.server.as_deref())?.backup()?;
     let saved = backup::save(BACKUP_KIND, source, &args.file);

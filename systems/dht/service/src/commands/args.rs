@@ -416,12 +416,10 @@ fn named(key: &str, place: &str) -> Option<JoinTarget> {
     Some(JoinTarget::Named(key, place.into()))
 }
 
-/// Parses a key, which must not be empty.
 fn key(text: &str) -> Result<String, String> {
     if text.is_empty() { Err("a key must not be empty".into()) } else { Ok(text.into()) }
 }
 
-/// Parses the argument of `--join`.
 pub(super) fn join_target(text: &str) -> Result<JoinTarget, String> {
     if Invitation::is_meant(text) {
         return text

@@ -22,7 +22,7 @@ pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
 /// The response timeout. It exceeds the node's own, so that the node can report why it failed.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 
-/// The number of attempts at an upload whose blocks garbage collection keeps removing.
+/// Maximum number of upload attempts when garbage collection removes uploaded blocks.
 pub(super) const UPLOAD_ATTEMPTS: usize = 3;
 
 /// No garbage collection can begin and end unnoticed within this time.
@@ -41,7 +41,7 @@ pub(super) enum Under<'a> {
     Key(&'a str),
     /// Under the node's signed key for this name, which no other node can write.
     Name(&'a str),
-    /// Not on the ring: on the contacted node's disk, for sharing.
+    /// On the contacted node's disk only, for sharing.
     Here,
     /// Under no key, as part of a folder.
     Nothing,
@@ -136,7 +136,7 @@ impl Client {
             Under::Here => self.0.agent.post(format!("{}/v1/shared{kind}", self.0.url)),
             Under::Name(name) => self.0.agent.put(format!("{}/v1/own/{}{kind}", self.0.url, escaped(name))),
         };
-        // A node that refuses the request says why before the upload, which it would otherwise cut off.
+        // `Expect: 100-continue` lets the node explain a refusal, instead of closing the connection mid-upload.
         let answer = request.header("expect", "100-continue").send(SendBody::from_reader(value));
         self.0.parsed(self.0.answered(answer)?)
     }
@@ -162,7 +162,7 @@ impl Client {
         Ok(Incoming { kind, hash, length, values, body: answer.into_body() })
     }
 
-    /// Writes blocks under no key.
+    /// Writes blocks without creating a key that refers to them.
     pub(super) fn write_blocks(&self, blocks: &[Vec<u8>]) -> Result<(), ClientError> {
         let mut body = Vec::with_capacity(blocks.iter().map(|block| 4 + block.len()).sum());
         blocks.iter().for_each(|block| write_frame(&mut body, block));
@@ -181,7 +181,7 @@ impl Client {
         Ok(())
     }
 
-    /// Starts a job, and returns the lines of its progress.
+    /// Starts a job, and returns its stream of progress lines.
     #[cfg(feature = "jobs")]
     pub(super) fn map(&self, key: &str, split: &str, fuel: u64, wasm: &[u8]) -> Result<impl Read + use<>, ClientError> {
         Ok(self.post(&format!("/v1/map/{}?split={split}&fuel={fuel}", escaped(key)), wasm)?.into_reader())
@@ -196,17 +196,17 @@ impl Client {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
     }
 
-    /// Holds off garbage collection until the result is dropped, the connection breaks, or the node drops out of the ring.
+    /// Blocks garbage collection until the result is dropped, the connection breaks, or the node leaves the ring.
     pub(super) fn begin_upload(&self) -> Result<Body, ClientError> {
         Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
     }
 
-    /// Returns about how many more bytes of content fit into the nodes' quotas, if any has one.
+    /// Returns the approximate free capacity in bytes, or `None` if no node has a quota.
     pub(super) fn room(&self) -> Result<Option<u64>, ClientError> {
         Ok(self.0.json::<Room>("/v1/room")?.bytes)
     }
 
-    /// Returns those of these blocks that the ring lacks. A collection that is in progress leaves the others alone.
+    /// Returns the hashes of the missing blocks. The blocks that are present are protected from a running collection.
     pub(super) fn missing(&self, hashes: &[Id]) -> Result<Vec<Id>, ClientError> {
         let mut missing = Vec::new();
         for hashes in hashes.chunks(BATCH_BLOCKS) {
@@ -218,8 +218,8 @@ impl Client {
         Ok(missing)
     }
 
-    /// Calls `write`, which makes a key refer to these blocks, if the ring has them all. Fails with
-    /// [`ClientError::Missing`] if it lacks one before or afterwards.
+    /// Verifies that the ring has all `blocks`, then calls `write` to make a key refer to them. Fails with
+    /// [`ClientError::Missing`] if a block is missing before or after the write.
     pub(super) fn refer_to<T>(
         &self,
         blocks: &[Id],
@@ -245,12 +245,12 @@ impl Client {
         }
     }
 
-    /// Adds lines to the value of a key, without losing those that others add at the same time.
+    /// Adds lines to a key's value, preserving concurrent additions.
     pub(super) fn add_lines(&self, key: &str, lines: &str) -> Result<(), ClientError> {
         self.0.answered(self.0.agent.patch(format!("{}/v1/keys/{}", self.0.url, escaped(key))).send(lines)).map(drop)
     }
 
-    /// Collects garbage, however long that takes.
+    /// Runs garbage collection, with no timeout.
     pub(super) fn collect_garbage(&self, forgets_absent: bool) -> Result<Collected, ClientError> {
         let request = self.0.agent.post(format!("{}/v1/gc?forget_absent={forgets_absent}", self.0.url));
         let request = request.config().timeout_recv_response(None).timeout_per_read(None).build();
@@ -266,12 +266,12 @@ impl Client {
         self.0.delete(&format!("/v1/keys/{}", escaped(key)))
     }
 
-    /// Makes the node share a content, and download its missing blocks.
+    /// Makes the node share the content under `hash`, and download any missing blocks.
     pub(super) fn share(&self, hash: Id) -> Result<Sharing, ClientError> {
         self.0.parsed(self.0.answered(self.0.agent.put(format!("{}/v1/shared/{hash}", self.0.url)).send_empty())?)
     }
 
-    /// Returns the contents that the node shares.
+    /// Returns the node's shares.
     pub(super) fn shared(&self) -> Result<Vec<Sharing>, ClientError> {
         self.0.json::<AllShared>("/v1/shared").map(|answer| answer.shared)
     }
@@ -280,7 +280,6 @@ impl Client {
         self.0.delete(&format!("/v1/shared/{hash}"))
     }
 
-    /// Creates an invitation.
     pub(super) fn invite(&self, wanted: &InvitationRequest) -> Result<Invited, ClientError> {
         self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
     }

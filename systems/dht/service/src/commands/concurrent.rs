@@ -1,4 +1,4 @@
-//! Uploads the small files of a folder concurrently, because each one waits for the disks of its replicas.
+//! Uploads a folder's small files concurrently, to hide the replicas' disk latency.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,8 +26,7 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Calls `upload` for each small file below `folder` that is not yet `uploaded`, and `progress` after each. Stops at
-/// the first error.
+/// Calls `upload`, then `progress`, for each small file under `folder` not in `uploaded`. Stops at the first error.
 pub(super) fn small_files(
     client: &Client,
     folder: &Path,

@@ -19,7 +19,7 @@ use super::local::{self, DEPTH_MAX, Unchanged};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
-/// The number of attempts at a download that keeps being interrupted.
+/// Maximum number of attempts at an interrupted download.
 const ATTEMPTS_MAX: usize = 5;
 
 /// The size of the read buffer.
@@ -33,7 +33,7 @@ pub(super) struct Moved {
     pub(super) hash: String,
     pub(super) files: u64,
     pub(super) bytes: u64,
-    /// The number of blocks in which it is stored.
+    /// The number of blocks in the content.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pieces: Option<u64>,
     /// The number of those blocks that were already stored.
@@ -172,7 +172,7 @@ impl<'a> Transfer<'a> {
         self.moved
     }
 
-    /// Uploads a file or a folder, and retries the files that lost a block to garbage collection meanwhile.
+    /// Uploads a file or folder, retrying any file whose blocks were garbage-collected during the upload.
     fn put_repeatedly(&mut self, source: &Path, under: Under<'_>) -> Result<Uploaded, ClientError> {
         let (has_parts, mut attempt) = (source.is_dir() && !matches!(under, Under::Here), 1);
         loop {
@@ -361,7 +361,7 @@ impl Moved {
     }
 }
 
-/// Sends a value, and verifies the hash that the node returns. `count` gets the number of bytes of each read.
+/// Sends a value, and verifies the hash that the node returns. Calls `count` with the size of each chunk read.
 fn upload(
     client: &Client,
     under: Under<'_>,

@@ -16,7 +16,7 @@ pub(super) const DEPTH_MAX: usize = 64;
 /// Maximum length of a chain of symbolic links.
 const LINKS_MAX: usize = 40;
 
-/// A file whose last read fails if it has changed since it was opened.
+/// A file reader that fails at EOF if the file has changed since it was opened.
 pub(super) struct Unchanged {
     file: File,
     opened: Metadata,
@@ -46,7 +46,7 @@ impl Read for Unchanged {
     }
 }
 
-/// A folder's files and folders by name, and its other entries, such as symbolic links.
+/// A folder's entries, split into those to store (files and folders) and those to skip (such as symbolic links).
 pub(super) struct Entries {
     pub(super) stored: Vec<(Vec<u8>, PathBuf)>,
     pub(super) skipped: Vec<PathBuf>,
@@ -85,20 +85,20 @@ pub(super) fn followed(path: &Path) -> PathBuf {
     std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX).last().unwrap_or_default()
 }
 
-/// Returns the path of a download's part file: a hidden file that no other download or target shares.
+/// Returns the path of a download's hidden part file, which is unique to `target` and `hash`.
 pub(super) fn part_of(target: &Path, hash: Id) -> PathBuf {
     let name = target.file_name().unwrap_or_default().as_bytes();
     let tag = Id::of(&[name, &hash.to_bytes()].concat()).to_string();
     rumormill_fs::parent(target).join(format!(".rumormill-{}.part", &tag[..16]))
 }
 
-/// Opens a part file for appending. If it will replace a file, only this user can read it meanwhile.
+/// Opens a part file for appending. If `target` exists, the part file is created readable only by its owner.
 pub(super) fn open_part(part: &Path, target: &Path) -> io::Result<File> {
     let mode = if target.exists() { 0o600 } else { 0o666 };
     OpenOptions::new().read(true).append(true).create(true).mode(mode).open(part)
 }
 
-/// Durably replaces `target` with a complete part file, which takes over its permissions.
+/// Durably replaces `target` with a complete part file, preserving the target's permissions.
 pub(super) fn finish_part(file: &File, part: &Path, target: &Path) -> io::Result<()> {
     if let Ok(old) = fs::metadata(target) {
         file.set_permissions(Permissions::from_mode(old.mode() & 0o777))?;

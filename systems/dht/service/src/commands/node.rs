@@ -37,7 +37,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// The time allowed for sending the response to a leave request after the node has stopped.
 const RESPONSE_GRACE: Duration = Duration::from_millis(300);
 
-/// The settings that a node reuses at its next start, so that its peers find it at the address that they know.
+/// The settings that persist across restarts, so that peers find the node at the same address.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct LastStart {
     listen: SocketAddr,
@@ -118,7 +118,7 @@ async fn run(args: &NodeArgs, seeds: Seeds, settings: Settings) -> CommandResult
     Ok(Exit::Interrupted)
 }
 
-/// Starts the node, and tries until it is a member of a ring.
+/// Starts the node, retrying until it has joined a ring.
 async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<(Node, Api), Failure> {
     let addresses = listen_addresses(args.listen, args.advertise, PORTS)?;
     let may_reuse =
@@ -148,8 +148,8 @@ async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<
     }
 }
 
-/// Starts the node at the first free address. It uses the same port number for peers (UDP) and for clients (TCP).
-/// The inner error means that it could not join a ring.
+/// Starts the node at the first free address, with the same port number for peers (UDP) and clients (TCP). The inner
+/// error means that the join failed.
 async fn start(
     args: &NodeArgs,
     addresses: &[SocketAddr],

@@ -1,4 +1,4 @@
-//! A node's seeds from `--join` and `--seeds`. They are resolved periodically, because they may be down or move.
+//! A node's seeds from `--join` and `--seeds`, re-resolved periodically because a seed may be down or change address.
 
 use std::net::ToSocketAddrs as _;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::client::Client;
 use super::node::lines;
 use crate::ring::{Contact, Node};
 
-/// The pause between two resolutions while the node runs.
+/// The interval at which a running node re-resolves its seeds.
 const REFRESH_EVERY: Duration = Duration::from_secs(10);
 
 /// The seeds, without invitations.
@@ -70,7 +70,7 @@ impl Seeds {
     }
 }
 
-/// Resolves a target to a contact. For a bare address, fetches the key from the local node there.
+/// Resolves a target to a contact. For a bare address, fetches the node's key over HTTP.
 pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
     match join_target {
         JoinTarget::Known(contact) => Ok(*contact),

@@ -19,7 +19,6 @@ const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// A download that makes no progress for this long has stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The interval at which a download's progress is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn share(args: &ShareArgs) -> CommandResult {
@@ -61,7 +60,7 @@ pub(super) fn is_downloading(shared: &[Sharing], hash: Id) -> bool {
     shared.iter().any(|one| one.hash == hash && !one.is_complete && one.trouble.is_none())
 }
 
-/// Makes the node download a content from the swarm, and waits until it is complete.
+/// Makes the node download `hash` from the swarm, and waits for completion.
 pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     let (bar, mut last) = (Bar::new(), (Instant::now(), 0));
     client.share(hash)?;

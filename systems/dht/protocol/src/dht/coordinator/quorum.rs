@@ -287,9 +287,9 @@ impl Call {
         quorum.unwrap_or(default).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether the read found nothing, but no replica with complete data has responded. A blind write that proceeded
-    /// would not supersede the key's value. It does not wait for new replicas, however: a growing ring must accept
-    /// writes.
+    /// Whether the read found nothing, but no replica with complete data has responded. A blind write must then wait,
+    /// or it would not supersede the key's value. The exception is when a new replica has responded, because a growing
+    /// ring must accept writes.
     fn is_inconclusive(&self) -> bool {
         let is_blind_write = matches!(self.operation, Operation::Write(_, None)) && !self.has_new_replica;
         (matches!(self.operation, Operation::Get) || is_blind_write)

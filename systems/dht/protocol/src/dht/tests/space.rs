@@ -1,4 +1,4 @@
-//! Eviction, quotas and the sweep of blocks.
+//! Tests of cache eviction, quotas and block garbage collection.
 
 use super::*;
 

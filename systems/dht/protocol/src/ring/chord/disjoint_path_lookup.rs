@@ -1,8 +1,7 @@
 //! Disjoint-path lookup: several concurrent iterative lookups, no two of which query the same node.
 //!
 //! A malicious node corrupts only its own path. It can name only existing nodes, and nodes cannot choose their
-//! identifiers, so the true owner follows the key more closely than any other candidate. If one path meets no malicious
-//! node, the true owner is therefore first in the result.
+//! identifiers, so no candidate is closer to the key than the true owner. One honest path therefore puts it first.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +18,7 @@ pub struct DisjointPathLookup {
     key: Id,
     #[serde(rename = "walks")]
     lookups: Vec<IterativeLookup>,
-    /// Each queried node with its path, and whether its response is pending.
+    /// For each queried node, the index of its path and whether its response is pending.
     asked: BTreeMap<Node, (usize, bool)>,
     /// The candidate owners that the paths returned, by their distance from the key.
     owners: BTreeMap<Id, Node>,
@@ -62,7 +61,7 @@ impl DisjointPathLookup {
         self.all(ask)
     }
 
-    /// Handles the response to the query of `from`, which its peer answered as the virtual node `place`.
+    /// Handles the response to a query sent to `from`. `place` is the virtual node that actually responded.
     pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
         let responder = if place == from.place() { from } else { Node::new(from.peer(), place) };
         self.answered(from, |path_lookup| path_lookup.hear(responder, step))

@@ -46,7 +46,7 @@ impl Fingers {
         self.0.iter().map(|finger| finger.node)
     }
 
-    /// Returns the finger for a power.
+    /// Returns the finger whose interval starts at the distance 2^`power`.
     #[must_use]
     pub fn get(&self, power: u32) -> Option<Finger> {
         Some(self.0[self.index(power).ok()?])
@@ -56,7 +56,7 @@ impl Fingers {
         self.0.binary_search_by_key(&power, |finger| finger.power.into())
     }
 
-    /// Sets the finger for a power, regardless of latency.
+    /// Sets finger `power` to `node`, regardless of latency.
     pub fn set(&mut self, power: u32, node: Node) {
         let finger = Finger { power: power as u16, round_trip_us: u32::MAX, node };
         match self.index(power) {
@@ -66,7 +66,7 @@ impl Fingers {
         }
     }
 
-    /// Records a candidate's round-trip time. It becomes the finger for `power` if it is faster than the current one.
+    /// Records a candidate's round-trip time, and adopts it as finger `power` if it is faster than the current one.
     pub fn offer(&mut self, power: u32, node: Node, round_trip: Duration) {
         let round_trip_us = u32::try_from(round_trip.as_micros()).unwrap_or(u32::MAX - 1);
         let finger = Finger { power: power as u16, round_trip_us, node };

@@ -14,7 +14,7 @@ use crate::ring::{Id, Node, Step};
 /// Maximum number of candidates. The nearest are kept.
 const CANDIDATES_MAX: usize = 24;
 
-/// Maximum number of queries, which bounds a lookup that liars misdirect.
+/// Maximum number of queries, so that malicious nodes cannot prolong a lookup indefinitely.
 const ASKED_MAX: usize = 256;
 
 /// An in-flight iterative Chord lookup.
@@ -99,7 +99,7 @@ impl IterativeLookup {
         self.ask_next()
     }
 
-    /// Adds the nodes that `from` named. Only those nearer to the key than itself are queried, which prevents loops.
+    /// Adds the nodes that `from` returned. To prevent loops, only those nearer to the key than `from` are queried.
     fn follow(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) {
         let (key, reach) = (self.key, from.id().distance(self.key));
         let others = nodes.into_iter().filter(|node| *node != from);

@@ -7,7 +7,7 @@
 //!
 //! Provided that no member loses all its successors at once, and that the stable base (the permanent members) is larger
 //! than a successor list, the ring stays connected and ordered, and becomes ideal once churn stops (Zave 2017, theorem
-//! 1). Nothing is proved for a smaller stable base; tests have found no such ring that breaks.
+//! 1). Nothing is proved for a smaller stable base, but tests have found no counterexample.
 
 use rumormill_core::PeerId;
 use serde::{Deserialize, Serialize};
@@ -28,7 +28,7 @@ pub struct Neighbors {
     predecessor: Option<Node>,
 }
 
-/// The outcome of rectify for a notifying node.
+/// The result of handling a notification (Zave's rectify operation).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rectified {
     /// The notifier is the predecessor.
@@ -76,7 +76,7 @@ impl Neighbors {
         self.predecessor
     }
 
-    /// Returns whether this node believes that it owns an identifier, which must lie in `(predecessor, me]`.
+    /// Returns whether this node believes that it owns `place`, that is, whether `place` is in `(predecessor, me]`.
     #[must_use]
     pub fn owns(&self, place: crate::ring::Id) -> bool {
         place == self.me.id()
@@ -95,8 +95,7 @@ impl Neighbors {
         true
     }
 
-    /// Adopts a node that responded as the first successor, followed by its own list. Does nothing unless it is the
-    /// first successor or a nearer node.
+    /// Sets the successor list to `successor` followed by `list`, unless the current first successor is nearer.
     pub fn hear(&mut self, successor: Node, list: &[Node]) {
         let is_nearer = |first: Node| first == successor || successor.id().is_between(self.me.id(), first.id());
         if successor != self.me && self.first().is_none_or(is_nearer) {

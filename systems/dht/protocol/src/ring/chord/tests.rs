@@ -1,5 +1,4 @@
-//! Applies Zave's operations in random order and checks her invariant after each. Also injects the bugs of the early
-//! Chord papers, which violate it.
+//! Checks Zave's invariant after each operation of a random schedule, with and without the early Chord papers' bugs.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -201,7 +200,7 @@ impl Circle {
         }
     }
 
-    /// Zave's invariant: each member has a live successor, and enough members are principals, which no list skips.
+    /// Zave's invariant: each member has a live successor, and enough members are principals (skipped by no list).
     fn invariant(&self) -> Result<(), String> {
         for (node, one) in &self.members {
             if !one.successors().is_empty() && !one.successors().iter().any(|&next| self.is_live(next)) {

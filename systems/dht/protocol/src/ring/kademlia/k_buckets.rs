@@ -10,9 +10,9 @@ pub const BUCKET_MAX: usize = 64;
 
 /// The k-buckets of a node: for each i, up to k nodes at an XOR distance between 2^i and 2^(i+1).
 ///
-/// A node is added only when it sends a message, never because another one names it. A full bucket keeps its nodes,
-/// since long-lived nodes tend to stay up (section 2.2). It caches the newest other node, which replaces the first one
-/// that fails (section 4.1).
+/// A node is added only when it sends a message, never on another node's referral. A full bucket evicts no live node,
+/// since long-lived nodes tend to stay up (section 2.2). It caches the newest candidate as a replacement for the next
+/// node that fails (section 4.1).
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Buckets(Vec<Bucket>);
 

@@ -21,7 +21,7 @@ pub struct NodeLookup {
     key: Id,
     settings: Settings,
     paths: Vec<BTreeMap<Id, Candidate>>,
-    /// Each queried node with its path.
+    /// The index of the path that queried each node.
     asked: BTreeMap<Node, usize>,
     /// The nodes that responded, with their hop counts, by their distance to the key.
     answered: BTreeMap<Id, (Node, u32)>,
@@ -32,7 +32,7 @@ pub struct NodeLookup {
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Candidate {
     node: Node,
-    /// The length of the chain of responses that led to this node.
+    /// The number of referrals that led to this node.
     hops: u32,
     state: State,
 }
@@ -62,7 +62,7 @@ impl NodeLookup {
         self.key
     }
 
-    /// Returns the length of the chain of responses that led to the nearest node.
+    /// Returns the number of referrals that led to the nearest responder.
     #[must_use]
     pub fn hops(&self) -> u32 {
         self.answered.first_key_value().map_or(0, |(_, (_, hops))| *hops)

@@ -13,11 +13,11 @@ pub(super) const HIDDEN: &[u8] = b"d";
 /// An event that happens once to each edited folder, or to the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// A directory is ignored, removed to free space, and no longer ignored.
+    /// A directory is ignored, removed to free space, and then unignored.
     Ignore,
-    /// A directory's files move to a disk that is mounted in its place, and later is not.
+    /// A directory's files move to a disk mounted at its path, and the disk is later unmounted.
     Mount,
-    /// The folder is restored from a backup that lacks files, and whose files and state are of different times.
+    /// The folder is restored from an incomplete backup, whose files and state were captured at different times.
     Restore,
     /// The ring loses content that indexes refer to.
     LostContent,
@@ -53,7 +53,7 @@ pub(super) fn is_below_hidden(path: &[u8]) -> bool {
 }
 
 impl Model<'_> {
-    /// Whether this event hides its path now.
+    /// Whether `event` is currently hiding `HIDDEN`.
     pub fn hides(&self, event: Event) -> bool {
         self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
     }

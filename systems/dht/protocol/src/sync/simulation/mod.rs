@@ -1,7 +1,7 @@
 //! Devices that synchronize a folder while their users edit it, for the simulator.
 //!
 //! They run the real [rounds](super::State::round) on a model of a folder. Peer 1 also hosts a model of the ring, so
-//! lost and late messages stand for failed and stale requests, and its crashes for those of the ring.
+//! lost and late messages model failed and stale requests, and a crash of peer 1 models a ring outage.
 
 mod housekeeping;
 mod model;
@@ -44,7 +44,7 @@ enum Bug {
     TrustsTimestamps,
     /// A missing file counts as deleted although the previous scan could not see it.
     TrustsAbsence,
-    /// The index of a restored folder is taken to describe its files.
+    /// A restored folder's index is assumed to match its files.
     TrustsCopies,
     /// An index is published without checking that its uploads are still there.
     SkipsVerification,
@@ -112,7 +112,7 @@ pub struct FolderSync {
     /// The ring's authoritative state, used only on the peer that hosts it.
     #[serde(skip)]
     ring: Ring,
-    /// The ring as this device has last read it.
+    /// This device's latest snapshot of the ring.
     #[serde(skip)]
     snapshot: Option<Ring>,
     rounds: u64,

@@ -38,7 +38,7 @@ pub(super) struct Disk {
     pub latest: i64,
     pub edits: u64,
     pub stage: Stage,
-    /// Every content that the user has written, and every one that the user has overwritten or deleted.
+    /// The hashes of all content that the user has written; `superseded` lists those overwritten or deleted.
     pub written: BTreeSet<Id>,
     pub superseded: BTreeSet<Id>,
 }
@@ -69,7 +69,7 @@ impl Model<'_> {
         Node { item, stamp: Stamp { inode: self.disk.inodes, size: 0, changed: self.now } }
     }
 
-    /// The user writes, creates or deletes something, durably.
+    /// Simulates a random, durable user edit: a write, a new directory or a deletion.
     pub fn edit(&mut self) {
         if self.disk.edits >= self.edits_max || self.is_waiting() {
             return;
@@ -108,7 +108,7 @@ impl Model<'_> {
         self.disk.flushed = self.disk.files.clone();
     }
 
-    /// Begins an operation.
+    /// Runs before each operation, and may inject a crash or a concurrent edit.
     fn step(&mut self) -> Result<(), String> {
         self.operations_left = self.operations_left.checked_sub(1).ok_or("stopped")?;
         if self.rng.chance(0.04) {

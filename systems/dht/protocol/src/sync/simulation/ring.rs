@@ -1,5 +1,4 @@
-//! A model of what the ring stores of a folder: the list of devices, their indexes, and content that garbage collection
-//! removes unless an index refers to it.
+//! A model of a folder's data on the ring: the device list, the indexes and garbage-collected content.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,7 +42,7 @@ impl Ring {
         self.published.values().filter(move |it| it.device == own || self.devices.contains(&it.device))
     }
 
-    /// Verifies the uploads, registers the device and replaces its index. Garbage collection waits meanwhile.
+    /// Verifies the uploads, registers the device and replaces its index, atomically with respect to GC.
     pub fn publish(&mut self, publication: Publication, bug: Option<Bug>) {
         let is_complete = publication.uploads.is_subset(&self.contents);
         let is_stale = self.published.get(&publication.device).is_some_and(|newer| newer.round >= publication.round);

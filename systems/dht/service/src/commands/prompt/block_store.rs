@@ -22,7 +22,7 @@ const CONCURRENCY: usize = 8;
 /// Maximum number of bytes that the prompt stores locally, or reads into memory for one value.
 const BYTES_MAX: u64 = 256 << 20;
 
-/// The prefix of the pieces' names in the directory that lists them.
+/// The name prefix of the pieces in a directory listing.
 const PIECE: &str = "piece-";
 
 /// Content-addressed storage for values.

@@ -22,7 +22,7 @@ use rumormill_cli::interrupt::Interrupt;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use session::Session;
 
-/// Executes commands from the terminal or standard input until it ends.
+/// Executes commands from the terminal or standard input until EOF or an exit command.
 pub(super) fn prompt() -> CommandResult {
     let mut session = Session::new().map_err(Failure::Run)?;
     let interrupt = Interrupt::listen();
@@ -59,7 +59,6 @@ fn run_loop(session: &mut Session) -> anyhow::Result<bool> {
             Err(error) => return Err(error).context("cannot read the input"),
         };
         was_dropped = false;
-        // Scripts may contain comments.
         if line.trim().is_empty() || line.trim_start().starts_with('#') {
             continue;
         }

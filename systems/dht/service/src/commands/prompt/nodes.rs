@@ -128,7 +128,6 @@ impl Nodes {
         self.wait_until_all_joined(Instant::now() + CONVERGENCE_TIMEOUT)
     }
 
-    /// Waits until the ring lists all nodes.
     fn wait_until_all_joined(&mut self, until: Instant) -> anyhow::Result<()> {
         loop {
             let Some(client) = self.first().cloned() else { bail!("all nodes have died") };

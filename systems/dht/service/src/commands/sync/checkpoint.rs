@@ -11,7 +11,7 @@ use crate::ring::Id;
 /// The minimum number of bytes uploaded between checkpoints. Large checkpoints are written less often.
 const CHECKPOINT_BYTES: u64 = 16 << 20;
 
-/// The files and listings that an upload has completed. A key refers to them, so the next attempt can skip them.
+/// The files and listings uploaded so far. A key protects them from garbage collection, so a retry can skip them.
 pub(super) struct Checkpoint {
     key: String,
     done: Vec<Node>,

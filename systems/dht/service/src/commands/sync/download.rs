@@ -1,4 +1,4 @@
-//! Assembles files from the ring, from similar files in the folder, and from what an interrupted download left.
+//! Assembles files from blocks on the ring, similar local files and partial downloads.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, Permissions};

@@ -34,16 +34,16 @@ pub(super) struct RealFolder {
     pub blocks: Blocks,
     /// The paths that the last scan skipped, with the reasons.
     pub warnings: BTreeSet<(Path, String)>,
-    /// The trees of the large files that this round has read, so that an upload need not split them again.
+    /// The trees of the large files read in this round, cached so that an upload need not chunk them again.
     pub trees: BTreeMap<Id, Tree>,
     tree_bytes: u64,
     pub rules: Rules,
-    /// The contents that this round could not download, because the ring lacks a block.
+    /// The hashes of the files that this round could not download because the ring lacks a block.
     pub unavailable: BTreeSet<Id>,
     /// When this round began, and whether it has moved a file to the trash.
     pub began: SystemTime,
     pub has_trashed: bool,
-    /// The permissions that paths to be created inherit.
+    /// The inherited permission mask of each path to be created.
     allowed_modes: BTreeMap<Path, u32>,
 }
 
@@ -51,14 +51,14 @@ fn stamp(about: &fs::Metadata) -> Stamp {
     Stamp { inode: about.ino(), size: about.len(), changed: nanos(about.ctime(), about.ctime_nsec()) }
 }
 
-/// Opens a regular file. It follows no symbolic link, and does not wait for a FIFO's writer.
+/// Opens a regular file, without following a symbolic link or blocking on a FIFO.
 pub(super) fn open(path: &std::path::Path) -> io::Result<File> {
     let file =
         OpenOptions::new().read(true).custom_flags((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits() as i32).open(path)?;
     if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a regular file")) }
 }
 
-/// Renames a file, unless something is at the destination.
+/// Renames a file, failing if the destination exists.
 pub(super) fn rename_new(from: &std::path::Path, to: &std::path::Path) -> io::Result<()> {
     match renameat_with(CWD, from, CWD, to, RenameFlags::NOREPLACE) {
         // The file system does not support `RENAME_NOREPLACE`.
@@ -80,7 +80,6 @@ fn is_mount_point(path: &std::path::Path) -> bool {
     false
 }
 
-/// The directories that contain a path.
 fn parents(path: &[u8]) -> impl Iterator<Item = &[u8]> {
     (0..path.len()).filter(|end| path[*end] == b'/').map(|end| &path[..end])
 }
@@ -113,7 +112,7 @@ impl RealFolder {
         }
     }
 
-    /// Opens a file for an upload, unless it no longer has this content.
+    /// Opens a file for upload. Fails if it no longer matches `content`.
     pub fn source(&mut self, path: &[u8], content: Content) -> anyhow::Result<Source> {
         let file = open(&self.at(Place::Folder(path)))?;
         let source = match self.trees.remove(&content.hash) {
@@ -135,7 +134,7 @@ impl RealFolder {
         self.allowed_modes.get(path).copied().unwrap_or(0o777)
     }
 
-    /// Lists a directory. Fails with the reason why it is skipped.
+    /// Adds a directory's entries to `found`, recursively. An error explains why the directory must be skipped.
     fn walk(&mut self, directory: &[u8], device: u64, found: &mut BTreeMap<Path, Found>) -> io::Result<()> {
         let entries: Vec<_> = fs::read_dir(self.at(Place::Folder(directory)))?.collect::<Result<_, _>>()?;
         let has = |name: &str| entries.iter().find(|entry| entry.file_name() == name).and_then(|it| it.metadata().ok());
