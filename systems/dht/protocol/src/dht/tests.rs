@@ -192,7 +192,7 @@ fn missing_empty_and_deleted_keys_are_distinct() {
 }
 
 #[test]
-fn concurrent_writes_are_siblings_until_a_write_covers_them() {
+fn concurrent_writes_are_siblings_until_a_write_supersedes_both() {
     let mut table = Table::new(5).synchronized();
     let seen = table.put(1, "key", "old", None).unwrap();
     assert!(seen.is_some());

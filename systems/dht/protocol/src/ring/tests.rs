@@ -132,7 +132,7 @@ fn the_last_hop_acknowledges_a_recursive_lookup_and_replies_to_the_initiator() {
 }
 
 #[test]
-fn partition_recovery_notifies_a_foreign_owner_beyond_the_successor() {
+fn partition_recovery_notifies_an_owner_in_another_ring_that_is_not_a_better_successor() {
     let mut founder = peer(1, 3);
     let (me, neighbors) = (founder.state.node(), founder.state.neighbors().clone());
     let foreign = (4..).map(|peer| Node::new(PeerId(peer), 0)).find(|&node| !neighbors.is_better(node)).unwrap();

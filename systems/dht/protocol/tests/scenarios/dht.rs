@@ -120,7 +120,7 @@ fn forgers_can_change_only_unsigned_values() {
 }
 
 #[test]
-fn the_rate_limit_restrains_a_write_flood() {
+fn the_rate_limit_throttles_a_write_flood() {
     let kept = |intake: u64| {
         let world = World::new(5, 20).with("operations", 5).with("intake", intake);
         let world = world.text("attack", "flood").set("attackers", Value::Number(0.05));

@@ -24,7 +24,7 @@ impl Table {
 }
 
 #[test]
-fn evicted_values_are_read_and_replaced() {
+fn evicted_values_can_be_read_and_overwritten() {
     let mut table = Table::new(1).synchronized();
     table.nodes[0].config.cache_bytes = Some(1_000);
     for value in ["old", "new"] {

@@ -26,7 +26,7 @@ fn values(copy: &Versions) -> Vec<String> {
 }
 
 #[test]
-fn a_write_replaces_its_causal_context_and_keeps_concurrent_values() {
+fn a_write_replaces_the_values_it_has_seen_and_keeps_concurrent_ones() {
     let mut copy = Versions::default();
     put(&mut copy, 1, &VersionVector::default(), "a");
     let read = copy.seen().clone();
