@@ -9,7 +9,7 @@ use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(50);
-/// The mean requests per tick in each phase of the workload. The actual number varies by a tenth.
+/// The mean requests per tick in each phase of the workload. The actual number varies by ±10%.
 const PHASES: [u64; 4] = [40, 160, 100, 30];
 const PHASE_TICKS: u64 = 28;
 /// The requests per tick that a virtual node can serve.
@@ -22,11 +22,11 @@ const LOW: u64 = 60;
 pub struct Config {
     workers: u32,
     keys: u32,
-    /// The bug: one threshold decides both directions.
+    /// Injected bug: scaling up and scaling down share one threshold.
     lacks_hysteresis: bool,
 }
 
-/// The virtual nodes 0 to `size` - 1. Each change has a new epoch.
+/// A ring of the virtual nodes `0..size`. Each resize increments the epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ring {
     epoch: u64,
@@ -41,7 +41,7 @@ impl Ring {
         node.reverse_bits()
     }
 
-    /// The first node clockwise from a key. Keys are spread by Fibonacci hashing.
+    /// Returns the first node clockwise from the key's Fibonacci hash.
     fn owner(self, key: u32) -> u32 {
         let hash = key.wrapping_mul(0x9e37_79b9);
         (0..self.size).min_by_key(|node| Self::position(*node).wrapping_sub(hash)).unwrap_or(0)
@@ -59,7 +59,7 @@ impl Ring {
         groups
     }
 
-    /// The arc that ends at a node, in fractions of the ring.
+    /// Returns the arc that `node` owns, as fractions of the ring.
     fn arc(self, node: u32) -> (f64, f64) {
         let end = Self::position(node);
         let others = (0..self.size).filter(|other| *other != node).map(Self::position);
@@ -74,7 +74,7 @@ impl Ring {
 pub enum Message {
     Requests(Vec<u32>),
     Resize(Ring),
-    /// A worker has completed an epoch: the epoch, and the number of its keys that changed their virtual node.
+    /// `(epoch, moved)`: the worker has completed the resize, which reassigned `moved` of its keys.
     Resized(u64, u64),
     Transfer(u64, Vec<u32>),
     Stored(u64, Vec<u32>),

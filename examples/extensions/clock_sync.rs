@@ -1,8 +1,8 @@
 //! Clock synchronization by Cristian's algorithm, the Berkeley algorithm or NTP's filter, plus hybrid logical clocks.
 //!
-//! Each peer models an oscillator with an offset and a drift, and never reads `cx.now` otherwise. So `cx.now` is the
-//! true time, against which the page and the properties measure the error. Peer 1's oscillator is exact. Times are in
-//! microseconds.
+//! Each peer derives an oscillator with an offset and a drift from `cx.now`, and the algorithms see only that
+//! oscillator. The page and the properties measure the error against `cx.now`, the true time. Peer 1's oscillator is
+//! exact. Times are in microseconds.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -19,7 +19,7 @@ const FILTER: usize = 8;
 enum Algorithm {
     /// A client adds half the round trip to the server's time (Cristian, 1989).
     Cristian,
-    /// A master polls all clocks, and has everyone adopt their average (Gusella, Zatti, 1989).
+    /// A master polls all clocks and adjusts each to their average (Gusella, Zatti, 1989).
     Berkeley,
     /// Four timestamps cancel out the processing time, and the best recent sample is used (RFC 5905).
     Ntp,
@@ -33,11 +33,11 @@ pub struct Config {
     poll_every: Duration,
     offset_max: i64,
     drift_max_ppm: i64,
-    /// The bug: the network delay of a response is ignored.
+    /// Injected bug: the response's network delay is ignored.
     ignores_delay: bool,
 }
 
-/// A hybrid logical clock (Kulkarni et al., 2014): the latest physical time that it knows of, and a counter for ties.
+/// A hybrid logical clock (Kulkarni et al., 2014): the highest physical time seen, and a counter that breaks ties.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Hlc(i64, u32);
 
@@ -62,7 +62,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// The error bound of the corrected clock: half the round trip, plus the drift since then and rounding.
+    /// Bounds the corrected clock's error: half the round trip, plus drift since the sample, plus rounding.
     fn bound(&self, config: &Config, oscillator: i64) -> i64 {
         self.round_trip / 2 + 2 * (oscillator - self.taken) * config.drift_max_ppm / 1_000_000 + 3
     }
@@ -109,10 +109,10 @@ pub struct ClockSync {
     samples: VecDeque<Sample>,
     /// The sample that corrects the clock.
     best: Option<Sample>,
-    /// The Berkeley master's measurements in this round, each as the polled peer would apply it.
+    /// The Berkeley master's samples for this round, each from the polled peer's point of view.
     round: BTreeMap<PeerId, Sample>,
     hlc: Hlc,
-    /// The physical clock at the last event, and the timestamps that this event must follow.
+    /// The physical clock at the last event, and the HLC timestamps of the event's causal predecessors.
     physical: i64,
     causes: [Hlc; 2],
 }
@@ -183,7 +183,7 @@ impl ClockSync {
         self.hlc.advance(self.physical, received);
     }
 
-    /// The corrected clock. A correction can move it backwards, unlike the hybrid logical clock.
+    /// Reads the corrected clock. Unlike the hybrid logical clock, it can jump backwards.
     fn clock(&self) -> i64 {
         self.oscillator + self.best.map_or(0, |best| best.offset)
     }

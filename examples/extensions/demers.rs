@@ -55,7 +55,7 @@ const TABLES: [Published; 3] = [
     },
 ];
 
-/// Returns the share of the sites that stay uninformed, the updates sent per site, and the cycle of the last arrival.
+/// Returns the residue (fraction of uninformed sites), the updates sent per site, and the cycle of the last arrival.
 fn measure(table: &Published, k: u64, seed: u64) -> Result<[f64; 3], Halt> {
     let config = Config { peers: SITES, strategy: table.strategy, k, reinfects: false };
     let mut settings =

@@ -9,7 +9,7 @@ use rumormill::prelude::*;
 
 const ACTIVE_MAX: usize = 5;
 const PASSIVE_MAX: usize = 30;
-/// The length of a random walk, and the step at which the joining peer is added to a passive view.
+/// The initial TTL of a random walk, and the TTL at which the joining peer is added to a passive view.
 const WALK: u8 = 4;
 const PASSIVE_STEP: u8 = 2;
 const FAILURE_TICKS: u32 = 5;
@@ -22,7 +22,7 @@ pub enum Message {
         joiner: u32,
         ttl: u8,
     },
-    /// Asks for a link. An urgent request is never refused.
+    /// Requests a place in the recipient's active view. An urgent request is never refused.
     Neighbor {
         is_urgent: bool,
     },

@@ -1,8 +1,8 @@
 //! Plumtree on [HyParView](super::hyparview) (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
 //!
-//! A peer pushes payloads over its eager links, and only announces them over the others. The first broadcast floods,
-//! and each duplicate prunes its link, which leaves a tree. A peer that hears of a payload and does not get it grafts
-//! that link into the tree. Peer 1 is the source, and the contact through which the others join.
+//! A peer pushes payloads over its eager links and only announces them over its lazy links. The first broadcast floods,
+//! and pruning each link that carries a duplicate leaves a tree. If an announced payload does not arrive, the peer
+//! grafts the announcing link into the tree. Peer 1 is both the source and the contact node for joins.
 
 #[path = "hyparview.rs"]
 mod hyparview;
@@ -20,13 +20,13 @@ const WARM_UP_TICKS: u32 = 12;
 const BROADCAST_TICKS: u32 = 2;
 /// How many ticks a peer waits for an announced payload before grafting. Must exceed the delay through the tree.
 const GRAFT_TICKS: u32 = 3;
-/// The ticks without a new payload after which a peer joins again, because its part of the overlay may be cut off.
+/// A peer that gets no new payload for this many ticks rejoins, in case the overlay is partitioned.
 const REJOIN_TICKS: u32 = 20;
 
 pub struct Config {
     peers: u32,
     broadcasts: u32,
-    /// The bug: announcements are ignored, so a broken tree stays broken.
+    /// Injected bug: announcements are ignored, so a broken tree is never repaired.
     never_grafts: bool,
 }
 

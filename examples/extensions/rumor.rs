@@ -1,9 +1,9 @@
 //! Epidemic dissemination of one update (Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC
 //! 1987).
 //!
-//! A site is susceptible, infective or removed. In each cycle it contacts one random site. Anti-entropy does so for
-//! ever, and reaches everyone. In rumor mongering a site loses interest, which bounds the traffic and leaves a residue
-//! of sites that never hear. Flooding sends the update once over every link of a fixed graph.
+//! A site is susceptible, infective or removed, and contacts one random site per cycle. Anti-entropy never stops, so it
+//! reaches every site. In rumor mongering, sites lose interest, which bounds the traffic but leaves a residue of
+//! uninformed sites. Flooding sends the update once over every link of a fixed graph.
 
 use rumormill::core::property::Peer;
 use rumormill::prelude::*;
@@ -37,7 +37,7 @@ pub struct Config {
     pub peers: u32,
     pub strategy: Strategy,
     pub k: u64,
-    /// The bug: a removed site that hears the rumor again spreads it again, so the rumor never dies.
+    /// Injected bug: a removed site becomes infective again on hearing the rumor, so the rumor never dies.
     pub reinfects: bool,
 }
 
@@ -96,7 +96,7 @@ impl Protocol for Rumor {
             self.counter = if was_needed { 0 } else { self.counter + 1 };
             self.is_removed = self.counter >= k;
         }
-        // A uniformly random other site.
+        // Pick another site uniformly at random.
         let partner = 1 + (self.me + cx.rng.below(u64::from(peers) - 1) as u32) % peers;
         match strategy {
             Strategy::Pull if self.informed_in.is_some() => {}
@@ -112,7 +112,7 @@ impl Protocol for Rumor {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        // All contacts of a cycle see the state at its start.
+        // Every contact sees the state as of the start of the cycle.
         let knew = self.informed_in.is_some_and(|informed_in| informed_in < cycle(cx.now));
         match message {
             Message::Update => {

@@ -21,7 +21,7 @@ enum Model {
     BarabasiAlbert,
     /// A ring lattice, some of whose links are rewired at random.
     WattsStrogatz,
-    /// A grid, plus one link from each node, to a node at distance d with a probability proportional to 1/d^exponent.
+    /// A grid plus one long link per node, which reaches a node at distance d with probability ∝ 1/d^exponent.
     Kleinberg,
 }
 
@@ -42,7 +42,7 @@ impl Graph {
     fn new(model: Model, nodes: u32, exponent: u64, rewiring: f64, rng: &mut Rng) -> Self {
         let mut graph = Self { model, links: vec![BTreeSet::new(); nodes as usize] };
         let any = |rng: &mut Rng| rng.below(nodes.into()) as u32;
-        // Both ends of every link so far, so a uniform draw from it prefers nodes of a high degree.
+        // Lists each node once per incident link, so a uniform draw picks nodes in proportion to their degree.
         let mut ends = vec![0];
         let weights = graph.cumulative_weights(exponent);
         for node in 0..nodes {
@@ -84,7 +84,7 @@ impl Graph {
         Some(y * side + x).filter(|other| x < side && *other < self.nodes())
     }
 
-    /// The total weight of the points within distance d, for d = 1, 2, ... An unbounded grid has 4d at distance d.
+    /// Returns the total weight within distance d, for d = 1, 2, ... An unbounded grid has 4d points at distance d.
     fn cumulative_weights(&self, exponent: u64) -> Vec<f64> {
         let weights = (1..2 * self.side()).map(f64::from).map(|d| (0..exponent).fold(4.0 * d, |weight, _| weight / d));
         let add = |sum: &mut f64, weight| {
@@ -94,7 +94,7 @@ impl Graph {
         weights.scan(0.0, add).collect()
     }
 
-    /// Draws a distance and a point at that distance, until the point is on the grid.
+    /// Picks a long link's target by rejection sampling: redraws the distance and point until it lands on the grid.
     fn long_link(&self, node: u32, weights: &[f64], rng: &mut Rng) -> Option<u32> {
         let draw = || {
             let weight = rng.unit() * weights[weights.len() - 1];
@@ -128,7 +128,7 @@ impl Graph {
 pub struct Config {
     graph: Graph,
     routes: usize,
-    /// The bug: a peer forwards to its best neighbor even if that is no closer, so the message can loop.
+    /// Injected bug: a peer forwards even if its best neighbor is no closer to the target, so messages can loop.
     ignores_dead_ends: bool,
 }
 
@@ -157,7 +157,7 @@ impl Wire for Message {
 #[derive(Clone, Serialize)]
 pub struct SmallWorld {
     node: u32,
-    /// This peer's routes without a result, with their ages in ticks.
+    /// The outstanding routes that this peer originated, with their ages in ticks.
     pending: BTreeMap<usize, (Route, u32)>,
     /// The hops of each completed route, or `None` at a dead end.
     results: Vec<Option<u32>>,

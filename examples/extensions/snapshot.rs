@@ -1,8 +1,8 @@
-//! Chandy-Lamport snapshots of a bank under traffic, and rollback recovery from them (Chandy, Lamport, TOCS 1985).
+//! Chandy-Lamport snapshots of a running bank, with rollback recovery (Chandy, Lamport, TOCS 1985).
 //!
-//! Every peer has a balance in memory, and sends money to the others. Peer 1 starts a snapshot: each peer records its
-//! balance at the first marker, and what arrives on each other channel until that channel's marker. Only snapshots are
-//! durable, so after a crash all peers roll back to the last complete one, and continue on new channels.
+//! Every peer keeps a balance in memory and sends money to the others. Peer 1 initiates snapshots. On its first marker,
+//! a peer records its balance, then records each other channel until that channel's marker arrives. Only snapshots are
+//! durable, so after a crash all peers roll back to the last complete one and continue on new channels.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ const BALANCE: u64 = 100;
 pub struct Config {
     peers: u32,
     snapshots: u64,
-    /// The bug: a snapshot has only the balances, and misses the money in flight.
+    /// Injected bug: channel state is not recorded, so a snapshot misses the money in flight.
     ignores_channels: bool,
 }
 
@@ -34,12 +34,12 @@ pub enum Message {
         id: Id,
         complete: Id,
     },
-    /// To peer 1: the money in the sender's part of a snapshot, which is now durable.
+    /// Tells peer 1 that the sender's local snapshot is durable, and how much money it holds.
     Recorded {
         id: Id,
         money: u64,
     },
-    /// To peer 1: the sender has restarted.
+    /// Tells peer 1 that the sender has started a rollback.
     Recover,
     /// The first message on each channel of an epoch.
     Restore(Id),
@@ -51,7 +51,7 @@ impl Wire for Message {
     }
 }
 
-/// One peer's part of a snapshot.
+/// A peer's local snapshot, including the state of its incoming channels.
 #[derive(Clone, Serialize, Deserialize)]
 struct Part {
     balance: u64,
@@ -211,7 +211,7 @@ impl Snapshot {
         self.report(cx);
     }
 
-    /// Discards the volatile state. Only peer 1 knows the last complete snapshot, so the others wait to hear of it.
+    /// Discards the volatile state. Only peer 1 knows which snapshot to restore, so the others wait for a `Restore`.
     fn enter_epoch(&mut self, cx: &mut Context<'_, Self>, epoch: u64) {
         if let Some((id, _)) = self.state.collecting {
             cx.fail_operation(id.0, "rolled back");

@@ -10,7 +10,7 @@ use rumormill::core::property::Peer;
 use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(100);
-/// The ticks of silence after which a client changes its gateway, and a gateway drops a subscription.
+/// After this many ticks of silence, a client fails over and a gateway drops the subscription.
 const TIMEOUT_TICKS: u32 = 4;
 
 pub struct Config {
@@ -18,7 +18,7 @@ pub struct Config {
     gateways: u32,
     topics: u32,
     publications: usize,
-    /// The bug: a client treats its cursors as part of the connection, and starts without them at a new gateway.
+    /// Injected bug: a client resets its cursors on failover.
     resets_cursors: bool,
 }
 
@@ -33,10 +33,10 @@ impl Config {
     }
 }
 
-/// For each publisher, the number of its publications that a peer has.
+/// The number of publications received from each publisher.
 type Cursors = BTreeMap<u32, usize>;
 
-/// Consecutive publications of one publisher, from the sequence number `first` on.
+/// A publisher's consecutive publications, starting at sequence number `first`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Batch {
     publisher: u32,
@@ -45,7 +45,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// The publications of a stream from `first` on, if there are any.
+    /// Returns `stream[first..]` as a batch, or `None` if that range is empty.
     fn of(publisher: u32, stream: &[u32], first: usize) -> Option<Self> {
         let values = stream.get(first..).filter(|values| !values.is_empty())?.to_vec();
         Some(Self { publisher, first, values })
@@ -186,7 +186,7 @@ impl Gateway {
         self.streams.iter().filter_map(|(from, stream)| Batch::of(*from, stream, *cursors.get(from).unwrap_or(&0)))
     }
 
-    /// Stores what is new in a batch and pushes it to the subscribers. Returns whether anything was new.
+    /// Stores the batch's new publications and pushes them to subscribers. Returns whether there were any.
     fn store(&mut self, cx: &mut Cx<'_>, batch: &Batch) -> bool {
         let stream = self.streams.entry(batch.publisher).or_default();
         let known = stream.len();

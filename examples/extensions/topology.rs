@@ -50,8 +50,7 @@ impl Shape {
 
 pub struct Config {
     shape: Shape,
-    /// The bug: a peer accepts a root that has failed. Its neighbors then learn that root from each other, at ever
-    /// greater distances.
+    /// Injected bug (count to infinity): peers keep accepting each other's routes to a failed root.
     counts_to_infinity: bool,
 }
 
@@ -148,7 +147,7 @@ impl Protocol for Topology {
 }
 
 impl Topology {
-    /// Chooses the overlay links for these live peers, and the best route that a link offers.
+    /// Recomputes the overlay links from the live peers, then picks the best route that a neighbor advertises.
     fn repair(&mut self, cx: &mut Context<'_, Self>, rows: &[(u32, Row)]) {
         let (me, shape) = (self.seat.peerid, self.shape.1);
         let live: Vec<_> = rows.iter().map(|(peer, row)| (*peer, row.parent)).collect();
@@ -171,7 +170,7 @@ impl Topology {
         }
     }
 
-    /// Publishes the links, and metrics of the overlay and the tree from this peer's view.
+    /// Displays this peer's links and its view of the overlay and tree metrics.
     fn show(&self, cx: &mut Context<'_, Self>, rank: usize) {
         let (live, count) = (&self.live, self.live.len());
         let overlay = |one, other| self.shape.1.links(one, other, count);

@@ -28,7 +28,7 @@ pub struct Config {
     peers: u32,
     algorithm: Algorithm,
     operations: u32,
-    /// The bug: operations of equal priority are delivered in the order of their arrival.
+    /// Injected bug: operations of equal priority are delivered in arrival order.
     lacks_tie_break: bool,
 }
 

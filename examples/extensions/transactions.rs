@@ -1,8 +1,8 @@
 //! Transfers between accounts by two-phase commit, with recovery from the logs (Gray, 1978).
 //!
-//! Peer 1 is the coordinator, and every other peer has one account. The coordinator logs a transfer when it begins,
-//! when it is decided and when it ends. After a restart it aborts what it had not decided, and repeats its decisions.
-//! An account that has voted yes stays locked until it hears the decision.
+//! Peer 1 is the coordinator, and every other peer holds one account. The coordinator logs each transfer's start,
+//! decision and end. After a restart, it aborts undecided transfers and resends its logged decisions. An account that
+//! has voted yes stays locked until it receives the decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(100);
-/// The ticks after which the coordinator stops waiting for votes.
+/// The coordinator's vote timeout.
 const VOTE_TICKS: u32 = 4;
 const BALANCE: i64 = 100;
 /// The points at which the coordinator writes its log.
@@ -19,7 +19,7 @@ const LOG_POINTS: [&str; 3] = ["begin", "decide", "end"];
 pub struct Config {
     peers: u32,
     transfers: u64,
-    /// The bug: the coordinator announces a decision without logging it.
+    /// Injected bug: the coordinator announces a decision without logging it.
     forgets_decision: bool,
 }
 
@@ -41,7 +41,7 @@ impl Wire for Message {
 /// The coordinator's log record of a transfer.
 #[derive(Clone, Serialize, Deserialize)]
 struct Transfer {
-    /// Each account, and the change of its balance.
+    /// `(account, balance change)` for both participants.
     changes: [(u32, i64); 2],
     decision: Option<bool>,
 }

@@ -12,7 +12,7 @@ use rumormill::prelude::*;
 /// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// A read returns without storing what it found, so a later read can return an older value.
+    /// A read skips the write-back phase, so a later read can return an older value.
     NoWriteBack,
     /// Versions have no tie-breaker, so replicas can hold different values under one version.
     NoTieBreaker,

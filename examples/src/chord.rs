@@ -1,9 +1,9 @@
 //! Chord's ring maintenance as corrected by Zave ("Reasoning About Identifier Spaces: How to Make Chord Correct", TSE
 //! 2017). The bugs are counterexamples that she found in the original papers (CCR 2012).
 //!
-//! Her assumptions apply: failures are detected reliably, so messages are not lost or late, and every member keeps a
-//! live successor, so one peer may fail permanently. A peer's number is its ring position. The initial ring consists of
-//! every third peer.
+//! As in her model, failure detection is perfect, so messages must not be lost or late. Every member must keep a live
+//! successor, which allows one permanent failure. A peer's number is its ring position, and every third peer is in the
+//! initial ring.
 
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;

@@ -1,4 +1,4 @@
-//! Wraps [foca](https://docs.rs/foca), a sans-I/O implementation of SWIM, without changes to it.
+//! Wraps an unmodified [foca](https://docs.rs/foca), a sans-I/O implementation of SWIM.
 //!
 //! Foca's state is neither `Clone` nor `Serialize`. Register it with `Lab::opaque_protocol`, or search it with
 //! `Search::of`: everything works except rewinding, and branches are replayed from the start.

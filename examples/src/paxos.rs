@@ -10,15 +10,15 @@ use rumormill::prelude::*;
 /// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// A proposer adopts the last accepted value that it hears of, not the one with the highest ballot.
+    /// A proposer adopts the value from the latest promise to carry one, instead of the highest-ballot value.
     AdoptsLastValue,
-    /// An acceptor does not store its promise.
+    /// An acceptor does not persist its promise.
     ForgetsPromises,
     /// Accepting a proposal does not raise the promise, which is a possible reading of the paper.
     AcceptKeepsPromise,
     /// A proposer counts promises for its earlier ballots.
     CountsStalePromises,
-    /// A proposer does not store its round, and reuses ballots after a restart.
+    /// A proposer does not persist its round, so it reuses ballots after a restart.
     ReusesBallots,
 }
 

@@ -1,6 +1,6 @@
-//! Two-phase commit with presumed abort (Gray, 1978; Mohan, Lindsay, Obermarck, TODS 1986) of one transaction.
+//! Two-phase commit with presumed abort (Gray, 1978; Mohan, Lindsay, Obermarck, TODS 1986), for a single transaction.
 //!
-//! Peer 1 is the coordinator. The others vote, and ask it for the outcome until they know it.
+//! Peer 1 is the coordinator. The other peers vote, then poll the coordinator for the outcome.
 
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;

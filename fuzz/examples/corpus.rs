@@ -182,7 +182,7 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
     texts.iter().map(|text| text.as_bytes().to_vec()).collect()
 }
 
-/// The built-in experiments, and the code blocks of the guide.
+/// Returns the built-in experiments and the examples in `docs/experiments.md`.
 fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut files = Vec::new();
@@ -204,7 +204,7 @@ fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     Ok(files)
 }
 
-/// A hello, and messages with and without a cause and peer records, all without their length prefix.
+/// Returns sample frames, minus the length prefix: a hello, and messages with and without a cause or peer records.
 fn frames() -> Vec<Vec<u8>> {
     let address = [([127, 0, 0, 1], 7_000).into()];
     let record = PeerRecord::new(&Identity::from_seed(&[7; 32]), 3, &address);

@@ -1,4 +1,4 @@
-//! Fuzzes IPv8's wire format and the community's records, in a member that accepts every signature.
+//! Fuzzes IPv8's wire format and the community's records. Inputs are re-signed to get past signature checks.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 

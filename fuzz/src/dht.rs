@@ -8,7 +8,7 @@ const PEERS: u32 = 3;
 
 type Node = TestPeer<Dht>;
 
-/// Uses the input as a message to nodes that hold data, and as the disk contents at boot.
+/// Delivers the input as a message to a populated ring, then boots a node with the input on its disk.
 ///
 /// # Panics
 /// When a decoded message does not round-trip, or handling it panics.
@@ -44,7 +44,7 @@ pub fn dht(bytes: &[u8]) {
     fire_timers(&mut node, effects);
 }
 
-/// Returns the seed corpus: the messages of writes, reads and anti-entropy, and disk entries.
+/// Returns the seed corpus: write, read and anti-entropy messages, plus disk entries.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let Some((nodes, mut samples)) = populated_ring() else { return Vec::new() };
@@ -96,7 +96,6 @@ fn boot(node: &mut Node) {
     fire_timers(node, effects);
 }
 
-/// Fires the timers that these effects set.
 fn fire_timers(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
     node.now = node.now + Duration::from_secs(20);
     for effect in effects {

@@ -1,4 +1,4 @@
-//! Fuzzes the decoding and handling of brokerless mesh messages, in a peer that subscribes and publishes.
+//! Fuzzes brokerless mesh messages against a peer that both subscribes and publishes.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch as _, PeerId, Seat, Wire};

@@ -1,5 +1,4 @@
-//! Fuzzes a store front end with messages from replicas and other front ends, client tokens and commands, and disk
-//! contents.
+//! Fuzzes a store front end with peer messages, client tokens, commands and disk contents.
 
 use std::time::Duration;
 

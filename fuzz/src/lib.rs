@@ -1,4 +1,4 @@
-//! Fuzz targets: one function for each decoder of untrusted bytes. Each must return for any input.
+//! Fuzz targets, one per decoder of untrusted bytes. No input may make a target panic or hang.
 //!
 //! `cargo test` runs every target on `corpus/` and on seeded mutations of it ([`smoke`]);
 //! `cargo +nightly fuzz run TARGET --features libfuzzer` runs longer, coverage-guided fuzzing.
@@ -25,7 +25,7 @@ pub mod wire;
 pub struct Target {
     /// The target's name, which is also its folder in `corpus/`.
     pub name: &'static str,
-    /// The function under test, which must return for any input.
+    /// The function under test, which must never panic or hang.
     pub run: fn(&[u8]),
 }
 

@@ -2,7 +2,6 @@
 
 use rumormill_core::Rng;
 
-/// The maximum length of a mutated input.
 const LENGTH_MAX: usize = 16 * 1024;
 
 /// Byte sequences that trigger edge cases: extreme varints and lengths, and the syntax of text formats.
@@ -29,7 +28,7 @@ const INTERESTING: [&[u8]; 20] = [
     "\u{2028}\u{1f41d}".as_bytes(),
 ];
 
-/// Applies a few random edits to `bytes`, which may splice in a part of `other`.
+/// Returns a copy of `bytes` with one to four random edits. An edit may splice in a slice of `other`.
 #[must_use]
 pub fn mutate(bytes: &[u8], other: &[u8], rng: &mut Rng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();

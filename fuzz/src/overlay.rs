@@ -1,4 +1,4 @@
-//! Fuzzes the parsing and handling of overlay messages and tracker lines, in a receiver that already knows other nodes.
+//! Fuzzes the parsing and handling of overlay messages and tracker lines.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, Launch as _, Parameters, PeerId, Seat, Value, Wire};
@@ -40,7 +40,7 @@ pub fn tracker(bytes: &[u8]) {
     assert!(tracker.members().len() <= 100);
 }
 
-/// Uses the input as a message to a node, and as the payload of a packet for it.
+/// Delivers the input to a node, both as a packet payload and as a whole message.
 ///
 /// # Panics
 /// When a decoded message does not round-trip, or handling it panics.

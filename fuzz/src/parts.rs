@@ -1,4 +1,4 @@
-//! Fuzzes the decoding of the parts of a store's state, as read from disk or from a snapshot.
+//! Fuzzes the decoding of store state parts, as read from disk or from a snapshot.
 
 use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
@@ -7,7 +7,7 @@ use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimest
 /// The session of the generated updates. It is unique, so their timestamps do not collide with restored ones.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
 
-/// Restores a state from the input: keys and values of parts, each with a one-byte length prefix. Keys may repeat.
+/// Restores a state from alternating part keys and values, each with a one-byte length prefix. Keys may repeat.
 ///
 /// # Panics
 /// When the state does not round-trip through its parts, or querying or compacting it panics.
@@ -15,7 +15,7 @@ pub fn parts(bytes: &[u8]) {
     let mut state = Bundle::default();
     let (mut rest, mut changed) = (bytes, Changed::default());
     while let (Some(key), Some(value)) = (take(&mut rest), take(&mut rest)) {
-        // Invalid parts are rejected, and valid ones are restored.
+        // Skip invalid parts.
         let _ = state.restore(key, value);
     }
     assert_eq!(rebuilt(&state).digest(), state.digest());
@@ -35,7 +35,6 @@ pub fn parts(bytes: &[u8]) {
     }
 }
 
-/// Rebuilds a state from its parts.
 fn rebuilt(state: &Bundle) -> Bundle {
     let (mut rebuilt, mut after) = (Bundle::default(), None);
     while let Some(key) = state.next_part(after.as_deref()) {

@@ -34,7 +34,7 @@ pub fn raft(bytes: &[u8]) {
     }
 }
 
-/// Returns the seed corpus: the messages of an election, replication, a rejoin after disk loss, and a snapshot.
+/// Returns the seed corpus: messages from an election, log replication, a rejoin after disk loss and a snapshot.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let Some((mut members, mut samples)) = group() else { return Vec::new() };

@@ -101,7 +101,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples.into_iter().rev().step_by(step).collect()
 }
 
-/// Fires the timers that these effects set, then sends a status request and a query. Without effects, it reboots first.
+/// Fires the timers in `effects` (or reboots first if it is empty), then sends a status request and a query.
 fn drive(replica: &mut Replica, effects: Effects) {
     let effects = if effects.is_empty() { boot(replica) } else { effects };
     for effect in effects {
@@ -129,7 +129,6 @@ fn encode(message: &Message<KeyValue>) -> Vec<u8> {
     bytes
 }
 
-/// Boots a replica from its disk.
 fn boot(replica: &mut Replica) -> Effects {
     replica.state = Store::new(&replica.config, Seat { peerid: replica.me.0 as u32, peers: 3 });
     replica.start()

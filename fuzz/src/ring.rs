@@ -1,4 +1,4 @@
-//! Fuzzes the decoding and handling of ring messages, in nodes of both routing overlays.
+//! Fuzzes the decoding and handling of ring messages on both Chord and Kademlia nodes.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Seat, Value, Wire};
@@ -37,7 +37,7 @@ pub fn ring(bytes: &[u8]) {
     }
 }
 
-/// Returns the seed corpus: the messages of joins, stabilization, lookups and leaves.
+/// Returns the seed corpus: join, stabilization, lookup and leave messages.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();

@@ -12,7 +12,7 @@ use crate::mutate::mutate;
 /// The number of inputs run, or the input on which the target panicked.
 pub type Smoke = Result<u64, Vec<u8>>;
 
-/// Reads the committed inputs of a target.
+/// Reads a target's checked-in corpus.
 ///
 /// # Errors
 /// When its folder in `corpus/` cannot be read.

@@ -1,4 +1,4 @@
-//! Fuzzes swarm messages in a downloader and a seeder, and untrusted content trees read as files and directories.
+//! Fuzzes swarm messages against a downloader and a seeder, and the decoding of untrusted files and directories.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, PeerId, Wire};

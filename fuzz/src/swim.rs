@@ -1,4 +1,4 @@
-//! Fuzzes the decoding and handling of membership messages, in a member that pings and in one that expects heartbeats.
+//! Fuzzes the decoding and handling of membership messages under both the probe and heartbeat failure detectors.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, PeerId, Wire};
@@ -38,7 +38,7 @@ pub fn swim(bytes: &[u8]) {
     }
 }
 
-/// Returns the seed corpus: the messages of joins, direct and indirect pings, suspicion, refutation, sync and leaves.
+/// Returns the seed corpus: join, direct and indirect ping, suspicion, refutation, sync and leave messages.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();

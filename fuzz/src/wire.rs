@@ -1,4 +1,4 @@
-//! Fuzzes the decoding and handling of peer messages.
+//! Fuzzes the decoding and handling of flood and election messages.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};
@@ -75,7 +75,6 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples
 }
 
-/// Fires the timer that this effect sets, if any.
 fn fire(peer: &mut TestPeer<Flood>, effect: EffectOf<Flood>) -> Vec<EffectOf<Flood>> {
     match effect {
         Effect::SetTimer { timer, .. } => peer.timer(timer),

@@ -12,7 +12,7 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
-/// Each eviction frees `1 / PARTS` of the size limit. Evictions should be rare, because live readers must restart.
+/// Each eviction frees `1 / PARTS` of the size limit. This keeps evictions rare, since each restarts live readers.
 const PARTS: u64 = 8;
 
 /// Maximum number of active states retained for one peer.
@@ -28,7 +28,6 @@ pub(crate) struct Retention {
     /// The number and size of each segment, oldest first.
     segments: VecDeque<(u32, u64)>,
     bytes: u64,
-    /// The number of events removed.
     pub(crate) evicted_events: u64,
 }
 
@@ -81,7 +80,7 @@ struct RetainedState(BTreeMap<PeerId, Peer>);
 #[derive(Default)]
 struct Peer {
     began: Option<Event>,
-    /// Its stop or crash, unless it has restarted since.
+    /// The peer's stop or crash event, unless it has restarted since.
     ended: Option<Event>,
     label: Option<Event>,
     /// The entry event of each active state.
@@ -89,7 +88,7 @@ struct Peer {
 }
 
 impl RetainedState {
-    /// Applies a segment's events and returns their number. Unreadable events are skipped, as a later reader would do.
+    /// Applies a segment's events and returns their count. Like any other reader, it skips unreadable events.
     fn read(&mut self, path: &Path) -> u64 {
         let (mut batch, mut count) = (Batch::default(), 0);
         let Ok(mut reader) = SegmentReader::open(path, Projection::ALL) else { return 0 };

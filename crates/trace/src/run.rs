@@ -31,7 +31,7 @@ pub(crate) struct Segment {
     pub(crate) number: u32,
     pub(crate) path: PathBuf,
     pub(crate) info: SegmentInfo,
-    /// The ranges of its event ids, built at the first lookup.
+    /// The segment's event ID ranges, indexed at the first lookup.
     pub(crate) segment_index: OnceLock<Arc<SegmentIndex>>,
     /// Whether the recording has a size limit, so that the segment may be evicted while it is read.
     may_be_evicted: bool,
@@ -58,7 +58,7 @@ pub struct Damage {
     pub why: String,
 }
 
-/// An error in opening a run.
+/// Why a run could not be opened.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
@@ -179,7 +179,7 @@ impl Run {
         &self.folder
     }
 
-    /// Returns the segments that are unreadable, or missing before later ones. Their events are left out.
+    /// Returns the unreadable segments and any gaps in the segment numbers. Reads skip the affected events.
     #[must_use]
     pub fn damage(&self) -> &[Damage] {
         &self.damage

@@ -37,7 +37,7 @@ pub struct RunFile {
     pub seed: u64,
     /// The execution mode.
     pub mode: Mode,
-    /// Number of threads of a simulation. The result does not depend on it.
+    /// Number of simulator threads. The result does not depend on it.
     pub threads: u32,
     /// Number of peers.
     pub peers: u32,
@@ -73,7 +73,7 @@ pub struct RunFile {
     pub targets: BTreeMap<String, Target>,
     /// Digest of everything that happened in a simulation, in hexadecimal.
     pub digest: Option<String>,
-    /// Process ids of the peers of a run with real processes.
+    /// The peers' process IDs, if they ran as real processes.
     pub pids: Vec<u32>,
     /// Number of events in the segments.
     pub trace_events: u64,
@@ -81,11 +81,11 @@ pub struct RunFile {
     pub trace_dropped: u64,
     /// The limit on the total size of the segments, if there is one. Beyond it, the oldest events are removed.
     pub trace_bytes_max: Option<u64>,
-    /// Number of events removed because of that limit.
+    /// Number of events evicted to stay within `trace_bytes_max`.
     pub trace_forgotten: u64,
     /// The process's peak memory in bytes, if the operating system reports it.
     pub peak_memory_bytes: Option<u64>,
-    /// The reason that the run failed, or that its trace is truncated.
+    /// Why the run failed or its trace is truncated.
     pub error: Option<String>,
     /// The run from which this one branched, if any.
     pub parent: Option<Parent>,
@@ -95,7 +95,7 @@ pub struct RunFile {
     pub violations: Vec<Violation>,
     /// Number of faults in the plan that were injected manually during the run.
     pub by_hand: u32,
-    /// The statecharts published by external peers, which no built-in protocol implements.
+    /// The statecharts published by external peers. These belong to no built-in protocol.
     pub charts: Vec<Chart>,
 }
 

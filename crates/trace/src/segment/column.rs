@@ -147,7 +147,7 @@ pub(super) struct Texts {
     is_in_dictionary: bool,
     /// The dictionary index of each value, if the page is dictionary-encoded.
     indices: Vec<u32>,
-    /// The cached code of each dictionary entry, or [`UNKNOWN`]. The cache is valid for `epoch`.
+    /// The cached code of each dictionary entry, or [`UNKNOWN`]. Valid only until `epoch` changes.
     codes: Vec<u32>,
     epoch: u64,
 }
@@ -195,13 +195,13 @@ impl Texts {
 }
 
 impl Column<Texts> {
-    /// Returns the next row's text, which is empty if it is null.
+    /// Returns the next row's text, or an empty string for a null.
     pub(super) fn text(&mut self) -> Result<&str, String> {
         let Some(position) = self.advance()? else { return Ok("") };
         self.values.text(position)
     }
 
-    /// Returns the next row's bytes, which are empty if it is null.
+    /// Returns the next row's bytes, or an empty slice for a null.
     pub(super) fn bytes(&mut self) -> Result<&[u8], String> {
         Ok(self.advance()?.map_or(&[], |position| self.values.bytes(position)))
     }

@@ -40,7 +40,7 @@ impl Dictionary {
         Some(self.len - 1)
     }
 
-    /// Encodes a required column whose values are at these indices.
+    /// Encodes a non-nullable column, given the dictionary index of each row.
     pub(super) fn encode(
         &self,
         column: ColumnDescPtr,

@@ -16,7 +16,7 @@ const STEP: usize = 4096;
 /// Decoding of a batch stops once its names and texts reach this size.
 const TEXT_BYTES_STEP: usize = 1 << 20;
 
-/// A reader of a row group. Columns that are not needed are `None`.
+/// A row group reader. Columns outside the projection are `None`.
 pub(super) struct Group {
     rows_left: usize,
     id: Option<Column<Numbers>>,
@@ -97,7 +97,7 @@ impl Group {
         Ok(rows)
     }
 
-    /// Appends up to `rows_max` rows to the batch, and returns their number.
+    /// Appends up to `rows_max` rows to the batch, and returns how many it appended.
     pub(super) fn read(&mut self, batch: &mut Batch, rows_max: usize) -> Result<usize, String> {
         let rows_max = rows_max.min(self.rows_left).min(STEP);
         let mut count = 0;

@@ -104,7 +104,6 @@ impl Projection {
 
 static SCHEMA: LazyLock<TypePtr> = LazyLock::new(|| schema(COLUMNS.iter()));
 
-/// The schema of runs that record message bodies.
 static SCHEMA_WITH_BODY: LazyLock<TypePtr> = LazyLock::new(|| schema(COLUMNS.iter().chain([&BODY])));
 
 fn schema(columns: impl Iterator<Item = &'static Column>) -> TypePtr {

@@ -32,7 +32,7 @@ const TAIL_BYTES: u64 = 8;
 /// Maximum number of rows in a row group.
 const ROWS_MAX: i64 = 16 << 20;
 
-/// An error in reading a segment.
+/// Why a segment could not be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", path.display())]
 #[non_exhaustive]
@@ -96,7 +96,6 @@ impl SegmentReader {
         reader.map_err(|why| ReadError { path: path.into(), why })
     }
 
-    /// Creates a reader of a segment that is in memory.
     pub(crate) fn new(bytes: Bytes, projection: Projection) -> Result<Self, String> {
         Ok(Self { footer: Footer::new(bytes.clone())?, bytes, projection, next_group: 0, group: None })
     }
@@ -118,7 +117,6 @@ impl SegmentReader {
         Group::open(&self.bytes, metadata, &self.footer.column_indices, projection)
     }
 
-    /// Skips the next `rows` events.
     pub(crate) fn skip(&mut self, rows: u64) -> Result<(), String> {
         let mut left = usize::try_from(rows).map_err(|_| "the segment has too many events")?;
         while left > 0 {
@@ -137,8 +135,8 @@ impl SegmentReader {
         Ok(())
     }
 
-    /// Replaces the batch's events with the next ones, or with none at the end. Each call must get the same batch,
-    /// because the reader caches the numbers of its interned names.
+    /// Refills `batch` with the next events, leaving it empty at the end of the segment. Pass the same batch on every
+    /// call, because the reader caches the batch's interned name IDs.
     pub(crate) fn read(&mut self, batch: &mut Batch) -> Result<(), String> {
         self.read_some(batch, usize::MAX)
     }

@@ -96,7 +96,6 @@ fn write_columns(
     Ok(())
 }
 
-/// Writes the rows column by column.
 struct Columns<'a, 'g, 'f> {
     group: SerializedRowGroupWriter<'g, &'f mut File>,
     rows: &'a [Row],
@@ -137,7 +136,7 @@ impl<'a> Columns<'a, '_, '_> {
         column.close()
     }
 
-    /// Writes a column whose values are positions in `names`.
+    /// Writes a text column, given each row's index into `names`.
     fn names(&mut self, column: &str, names: &[&str], number: impl Fn(&Row) -> u32) -> Result<(), ParquetError> {
         let mut dictionary = Dictionary::default();
         if !names.iter().all(|name| dictionary.add_text(name).is_some()) {
@@ -149,7 +148,6 @@ impl<'a> Columns<'a, '_, '_> {
     /// Writes a column of numbers that mostly repeat.
     fn counts(&mut self, column: &str, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
         let mut dictionary = Dictionary::default();
-        // Small numbers are their own indices.
         (0..SMALL).for_each(|small: u64| _ = dictionary.add(&small.to_le_bytes()));
         let mut known = ahash::AHashMap::new();
         let index = |row| match value(row) {
@@ -206,7 +204,7 @@ fn none_left() -> ParquetError {
     ParquetError::General("the schema has fewer columns than are written".into())
 }
 
-/// Unwraps an underlying I/O error, so that its kind, such as a full disk, is preserved.
+/// Unwraps an underlying I/O error to preserve its kind, such as `StorageFull`.
 fn into_io(error: ParquetError) -> io::Error {
     match error {
         ParquetError::External(inner) => match inner.downcast::<io::Error>() {

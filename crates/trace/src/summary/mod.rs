@@ -21,7 +21,7 @@ pub use timeline::Activity;
 pub struct Summary {
     /// The number of events read.
     pub events: u64,
-    /// Notes on events that are not counted, and why.
+    /// Notes that explain which events were left out of the counts.
     pub notes: Vec<String>,
     /// The number of peers with events.
     pub peers: u64,
@@ -33,7 +33,7 @@ pub struct Summary {
     pub first_delivery_s: Option<f64>,
     /// Time of the last delivery, in seconds.
     pub last_delivery_s: Option<f64>,
-    /// The count of each kind of event that occurred, in the order of the kinds.
+    /// The count of each event kind that occurred, in `Kind::ALL` order.
     pub kinds: Vec<(Kind, u64)>,
     /// Message counts by name.
     pub messages: BTreeMap<String, MessageCount>,
@@ -107,7 +107,7 @@ pub struct FaultLine {
 pub struct Slow {
     /// The peer's number.
     pub peer: u64,
-    /// The time in seconds at which it became done, or `None` if it is not done.
+    /// When the peer finished, in seconds, or `None` if it is not done.
     pub done_s: Option<f64>,
 }
 

@@ -18,11 +18,11 @@ pub(super) struct Progress {
     /// The peers with events. Every event accesses this table, so it is kept small enough for the cache.
     seen: PeerTable<bool>,
     peers: PeerTable<Done>,
-    /// When each peer last became done.
+    /// When each peer most recently finished.
     done_at: PeerTable<Instant>,
     targets: Vec<(String, PeerTable<Option<PeerTarget>>)>,
     tracked: usize,
-    /// The number of updates of targets beyond [`TARGETS_MAX`].
+    /// The number of updates ignored because [`TARGETS_MAX`] was reached.
     pub(super) untracked: u64,
 }
 
@@ -30,7 +30,7 @@ pub(super) struct Progress {
 struct PeerTarget {
     value: u64,
     goal: u64,
-    /// The time since which the target has been met, if it is.
+    /// When the value last reached the goal. Meaningless while the target is unmet.
     met_at: Instant,
 }
 
@@ -90,7 +90,7 @@ impl Progress {
         (known.is_some_and(|known| !known.is_met()), !now.is_met())
     }
 
-    /// Iterates over the peers with events, and whether each is done.
+    /// Yields `(peer, is_done)` for each peer that has events.
     fn seen(&self) -> impl Iterator<Item = (PeerId, bool)> {
         let is_done = |peer| self.peers.get(peer).is_some_and(|done| done.holds());
         self.seen.iter().filter(|(_, is_seen)| **is_seen).map(move |(peer, _)| (peer, is_done(peer)))

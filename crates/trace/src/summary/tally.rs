@@ -14,13 +14,11 @@ const NAMES_MAX: usize = 256;
 
 const OTHERS: &str = "others";
 
-/// Maximum number of faults that are listed.
 const FAULTS_MAX: usize = 1000;
 
-/// Maximum number of links that are counted.
 const LINKS_MAX: usize = 500_000;
 
-/// Number of busiest links and of slowest peers that are listed.
+/// Length of the lists of busiest links and slowest peers.
 const TOP: usize = 10;
 
 pub(crate) struct Tally {
@@ -156,7 +154,7 @@ impl Tally {
     }
 }
 
-/// Returns the entry for this name, or the shared entry if there are too many names.
+/// Returns the entry for `name`, falling back to `OTHERS` once the table is full.
 fn entry<'a, T: Default>(names: &'a mut Vec<(String, T)>, name: &str) -> &'a mut T {
     // A linear search is fast: there are few names, and their lengths are compared first.
     let position = |names: &[(String, T)], name| names.iter().position(|(known, _)| known == name);

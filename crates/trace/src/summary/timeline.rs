@@ -23,7 +23,7 @@ pub struct Activity {
     pub done: Vec<u64>,
 }
 
-/// Counts events by step. The step length doubles when the run outgrows the steps.
+/// Counts events per time bucket, doubling the bucket length whenever the run exceeds `STEPS_MAX` buckets.
 pub(super) struct Timeline {
     step_ns: u64,
     steps: Vec<Step>,

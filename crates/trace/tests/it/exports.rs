@@ -1,4 +1,4 @@
-//! Tests of the contents of exports and reports.
+//! Tests the contents of exports and reports.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,6 @@ impl RunBuilder {
         Self { events: Vec::new(), counts: BTreeMap::new() }
     }
 
-    /// Adds an event and returns its id.
     fn add(&mut self, ms: u64, peer: u32, kind: Kind, change: impl FnOnce(&mut Event)) -> EventId {
         let count = self.counts.entry(peer).or_default();
         *count += 1;
@@ -76,7 +75,7 @@ impl RunBuilder {
     }
 }
 
-/// Builds a run of three peers with one lost message and one crash, in which all peers finish.
+/// Builds a three-peer run in which every peer finishes despite one lost message and one crash.
 fn scenario() -> RunBuilder {
     let mut scenario = RunBuilder::new();
     for peer in 1..=3 {

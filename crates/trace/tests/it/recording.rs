@@ -39,7 +39,6 @@ fn read(folder: &Path) -> Vec<Event> {
     Run::at(folder).unwrap().events().collect::<Result<_, _>>().unwrap()
 }
 
-/// Returns the sorted file names in a folder.
 fn files(folder: &Path) -> Vec<String> {
     let mut names: Vec<String> =
         fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();

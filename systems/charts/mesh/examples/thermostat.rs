@@ -1,4 +1,4 @@
-//! A thermostat and the sensors of two rooms, as three programs connected by direct links.
+//! A thermostat and two room sensors, running as three processes connected by direct links.
 //!
 //! `cargo run --release -p rumormill-mesh --example thermostat` starts all three and prints how to observe them from
 //! another terminal. When a sensor exits, heating stops, because the room's temperature is then unknown.
@@ -98,8 +98,7 @@ async fn run_thermostat() -> Outcome {
     let node = NetworkedChart::start(&thermostat()?, Rooms::new(), settings("thermostat", links, "thermostat", &key)?);
     let sensors = ROOMS.map(|room| start(room, &key, &join));
     let mut state = node.state();
-    // One listener for the whole loop: a new one for each iteration would miss a signal that arrives with a change of
-    // state.
+    // Reuse one listener: recreating it in each iteration could miss a Ctrl-C that coincides with a state change.
     let mut interrupted = pin!(tokio::signal::ctrl_c());
     loop {
         println!("{}", *state.borrow_and_update());

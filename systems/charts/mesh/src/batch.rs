@@ -1,11 +1,10 @@
 //! Batching over links: messages published in quick succession are sent together and encrypted [once](envelope).
 //!
-//! Each Fernet token and each hand-off between threads has a fixed cost. The publisher therefore packs consecutive
-//! queued messages with the same routing key into one batch, which preserves their order. It never delays a message to
-//! fill a batch. Network keys apply to a batch as they do to a message: a batch is decrypted whole, or rejected whole
-//! and once.
+//! Each Fernet token and each hand-off between threads has a fixed cost, so the publisher packs consecutive queued
+//! messages with the same routing key into one batch, in order. It never delays a message to fill a batch. A batch uses
+//! the same network keys as a single message, and is decrypted or rejected as a unit, with one report per rejection.
 //!
-//! **Bounds.** Messages per batch: [`MESSAGES_MAX`]. A batch of [`FULL`] bytes accepts no more.
+//! **Bounds.** A batch is closed at [`MESSAGES_MAX`] messages or [`FULL`] bytes.
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc::Receiver;
@@ -18,7 +17,6 @@ pub(crate) const MESSAGES_MAX: usize = 64;
 /// Target size of a batch in bytes. Larger ones are no cheaper per message.
 const FULL: usize = 32 << 10;
 
-/// Bytes reserved for a typical message.
 const TYPICAL_BYTES: usize = 384;
 
 /// The encoding of a message in a batch. The message's stamp follows it.

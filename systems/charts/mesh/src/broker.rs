@@ -25,7 +25,6 @@ pub(crate) fn headers(stamp: &str) -> FieldTable {
     headers
 }
 
-/// Returns the stamp in a message's headers.
 pub(crate) fn stamp(properties: &BasicProperties) -> Option<&str> {
     match properties.headers()?.get(&STAMP.try_into().ok()?)? {
         FieldValue::S(stamp) => Some(stamp.as_ref()),
@@ -66,7 +65,7 @@ impl Network {
     }
 }
 
-/// An error in connecting to a broker.
+/// Why connecting to a broker failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BrokerError {
@@ -90,7 +89,7 @@ pub struct Broker {
     /// The user and password, as written in the URL.
     userinfo: String,
     is_tls: bool,
-    /// The certificates to trust instead of the public authorities.
+    /// A file of CA certificates to trust instead of the public roots.
     authorities: Option<PathBuf>,
 }
 

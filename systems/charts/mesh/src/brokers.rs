@@ -1,4 +1,4 @@
-//! Several brokers at once, as in Python's miros-rabbitmq: a node consumes from its own broker and publishes to all.
+//! Multi-broker support, as in Python's miros-rabbitmq: a node consumes from its own broker and publishes to all.
 //!
 //! Brokers fail independently. An unreachable or slow broker does not block the others: once its queue is full, further
 //! messages for it are dropped and the loss is reported.
@@ -26,8 +26,7 @@ pub struct Brokers {
 }
 
 impl Brokers {
-    /// Combines the node's own broker, from which it consumes, with others to which it also publishes. Duplicates are
-    /// ignored.
+    /// Creates a set that consumes from `own` and publishes to both `own` and `others`. Duplicates are ignored.
     #[must_use]
     pub fn new(own: Broker, others: impl IntoIterator<Item = Broker>) -> Self {
         let mut brokers = Self { own, others: Vec::new() };
@@ -147,7 +146,7 @@ mod tests {
             )
         };
         let outgoing = || Outgoing::new("key".into());
-        // A disconnected broker is not waited for. Otherwise this test would hang.
+        // This would hang if `take` waited for a disconnected broker.
         let never = Instant::now() + Duration::from_secs(3_600);
         let (mut disconnected, mut next) = queue(2, false);
         for _ in 0..5 {

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use crate::{Stamp, WAITING_MAX};
 
-/// Number of messages remembered: as many as 16 publishers can resend when a broker returns.
+/// The deduplication window: enough for 16 publishers to resend their full queues after a broker recovers.
 const KNOWN_MAX: usize = 16 * WAITING_MAX;
 
 /// The most recently received messages, identified by sender and time.
@@ -19,7 +19,7 @@ pub(crate) struct Deduplicator {
 }
 
 impl Deduplicator {
-    /// Records a message, and returns whether it is not a duplicate.
+    /// Records a message, and returns `false` if it is a duplicate.
     pub(crate) fn is_new(&mut self, stamp: &Stamp) -> bool {
         let message = (self.hasher.hash_one(&stamp.by), stamp.time);
         let is_new = self.all.insert(message);

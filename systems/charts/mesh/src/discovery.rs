@@ -1,5 +1,4 @@
-//! Methods for discovering brokers, and programs to join, on a local network. No host is probed until discovery is
-//! requested.
+//! Discovers brokers and mesh peers on a local network. No host is probed until discovery is requested.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,7 +17,7 @@ use crate::{Broker, Contact, Links};
 const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
 const BROKERS: &str = "_amqp._tcp.local.";
 
-/// Maximum numbers of hosts probed in total and concurrently, which limit a search to four seconds.
+/// Total and concurrent probe limits. Together they bound a search to four seconds.
 const PROBED_MAX: usize = 512;
 const CONCURRENT_PROBES_MAX: usize = 128;
 
@@ -43,8 +42,8 @@ pub enum Search {
 }
 
 impl Search {
-    /// Finds brokers with the port and credentials of `like`, ordered by address. It searches the network on which this
-    /// machine has the address `at`, usually [`this_address`](crate::this_address).
+    /// Finds brokers listening on the same port as `like`, sorted by address. They inherit its credentials. The local
+    /// address `at`, usually [`this_address`](crate::this_address), selects the network to search.
     ///
     /// # Errors
     /// If the method needs multicast and the network does not support it.
@@ -76,8 +75,8 @@ impl Links {
         Presence::announce(PROGRAMS, &self.contact())
     }
 
-    /// Finds the programs that [announce](Self::announce) themselves on the network on which this machine has the
-    /// address `at`. Pass the result to [`Links::open`]. It takes up to three seconds.
+    /// Finds the programs that [announce](Self::announce) themselves, taking up to three seconds. The local address
+    /// `at` selects the network to search. Pass the result to [`Links::open`].
     ///
     /// # Errors
     /// If the network does not support multicast.

@@ -1,8 +1,7 @@
 //! Envelope encryption of large payloads: the network key encrypts a fresh key, which encrypts the payload.
 //!
-//! Fernet is slow on large input because it takes two passes and encodes in Base64. The Fernet token therefore holds
-//! only a single-use key, as in JWE (RFC 7516, section 2: key encryption). The rules for which network keys are
-//! accepted, and for how long, are those of any other token.
+//! Fernet is slow on large input because it takes two passes and encodes in Base64, so the token holds only a
+//! single-use key, as in JWE (RFC 7516, section 2). Key rotation and expiry work as for any other token.
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 

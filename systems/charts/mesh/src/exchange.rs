@@ -63,7 +63,7 @@ pub struct Topic {
 pub enum Message {
     /// Announces the sender's subscriptions.
     Hello {
-        /// The version of the subscriptions, which changes with them and at each restart.
+        /// The version of `topics`. It changes on every subscription change and restart.
         version: u64,
         /// All subscriptions.
         topics: Vec<Topic>,
@@ -120,11 +120,11 @@ pub enum Indication {
         /// The message.
         letter: Letter,
     },
-    /// Acknowledged: all subscribers have received this many of the messages published here. At most [`WINDOW`] more
-    /// may be published, or link buffers could overflow.
+    /// All subscribers have acknowledged this peer's messages up to this sequence number. Publishing more than
+    /// [`WINDOW`] beyond it could overflow link buffers.
     #[doc(alias = "Acknowledged")]
     Through(u64),
-    /// Peer count: the number of other peers that know this peer's subscriptions has changed to this value.
+    /// The updated count of other peers that have confirmed this peer's subscriptions.
     Others(usize),
     /// A peer sent a message that violates the protocol.
     Misbehaved {
@@ -135,7 +135,6 @@ pub enum Indication {
     },
 }
 
-/// The local state about another peer.
 #[derive(Clone, Debug, Default, Serialize)]
 struct PeerState {
     version: u64,
@@ -212,7 +211,7 @@ impl Exchange {
         }
     }
 
-    /// Announces a change of the subscriptions.
+    /// Bumps the subscription version and announces it.
     fn changed(&mut self, cx: &mut Context<'_, Self>) {
         self.version = self.version.wrapping_add(1).max(1);
         self.routes.clear();
@@ -228,7 +227,6 @@ impl Exchange {
         is_new
     }
 
-    /// Sends a peer the list of all other known peers.
     fn send_peer_list(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) {
         if let Some(known) = self.peers.get_mut(&peer) {
             known.peer_list_version = self.discovered;
@@ -262,7 +260,7 @@ impl Exchange {
         if known.version != version {
             self.routes.clear();
         }
-        // A peer that knows no version of ours has restarted, and needs the peer list again.
+        // `seen == 0` means that the peer has lost its state about us, so it needs the peer list again.
         let peer_list_version = if seen == 0 { 0 } else { known.peer_list_version };
         (known.version, known.topics, known.seen, known.last_hello, known.peer_list_version) =
             (version, topics, seen, cx.now, peer_list_version);
@@ -294,8 +292,7 @@ impl Exchange {
         cx.indicate(Indication::Heard { from, letter });
     }
 
-    /// Acknowledges received messages even if there are only a few; otherwise their publisher would count them as in
-    /// flight forever.
+    /// Flushes delayed acknowledgements, without which a publisher's last few messages would stay in flight forever.
     fn acknowledge_all(&mut self, cx: &mut Context<'_, Self>) {
         for (peer, known) in self.peers.iter_mut().filter(|(_, known)| known.unacked > 0) {
             known.unacked = 0;
@@ -303,7 +300,6 @@ impl Exchange {
         }
     }
 
-    /// Sends a message to all its subscribers.
     fn publish(&mut self, cx: &mut Context<'_, Self>, letter: Letter) {
         let route = (letter.network, letter.key);
         if !self.routes.contains_key(&route) {
@@ -334,7 +330,7 @@ impl Exchange {
 }
 
 impl Message {
-    /// Returns the reason, if any, why no correct peer could have sent this message.
+    /// Returns how this message violates the protocol, if it does.
     fn protocol_violation(&self) -> Option<&'static str> {
         match self {
             Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
@@ -393,8 +389,7 @@ impl Launch for Exchange {
         }
     }
 
-    /// Parses `subscribe light.*` and `publish light.east GO`, for network 0. The commands' former names are also
-    /// accepted.
+    /// Parses requests for network 0, such as `subscribe light.*` or `publish light.east GO`, and their old aliases.
     fn request(text: &str) -> Option<Request> {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };

@@ -48,7 +48,7 @@ pub struct Other {
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// An error in discovering brokers.
+/// Why broker discovery failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LanError {
@@ -65,7 +65,6 @@ pub enum LanError {
     Multicast(#[from] NoMulticast),
 }
 
-/// The content of the cache file.
 #[derive(Debug, Serialize, Deserialize)]
 struct Cache {
     addresses: Vec<Ipv4Addr>,
@@ -174,7 +173,6 @@ fn read_cache(folder: &Path) -> Option<Vec<Ipv4Addr>> {
     (age < Duration::from_secs(cache.time_out_in_minutes.saturating_mul(60))).then_some(cache.addresses)
 }
 
-/// Replaces the cache atomically.
 fn write_cache(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Result<(), LanError> {
     let amqp_urls = found.iter().map(|address| broker.url(*address)).collect();
     let cache = Cache { addresses: found.iter().copied().collect(), amqp_urls, time_out_in_minutes: CACHE_MINUTES };

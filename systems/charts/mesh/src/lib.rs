@@ -1,8 +1,8 @@
 //! Statecharts that exchange events across processes, and the snoop networks for observing them.
 //!
 //! There are three networks, each with its own key. Charts send each other events on the mesh, and publish their
-//! activity on two snoop networks: the trace has each transition and its event, and the spy has every call of a state
-//! handler. The wire format is that of Python's miros-rabbitmq, so Rust and Python charts interoperate.
+//! activity on two snoop networks: the trace network carries each transition with its event, and the spy network every
+//! state handler call. The wire format matches Python's miros-rabbitmq, so Rust and Python charts interoperate.
 //!
 //! The [`Transport`] is a [`Broker`] such as RabbitMQ, [several brokers](Brokers), or direct [`Links`] between
 //! programs, which need no installation. Start with [`NetworkedChart`], a chart that is on all three networks.

@@ -28,7 +28,7 @@ pub struct Line {
 }
 
 impl Line {
-    /// Parses a line. The chart's name is in the second brackets of a trace line, and is the first word of a spy line.
+    /// Parses a line. The chart's name is a trace line's second bracketed field, or a spy line's first word.
     #[must_use]
     pub fn read(network: Network, text: &str) -> Self {
         let text = plain(text);

@@ -82,7 +82,7 @@ impl Links {
         Contact { key: self.0.net.key(), address: self.0.net.address() }
     }
 
-    /// Returns a watch of the number of other programs that know this one's subscriptions.
+    /// Watches how many other programs have confirmed this program's subscriptions.
     #[must_use]
     pub fn others(&self) -> watch::Receiver<usize> {
         self.0.others.clone()

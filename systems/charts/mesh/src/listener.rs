@@ -21,7 +21,7 @@ pub(crate) const BACKOFF: [Duration; 2] = [Duration::from_millis(250), Duration:
 /// How often the exchange and the binding are declared again, in case they were deleted.
 const REDECLARE_EVERY: Duration = Duration::from_secs(2);
 
-/// Maximum number of a broker's messages passed to the listener together.
+/// Maximum number of broker messages handed to the listener at once.
 const GROUP_MAX: usize = 16;
 
 /// Maximum number of decrypted batches that the listener has not yet read.
@@ -160,8 +160,7 @@ async fn receive_from_links(links: Links, network: Network, pattern: String, key
     }
 }
 
-/// Consumes from a broker until the connection is lost. Returns the cause, and whether the connection was ever
-/// established.
+/// Consumes from a broker until the connection is lost. Returns the error and whether it ever subscribed.
 async fn consume_until_lost(
     broker: &Broker,
     network: Network,

@@ -67,8 +67,8 @@ impl Settings {
         }
     }
 
-    /// Publishes this chart's trace and prints that of all charts, with its own name in blue and others in purple. The
-    /// trace uses the mesh's keys unless it has its own. This and the following methods are named as in miros-rabbitmq.
+    /// Publishes this chart's trace and prints every chart's, with its own name in blue and others in purple. The trace
+    /// keys default to the mesh keys. This method and those below take their names from miros-rabbitmq.
     #[must_use]
     pub fn enable_snoop_trace(self) -> Self {
         self.enable(Network::Trace, Colors::On)
@@ -141,8 +141,7 @@ pub struct NetworkedChart {
 }
 
 impl NetworkedChart {
-    /// Starts the chart. Events that it [transmits](rumormill_charts::Cx::transmit) with an empty key use the default
-    /// one.
+    /// Starts the chart. Events [transmitted](rumormill_charts::Cx::transmit) with an empty key use `settings.says`.
     #[must_use]
     pub fn start<D: Send + 'static>(chart: &Chart<D, Value>, data: D, settings: Settings) -> Self {
         let (commands, next) = mpsc::channel(WAITING_MAX);
@@ -293,7 +292,7 @@ impl<D: Send + 'static> Running<D> {
         }
     }
 
-    /// Deduplicates messages from brokers. Links never duplicate one.
+    /// Returns `false` for a duplicate. Only brokers can deliver duplicates, so links skip the check.
     fn is_new(&mut self, stamp: &Stamp) -> bool {
         matches!(self.settings.carrier, Transport::Links(_)) || self.known.is_new(stamp)
     }

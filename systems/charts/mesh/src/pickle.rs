@@ -1,8 +1,7 @@
 //! The subset of Python's pickle format that miros-rabbitmq uses: a string, and a pair of strings.
 //!
-//! A full unpickler is avoided on purpose: self-referential data grows without bound in some implementations, and in
-//! Python a pickle can execute code. Values of other types are not inspected (Python, Lib/pickletools.py, protocols 2
-//! to 5).
+//! A full unpickler would be unsafe: self-referential data grows without bound in some implementations, and in Python a
+//! pickle can execute code. Other types are rejected. See Python's `Lib/pickletools.py`, protocols 2 to 5.
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Pickled {
@@ -13,7 +12,7 @@ pub(crate) enum Pickled {
 /// Longer strings have a four-byte length.
 const SHORT_MAX: usize = 255;
 
-/// Decodes a pickle, or returns `None` if it contains anything else.
+/// Decodes a pickled string or pair of strings. Returns `None` for anything else.
 pub(crate) fn read(bytes: &[u8]) -> Option<Pickled> {
     let [0x80, 2..=5, rest @ ..] = bytes else { return None };
     let (mut rest, mut texts, mut is_pair) = (rest, Vec::new(), false);

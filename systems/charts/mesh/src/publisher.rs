@@ -23,10 +23,10 @@ use crate::{
 /// Maximum size of a stamp. Headers must fit in one AMQP frame, usually 128 KiB, so a longer stamp is omitted.
 const STAMP_MAX: usize = 64 << 10;
 
-/// The time that listeners need to resubscribe after a broker returns: their maximum backoff, plus time to connect.
+/// Time for listeners to resubscribe after a broker recovers: their maximum backoff, plus time to connect.
 const RESUBSCRIBE_DELAY: Duration = BACKOFF[1].saturating_add(Duration::from_secs(1));
 
-/// After this long without a confirm, the broker is reported as blocking.
+/// Warn that the broker may be blocking publishers after this long without a publisher confirm.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A queued message: encrypted for a broker, or encoded as part of a [batch] for links.
@@ -114,7 +114,6 @@ impl Publisher {
     }
 }
 
-/// The state of the connection to a broker.
 struct BrokerState {
     /// Whether the broker accepts messages.
     is_connected: Arc<AtomicBool>,

@@ -21,7 +21,7 @@ use crate::{Broker, BrokerError, Network, WAITING_MAX};
 /// The time to live of an unread message, in milliseconds.
 const MESSAGE_TTL: i32 = 50_000;
 
-/// The timeout of the handshake. RabbitMQ takes 3 s to refuse a login.
+/// Must exceed the 3 s that RabbitMQ takes to refuse a login.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A notification from the broker about a channel.
@@ -38,7 +38,7 @@ pub(crate) struct Session {
     pub(crate) notices: UnboundedReceiver<Notice>,
     broker: Broker,
     network: Network,
-    /// The queue that is consumed, and its pattern.
+    /// The name of the consumed queue, and its binding pattern.
     binding: (String, String),
 }
 
@@ -126,7 +126,7 @@ impl ChannelCallback for Callback {
         let _ = self.0.send(Notice::Confirmed(ack.delivery_tag(), ack.mutiple()));
     }
 
-    /// A rejected message is not published again, because it would be rejected again.
+    /// Treats a nack like a confirm, because the broker would reject a retransmission too.
     async fn publish_nack(&mut self, _: &Channel, nack: Nack) {
         tracing::warn!("the broker rejected a message");
         let _ = self.0.send(Notice::Confirmed(nack.delivery_tag(), nack.multiple()));

@@ -21,8 +21,7 @@ pub enum SnoopEvent {
     /// Connected: all snoop messages are received from now on.
     #[doc(alias = "Connected")]
     Here,
-    /// Disconnected: the broker is down or unreachable. The snoop keeps retrying, and reports this again only after a
-    /// reconnection.
+    /// Disconnected: the broker is down or unreachable. Reported once per outage while the snoop keeps retrying.
     #[doc(alias = "Disconnected")]
     Away(String),
     /// Disconnected, over direct links: no other program is connected.
@@ -48,7 +47,6 @@ enum Update {
 /// An observer of the snoop networks, which stops when it is dropped.
 pub struct Snoop {
     updates: Receiver<Update>,
-    /// The disconnected networks.
     disconnected: BTreeSet<Network>,
     is_alone: bool,
     /// Whether the current disconnection has been reported.
@@ -58,7 +56,7 @@ pub struct Snoop {
 }
 
 impl Snoop {
-    /// Starts observing these snoop networks, which must not include the mesh. Each accepts all of `keys`.
+    /// Starts observing `networks`, which must not include the mesh. All of them are decrypted with `keys`.
     #[must_use]
     pub fn start(transport: impl Into<Transport>, networks: &[Network], keys: &Keys) -> Self {
         let (transport, (sender, updates)) = (transport.into(), channel(WAITING_MAX));

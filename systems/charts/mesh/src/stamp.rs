@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Keys;
 
-/// The maximum accepted lead of another clock, in microseconds: one hour.
+/// How far ahead of the local clock a received timestamp may be, in microseconds (one hour).
 pub(crate) const AHEAD_MAX: u64 = 3_600_000_000;
 
 /// The sender, time and cause of a message, including trace and spy lines.
@@ -28,7 +28,7 @@ pub struct Stamp {
 /// The message that caused a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The sender's name, or its address if it sends no stamps, like Python nodes.
+    /// The sender's name, or its address if the message had no stamp (Python nodes send none).
     pub by: String,
     /// Its timestamp: see [`Stamp::time`].
     pub time: u64,

@@ -25,15 +25,14 @@ const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
 /// The name of the note from which the lab takes a peer's label.
 pub(crate) const LABEL: &str = "label";
 
-/// Converts snoop messages to trace events. Each chart is a peer, and the cause of a chart's step becomes a message to
-/// it.
+/// Converts snoop messages to trace events. Each chart becomes a peer, and each step's cause a delivered message.
 #[derive(Clone, Debug)]
 pub struct TraceAdapter {
     started: u64,
     charts: BTreeMap<String, Chart>,
     /// Number of events about the network itself.
     note_count: u64,
-    /// Whether the snoop is disconnected, in which case silence does not show that a chart has stopped.
+    /// Whether the snoop is disconnected, in which case a silent chart may still be running.
     is_disconnected: bool,
 }
 
@@ -41,7 +40,7 @@ pub struct TraceAdapter {
 struct Chart {
     number: u32,
     events: u64,
-    /// The name of its statechart definition, which groups the peers that share one. By default, the chart's own name.
+    /// The statechart definition's name, used to group peers. Defaults to the chart's own name.
     community: String,
     /// Its current state, and when it was entered.
     state: Option<(String, u64)>,
@@ -127,7 +126,7 @@ impl TraceAdapter {
         }
     }
 
-    /// Marks the charts whose descriptors have ceased as stopped. Call it periodically.
+    /// Marks charts as stopped if their descriptors are overdue. Call this periodically.
     pub fn pass(&mut self, now: SystemTime, out: &mut impl Sink) {
         let time = micros(now);
         let is_late = |last_descriptor: u64| time.saturating_sub(last_descriptor) > GONE_AFTER.as_micros() as u64;
@@ -181,7 +180,6 @@ impl TraceAdapter {
         chart.community = truncate(definition.unwrap_or(name), NAME_CHARS_MAX).into();
     }
 
-    /// Emits the events of a transition.
     fn transition(
         &mut self,
         name: &str,

@@ -23,8 +23,8 @@ pub enum Transport {
 }
 
 impl Transport {
-    /// Returns the sender address for events. Python nodes know each broker by its machine's network address, and stop
-    /// communicating when a sender gives any other.
+    /// Returns the sender address for events. It must be the broker's network address: Python nodes identify brokers by
+    /// address, and stop communicating if they see an unknown one.
     pub(crate) async fn address(&self) -> IpAddr {
         match self {
             Self::Brokers(brokers) => {

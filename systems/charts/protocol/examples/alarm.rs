@@ -1,8 +1,8 @@
-//! An alarm clock: a statechart with an orthogonal component. The clock's display mode and the alarm's on/off state are
-//! independent, so two charts of two states replace one chart of four.
+//! An alarm clock: a statechart with an orthogonal component. The display mode and the alarm's on/off state are
+//! independent, so two two-state charts replace one four-state chart.
 //!
-//! `cargo run --release -p rumormill-charts --example alarm` prints one day. The component is a machine stored in its
-//! container's data; the container dispatches events to it and receives its output. If the component needs no
+//! `cargo run --release -p rumormill-charts --example alarm` simulates three days. The component is a machine stored in
+//! its container's data; the container dispatches events to it and receives its output. If the component needs no
 //! independent lifetime, `State::region` models both in one chart.
 
 use std::error::Error;

@@ -17,7 +17,6 @@ use rumormill_sim::search::Search;
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
-/// Number of members in each network.
 const PEERS: u32 = 5;
 
 /// The payload of every event: the term, the sender, and for a vote its recipient.
@@ -36,7 +35,7 @@ pub struct Member {
     /// Whether it has voted in this term.
     voted: bool,
     votes: BTreeSet<u32>,
-    /// The terms in which it led.
+    /// The terms in which this member was the leader.
     pub led: Vec<u64>,
 }
 

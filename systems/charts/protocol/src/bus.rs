@@ -11,8 +11,8 @@ use crate::{Event, Full, Machine, topic_matches};
 
 /// An event bus for machines that share a payload type. Their data types may differ.
 ///
-/// An event that one [transmits](crate::Cx::transmit) goes to all others whose topic [matches](topic_matches) its key,
-/// as between programs.
+/// A [transmitted](crate::Cx::transmit) event goes to every other machine whose topic [matches](topic_matches) the
+/// routing key, just as it does over the network.
 ///
 /// ```
 /// use rumormill_charts::{Bus, Chart, Event, Machine, State};
@@ -41,7 +41,7 @@ struct Member<P> {
     machine: Box<dyn Active<P>>,
 }
 
-/// An error in adding a machine or posting an event.
+/// Why adding a machine or posting an event failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum BusError {
@@ -63,11 +63,11 @@ impl<P: Clone + Send + 'static> Bus<P> {
         Self { members: Vec::new(), lost: 0 }
     }
 
-    /// Adds a machine that subscribes to the pattern `topic`. Higher priorities run first. Start a machine that joins
-    /// later with [`Machine::named_at`] at the current time.
+    /// Adds a machine that subscribes to the pattern `topic`. Higher priorities run first. If time has already
+    /// advanced, create the machine with [`Machine::named_at`] and the current time.
     ///
     /// # Errors
-    /// If a machine with its name exists.
+    /// If another machine has the same name.
     pub fn join<D: Send + 'static>(
         &mut self,
         priority: u32,
@@ -131,7 +131,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
         }
     }
 
-    /// Processes one event of the highest-priority machine that has any. Returns false if none has.
+    /// Runs one step of the highest-priority machine with a pending event. Returns `false` if all queues are empty.
     pub fn step(&mut self) -> bool {
         // Events transmitted at startup are delivered only here, when all machines have had a chance to join.
         (0..self.members.len()).for_each(|nth| self.deliver_sent(nth));

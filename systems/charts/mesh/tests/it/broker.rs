@@ -34,7 +34,7 @@ fn total(incoming: ListenerEvent) -> Option<u64> {
     }
 }
 
-/// Returns the last total once no more arrive.
+/// Returns the last total received before 500 ms of silence.
 async fn settled(totals: &mut Listener) -> u64 {
     let mut last = 0;
     while let Ok(next) = timeout(Duration::from_millis(500), wait_for_event(totals, total)).await {

@@ -1,4 +1,4 @@
-//! Test helpers: a real RabbitMQ broker and the messages received through it.
+//! Helpers for tests that use a real RabbitMQ broker.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub async fn wait_for_event<T>(listener: &mut Listener, mut wanted: impl FnMut(L
     timeout(Duration::from_secs(30), incoming).await.expect("timed out waiting for the event")
 }
 
-/// Accepts the event that reports a connection.
+/// A `wait_for_event` filter that matches a successful connection.
 pub fn is_connected(incoming: ListenerEvent) -> Option<()> {
     (incoming == ListenerEvent::Here).then_some(())
 }

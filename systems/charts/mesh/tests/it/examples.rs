@@ -1,5 +1,4 @@
-//! Tests of the examples: the thermostat's three programs keep two rooms warm and exit together, and the traffic lights
-//! run.
+//! Runs the thermostat and traffic light examples as child processes.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};

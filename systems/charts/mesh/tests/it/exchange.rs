@@ -1,5 +1,4 @@
-//! Brokerless publish/subscribe: a message reaches exactly the subscribers of its routing key, including new and
-//! returning peers.
+//! Tests brokerless publish/subscribe: peer discovery, routing, flow control and size limits.
 
 use std::time::Duration;
 
@@ -130,7 +129,7 @@ fn acknowledgements_advance_the_publishers_window() {
         }
     }
     assert_eq!((counts.first(), counts.last(), counts.len()), (Some(&64), Some(&WINDOW), 8));
-    // A few messages are acknowledged by the timer, not immediately.
+    // Fewer than 64 messages get a delayed acknowledgement from the timer.
     let few: Vec<_> = (0..3).flat_map(|_| peers[0].request(Request::Say(letter.clone()))).collect();
     for effect in few {
         let Effect::Send { message, .. } = effect else { continue };
@@ -139,7 +138,7 @@ fn acknowledgements_advance_the_publishers_window() {
     }
     let is_ack = |effect: &EffectOf<Exchange>| matches!(effect, Effect::Send { message: Message::Taken(515), .. });
     assert!(peers[1].timer(()).iter().any(is_ack));
-    // A disconnected subscriber is not waited for.
+    // A disconnected subscriber does not hold back the window.
     (0..64).for_each(|_| drop(peers[0].request(Request::Say(letter.clone()))));
     let effects = peers[0].activate(|exchange, cx| exchange.on_link(cx, PeerId(2), Link::Down));
     assert_eq!(through(&effects), Some(WINDOW + 67));

@@ -50,7 +50,7 @@ async fn clients_recover_from_broker_reconfiguration_or_report_the_cause() {
     );
     let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
                    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    // OpenSSL is missing only if RabbitMQ, which depends on it, is too. The test is then skipped below.
+    // RabbitMQ depends on OpenSSL, so if `openssl` is missing the test is skipped below.
     let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
     let Some(rabbit) = Rabbit::configured(&config).await else { return };
     let mut log = tempfile::NamedTempFile::new().unwrap();

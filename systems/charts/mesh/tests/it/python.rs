@@ -1,5 +1,4 @@
-//! Interoperability with Python's miros-rabbitmq 0.2.0 on one RabbitMQ: the charts exchange events and snoop on each
-//! other.
+//! Tests interoperability with Python's miros-rabbitmq 0.2.0 through one RabbitMQ broker.
 //!
 //! `cargo xtask test` installs both; without them, the test reports that it is skipped.
 
@@ -20,7 +19,7 @@ use crate::common::{Rabbit, is_connected, wait_for_event};
 const TIMEOUT: Duration = Duration::from_secs(30);
 const ROUNDS: usize = 20;
 
-/// Keys of the mesh, the trace and the spy.
+/// The keys for the mesh, trace and spy networks.
 type NetworkKeys = [String; 3];
 
 /// A Python chart and its output.
@@ -158,7 +157,7 @@ fn compare_objects(rabbit: &Rabbit) {
         let right = json!({"name": name, "type": "topic", "durable": false, "auto_delete": false, "arguments": []});
         assert!(exchanges.contains(&right), "{exchanges:?}");
     }
-    // Three queues of Python, one of the Rust chart, and four of this test, all identical.
+    // All eight queues are identical: Python declares three, the Rust chart one, and this test four.
     let queues = list(rabbit, "list_queues", &["durable", "exclusive", "arguments", "messages"]);
     let arguments = &queues[0]["arguments"];
     assert!(arguments.to_string().contains("x-message-ttl") && arguments.to_string().contains("50000"), "{arguments}");
