@@ -1,5 +1,5 @@
-//! The overlay as real nodes that carry TCP connections ([`overlay`]), and its [`tracker`]. Linking this crate
-//! registers the overlay's protocol, experiment, commands, status view and paper reproduction with the workbench.
+//! Real [`overlay`] nodes that relay TCP connections, and their [`tracker`]. Linking this crate registers the overlay's
+//! protocol, experiment, commands, status view and paper reproduction with the workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod commands;

@@ -14,7 +14,7 @@ use axum::http::Method;
 use axum::routing::get;
 use rumormill_lab_server::server::status::{ApiError, Call, Client};
 
-/// The size limit of a response: ten thousand nodes with ten links each, and their events.
+/// The response size limit, enough for 10,000 nodes with ten links each and their events.
 const BYTES_MAX: u64 = 32 << 20;
 
 pub(crate) fn routes() -> Router<Arc<Client>> {
@@ -29,7 +29,7 @@ const LINKS_MAX: usize = 10_000;
 const EVENTS_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
-/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+/// An event as (age in seconds, event, reporter if any).
 type RecentEvent = (f64, Event, Option<String>);
 
 /// An overlay as the tracker reports it.
@@ -135,7 +135,7 @@ impl Overlay {
         }
     }
 
-    /// Merges the events of all nodes. Updates are left out, because `silent_s` already shows each node's latest.
+    /// Merges all nodes' events, newest first. Omits updates, because `silent_s` already shows the latest one.
     fn log(&mut self) -> Vec<LogEntry> {
         let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
         let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));

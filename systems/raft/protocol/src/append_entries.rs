@@ -1,5 +1,4 @@
-//! AppendEntries, follower side (section 3.5): checks and stores the leader's entries, and reports committed entries to
-//! the layer above.
+//! AppendEntries, follower side (section 3.5): checks, stores and commits the leader's entries.
 
 use rumormill_core::{Context, PeerId};
 
@@ -17,7 +16,7 @@ pub(super) struct AppendEntries<C> {
 }
 
 impl<C: Command> AppendEntries<C> {
-    /// Returns the reason, if any, why no correct leader of this term could have sent this request.
+    /// Describes the violation if no correct leader of `term` could have sent this request.
     fn protocol_violation(&self, term: u64) -> Option<&'static str> {
         let mut before = self.prev_term;
         for entry in &self.entries {
@@ -143,7 +142,6 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Handles a committed membership change.
     pub(super) fn commit_membership(
         &mut self,
         cx: &mut Context<'_, Self>,

@@ -14,7 +14,7 @@ pub struct Config {
     /// Maximum heartbeat interval. Random jitter shortens each interval by up to 25 %.
     #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
-    /// Maximum number of AppendEntries with entries in flight to one follower. Later proposals are batched.
+    /// Maximum number of non-empty AppendEntries in flight to one follower. Later proposals are batched.
     pub window: usize,
     /// Maximum size in bytes of the entries in one message, and of a single command. A message, including the framing
     /// of the layer above, must stay below that layer's [`rumormill_core::Wire::MAX_BYTES`].
@@ -26,7 +26,7 @@ pub struct Config {
     pub flaw: Option<InjectedBug>,
 }
 
-/// A bug that Raft implementations have had, injected to show that the checkers find it.
+/// A bug seen in real Raft implementations, injected to show that the checkers find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InjectedBug {
@@ -40,7 +40,7 @@ pub enum InjectedBug {
     ComparesLogLengths,
     /// A candidate counts votes from its earlier terms.
     CountsStaleVotes,
-    /// A follower commits up to the end of its own log, not only up to the last entry that the leader has checked.
+    /// A follower advances its commit index past the last entry known to match the leader's log.
     CommitsUncheckedEntries,
     /// A follower truncates its log after the entries of every AppendEntries, even a delayed one.
     AlwaysTruncates,

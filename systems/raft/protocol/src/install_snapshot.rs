@@ -1,5 +1,4 @@
-//! InstallSnapshot (chapter 5), receiver side. The layer above transfers and stores the snapshot; Raft then continues
-//! from its metadata.
+//! InstallSnapshot (chapter 5), receiver side. The layer above stores the snapshot; Raft needs only its metadata.
 
 use rumormill_core::Context;
 

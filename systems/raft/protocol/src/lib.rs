@@ -21,8 +21,8 @@
 //! to that risk call [`Raft::guard_against_rollback`].
 //!
 //! **Durability.** A member responds only once its writes are durable: the runtime holds back an activation's messages
-//! until then. A leader counts itself towards a quorum at once, because an entry cannot leave it, and so cannot be
-//! acknowledged, before its own write completes.
+//! until then. A leader counts itself towards a quorum immediately, which is safe because it cannot send an entry
+//! before its own write completes.
 //!
 //! **Assertions.** Debug assertions state the invariants of a single member. They hold for any message, any disk and
 //! any injected bug. The guarantees of the group are the properties of [`ReplicatedLog`].
@@ -120,7 +120,7 @@ pub enum Role {
     Follower,
     /// Requests pre-votes or votes.
     Candidate,
-    /// Was elected by a quorum.
+    /// Has won a quorum of votes, and replicates its log.
     Leader,
 }
 
@@ -130,7 +130,7 @@ pub enum Timer {
     /// Election timeout check. Exactly one such timer is always set.
     #[doc(alias = "ElectionTimeout")]
     Patience,
-    /// Heartbeat of the leader of this term.
+    /// Heartbeat timer, tagged with the leader's term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
 }
@@ -338,15 +338,14 @@ impl<C: Command> Raft<C> {
         self.log.snapshot_metadata()
     }
 
-    /// The metadata for a snapshot of the layer above that has applied everything up to `index`, which must be
-    /// committed and not before [`Raft::compacted`]. After a restart it may exceed [`Raft::commit`], which is not
-    /// stored.
+    /// Returns the metadata for a state machine snapshot whose last applied entry is `index`. The index must be
+    /// committed and not before [`Raft::compacted`]. After a restart it may exceed the volatile [`Raft::commit`].
     #[must_use]
     pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
         self.log.snapshot_metadata_at(index)
     }
 
-    /// Returns the term of the entry at `index`, unless that is beyond the log or before the snapshot's last entry.
+    /// Returns the term at `index`, or `None` if `index` is beyond the log or before the snapshot's last entry.
     #[must_use]
     pub fn term_at(&self, index: u64) -> Option<u64> {
         self.log.term_at(index)
@@ -387,8 +386,8 @@ impl<C: Command> Raft<C> {
         self.log.members().binary_search(&self.me(peer)).is_ok()
     }
 
-    /// Starts as a new incarnation with an empty log, whatever the disk holds. It replaces [`Protocol::on_start`] for a
-    /// layer above that has discarded its own state.
+    /// Wipes the stored state and starts as a new incarnation. Call this instead of [`Protocol::on_start`] if the layer
+    /// above has discarded its own state.
     pub fn start_empty(&mut self, cx: &mut Context<'_, Self>) {
         Stored::<C>::wipe(cx);
         self.init_incarnation(cx);
@@ -408,7 +407,7 @@ impl<C: Command> Raft<C> {
         cx.set_timer(self.election_timeout, Timer::Patience);
     }
 
-    /// Begins an incarnation, at the peer's first boot or its first with an empty disk.
+    /// Picks and persists a new incarnation, on first boot or after disk loss.
     fn init_incarnation(&mut self, cx: &mut Context<'_, Self>) {
         let fresh = 1 + cx.rng.below(u64::from(u32::MAX)) as u32;
         let incarnation = if cx.config.flaw == Some(InjectedBug::ReusesIncarnations) { 0 } else { fresh };
@@ -445,7 +444,6 @@ impl<C: Command> Raft<C> {
         std::mem::replace(&mut self.state, state)
     }
 
-    /// Records the leader, or that there is none yet.
     fn set_leader(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
         if self.leader != leader {
             self.leader = leader;
@@ -453,7 +451,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Becomes a follower or learner of `leader`, if there is one. A deposed leader fails its pending requests.
+    /// Becomes a follower or learner and records `leader`, if known. A deposed leader fails its pending requests.
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
         let state = if self.is_member(cx.me) { State::Follower } else { State::Learner };
         if self.role() != state.role() {

@@ -83,7 +83,7 @@ impl<C: Command> Log<C> {
         self.slots.back().map_or(self.snapshot.term, |slot| slot.entry.term)
     }
 
-    /// Returns the term at `index`, which is known from the snapshot's last entry to the end of the log.
+    /// Returns the term at `index`, or `None` if `index` is beyond the log or before the snapshot's last entry.
     pub fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.snapshot.index {
             return Some(self.snapshot.term);
@@ -127,8 +127,8 @@ impl<C: Command> Log<C> {
         fitting.map(|slot| slot.entry.clone()).collect()
     }
 
-    /// Returns the last index up to `index` whose term is at most `term`. A log with an entry of `term` at `index`
-    /// cannot match this one beyond it.
+    /// Returns the last index up to `index` whose term is at most `term`. This is an upper bound on the common prefix
+    /// with any log that has `term` at `index`.
     pub fn last_up_to(&self, index: u64, term: u64) -> u64 {
         let mut index = index.min(self.last_index());
         while index > self.snapshot.index && self.term_at(index).is_some_and(|here| here > term) {
@@ -165,7 +165,7 @@ impl<C: Command> Log<C> {
         self.changes.retain(|(at, _)| *at < index);
     }
 
-    /// Discards the entries up to `index`, which the snapshot of the layer above covers.
+    /// Discards the entries up to `index`, which a state machine snapshot must cover.
     pub fn compact(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
         if let Some(snapshot) = self.snapshot_metadata_at(index).filter(|snapshot| snapshot.index > self.snapshot.index)
         {

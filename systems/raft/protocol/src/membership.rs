@@ -2,8 +2,7 @@
 //!
 //! A change takes effect as soon as it is in the log. This is safe because the quorums before and after a single-server
 //! change intersect, a second change does not start until the first is committed, and a leader first commits an entry
-//! of its own term. A new incarnation of a peer is a different member: the leader removes the old one and then adds the
-//! new one.
+//! of its own term. A peer's new incarnation is a different member, added only after the old one is removed.
 
 use rumormill_core::{Context, PeerId};
 
@@ -18,7 +17,6 @@ use super::{InjectedBug, Raft, State};
 const CATCH_UP_TIMEOUTS: u32 = 10;
 
 impl<C: Command> Raft<C> {
-    /// Bootstraps the group with its initial members.
     pub(super) fn bootstrap(&mut self, cx: &mut Context<'_, Self>, initial_peers: Vec<PeerId>) {
         let mut members: Vec<Member> = initial_peers.into_iter().map(|peer| Member { peer, incarnation: 0 }).collect();
         members.sort_unstable();
@@ -70,7 +68,7 @@ impl<C: Command> Raft<C> {
         Ok(())
     }
 
-    /// Takes the next step of adding a member: once it has caught up, removes its peer's old incarnation, then adds it.
+    /// Advances a pending addition once the joiner has caught up: removes any old incarnation, then adds the new one.
     pub(super) fn continue_change(&mut self, cx: &mut Context<'_, Self>) {
         let is_changing = self.is_changing(cx);
         let State::Leader(lead) = &mut self.state else { return };

@@ -75,7 +75,7 @@ pub struct Entry<C> {
 /// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload<C> {
-    /// No-op: a leader's first entry, through which it commits the entries of earlier terms.
+    /// No-op: a leader's first entry. Committing it also commits the entries of earlier terms.
     #[doc(alias = "no-op")]
     Nothing,
     /// A command of the layer above.
@@ -118,7 +118,7 @@ pub enum Body<C> {
     /// RequestVote response.
     #[doc(alias = "RequestVoteResponse")]
     Vote {
-        /// PreVote: whether this responds to a PreVote.
+        /// Whether this is a PreVote response.
         #[doc(alias = "PreVote")]
         beforehand: bool,
         /// Whether the vote is granted.

@@ -73,8 +73,7 @@ impl Vote {
 pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     match postcard::to_stdvec(value) {
         Ok(bytes) => bytes,
-        // As in `Wire::encode`, postcard fails only on a sequence of unknown length, which any test of the type
-        // reveals.
+        // As in `Wire::encode`: only a sequence of unknown length fails, and any test of the type would catch it.
         Err(error) => unreachable!("a value of unknown length: {error}"),
     }
 }

@@ -109,16 +109,15 @@ impl Progress {
         }
     }
 
-    /// Resets the match index if the follower rejects, at `prev_index`, an entry that it had acknowledged before this
-    /// round began: its disk was rolled back.
+    /// Detects a disk rollback: resets the match index if the follower rejects a `prev_index` that it had acknowledged
+    /// before `round` began.
     pub fn check_rollback(&mut self, round: u64, prev_index: u64) {
         if prev_index <= self.matched && round > self.matched_in {
             self.matched = 0;
         }
     }
 
-    /// Handles a rejection at `prev_index`, where the logs can match at most up to `common`. Returns false if the
-    /// rejection is stale.
+    /// Backtracks to `common`, the highest index that may match. Returns `false` if the rejection is stale.
     pub fn record_rejection(&mut self, prev_index: u64, common: u64) -> bool {
         let is_old = match self.mode {
             Mode::Probe { .. } => prev_index != self.next - 1,
@@ -133,7 +132,7 @@ impl Progress {
         true
     }
 
-    /// Returns whether to report that the follower needs a snapshot, which is true at most once per `again_after`.
+    /// Rate-limits snapshot requests: returns `true` at most once per `again_after`.
     pub fn needs_snapshot(&mut self, now: Instant, again_after: Duration) -> bool {
         let is_reported = self.snapshot_at.is_some_and(|told| now.since(told) < again_after);
         if !is_reported {

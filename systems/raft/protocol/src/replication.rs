@@ -1,5 +1,4 @@
-//! Log replication, leader side (section 3.5): appends entries, sends AppendEntries and heartbeats, and commits the
-//! entries that a quorum has stored.
+//! Log replication, leader side (section 3.5): sends AppendEntries and commits entries that a quorum has stored.
 
 use rumormill_core::Context;
 
@@ -142,8 +141,7 @@ impl<C: Command> Raft<C> {
         self.transfer_when_caught_up(cx);
     }
 
-    /// Handles a rejected AppendEntries: the follower lacks the entry at `prev_index`. `hint` is where the logs may
-    /// match, as (index, term).
+    /// Handles an AppendEntries rejected at `prev_index`. `hint` is the (index, term) at which the logs may match.
     pub(super) fn on_append_rejected(
         &mut self,
         cx: &mut Context<'_, Self>,

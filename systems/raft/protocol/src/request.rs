@@ -27,9 +27,8 @@ pub enum Request<C> {
         /// The index of the last entry to discard.
         upto: u64,
     },
-    /// InstallSnapshot: the layer above has stored another member's snapshot, which has this metadata
-    /// ([`super::Raft::snapshot_metadata_at`] at that member). Ignored by a leader, and if this member's log is further
-    /// ahead.
+    /// InstallSnapshot: the layer above has stored a snapshot with this metadata, from the sender's
+    /// [`super::Raft::snapshot_metadata_at`]. Ignored by a leader, or if the snapshot's index is already committed.
     #[doc(alias = "InstallSnapshot")]
     Installed(SnapshotMetadata),
     /// ReadIndex (the dissertation's section 6.4): checks with a quorum, without relying on clocks, that this member is
@@ -41,22 +40,22 @@ pub enum Request<C> {
     },
     /// Starts an election without waiting for the election timeout. Members with a current leader still refuse to vote.
     Campaign,
-    /// Leadership transfer to this member, as soon as it has the whole log (the dissertation's section 3.10). Ignored
-    /// if this member is not the leader or the target is far behind.
+    /// Transfers leadership to `to` once it has the whole log (section 3.10). Ignored unless this member is the leader
+    /// and `to` is another member.
     #[doc(alias = "TransferLeadership")]
     HandOver {
         /// The target of the transfer.
         to: PeerId,
     },
-    /// Discards all state and requests to join as a new incarnation. For a member that is or is about to be removed.
+    /// Discards all state and rejoins as a new incarnation. Use it when this member has been, or will be, removed.
     StartOver,
 }
 
 /// A single-server membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// Adds this member once it has caught up with the log. Another incarnation of the same peer is removed first, in a
-    /// separate change: the quorums before and after a single change intersect, but not those around a replacement.
+    /// Adds this member once it has caught up. Any other incarnation of the same peer is removed first, in a separate
+    /// change, because swapping them in one step would not guarantee quorum intersection.
     Add(Member),
     /// Removes this member. A leader that removes itself leads until the change is committed.
     Remove(Member),
@@ -127,7 +126,7 @@ pub enum Indication<C> {
         /// The read index. All entries up to it are committed and have been reported.
         index: u64,
     },
-    /// ReadIndex failed: this member is not the leader, or has lost leadership.
+    /// ReadIndex failed: this member is not the leader, has lost leadership, or has too many pending reads.
     #[doc(alias = "ReadIndex")]
     Unconfirmed {
         /// The request's ID.
@@ -135,8 +134,7 @@ pub enum Indication<C> {
         /// The leader, if known.
         leader: Option<PeerId>,
     },
-    /// Join request, which the leader reports repeatedly: this peer asks to become a member. A [`Change::Add`] admits
-    /// it.
+    /// Join request, reported repeatedly at the leader. Admit the peer with [`Change::Add`].
     #[doc(alias = "JoinRequest")]
     Knocks {
         /// The peer and the incarnation in which it would join.

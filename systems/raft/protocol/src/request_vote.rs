@@ -11,7 +11,7 @@ use super::persistent_state::Vote;
 use super::{Ballot, InjectedBug, Raft, Role, State};
 
 impl<C: Command> Raft<C> {
-    /// Whether this is a RequestVote that arrives while there is a current leader. Even its term is then ignored.
+    /// Whether this is a RequestVote that would disrupt a live leader. It is rejected without adopting its term.
     pub(super) fn is_disruptive(&self, cx: &Context<'_, Self>, body: &Body<C>) -> bool {
         let Body::Ask { handed_over: false, .. } = body else { return false };
         self.role() == Role::Leader || cx.now.since(self.heard_at) < cx.config.timeout
@@ -38,7 +38,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Sends RequestVote in a new term, or PreVote in the current one.
+    /// Increments the term and sends RequestVote, or sends PreVote for `term + 1` without incrementing it.
     pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, is_pre_vote: bool, handed_over: bool) {
         if !self.may_elect((self.log.last_term(), self.log.last_index())) {
             return self.reset_election_timeout(cx);
@@ -66,8 +66,8 @@ impl<C: Command> Raft<C> {
         self.advance_on_quorum(cx);
     }
 
-    /// Grants the term's vote to the first candidate whose log is up to date. For a PreVote, only reports whether it
-    /// would. `last_entry` is the candidate's last log entry, as (term, index).
+    /// Votes for the term's first candidate with an up-to-date log. A PreVote is answered without recording a vote.
+    /// `last_entry` is the (term, index) of the candidate's last log entry.
     pub(super) fn on_request_vote(
         &mut self,
         cx: &mut Context<'_, Self>,
@@ -106,7 +106,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// With a quorum of votes, goes from PreVote to the election, or from the election to leadership.
+    /// Starts the election on a quorum of pre-votes, or becomes leader on a quorum of votes.
     fn advance_on_quorum(&mut self, cx: &mut Context<'_, Self>) {
         let State::Candidate(ballot) = &self.state else { return };
         let members = self.log.members();

@@ -1,14 +1,13 @@
 //! Protection against a disk that was rolled back, for example restored from a copy.
 //!
-//! Such a member may have forgotten a vote or entries that it acknowledged, and cannot know that by itself. After
-//! [`Raft::guard_against_rollback`] it therefore first asks all other members for their term and last entry, as in the
-//! recovery protocol of Viewstamped Replication (Liskov and Cowling 2012, section 4.3). It then votes only in later
-//! terms, and only for a log that is at least as up to date as all of theirs. This also holds when every member was
-//! rolled back.
+//! A rolled-back member may have forgotten a vote or acknowledged entries, and cannot detect this locally. After
+//! [`Raft::guard_against_rollback`] it first asks all other members for their term and last entry, as in the recovery
+//! protocol of Viewstamped Replication (Liskov and Cowling 2012, section 4.3). It then votes only in later terms, and
+//! only for a log at least as up to date as all of theirs. This works even if every member was rolled back.
 //!
-//! While a member does not answer, safety and availability conflict. The guard waits [`WAIT_TIMEOUTS`] election
-//! timeouts, by when a deposed leader has stepped down. If the disk is not known to be rolled back, it then trusts it.
-//! Otherwise the member stores entries again, but does not vote until all have answered.
+//! An unresponsive member forces a choice between safety and availability. The guard waits [`WAIT_TIMEOUTS`] election
+//! timeouts, long enough for a deposed leader to step down, and then trusts the disk unless a rollback was reported.
+//! After a reported rollback, the member resumes storing entries but does not vote until all members have responded.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +38,7 @@ pub(super) struct Guard {
 }
 
 impl<C: Command> Raft<C> {
-    /// Makes this member safe against a rollback of its disk. Every member must call it right after every start.  A
+    /// Protects this member against a rollback of its disk. Every member must call this right after every start. A
     /// restart while another member is down then delays this member by about three election timeouts. If the runtime
     /// [reports a rollback](Context::is_rolled_back), this member does not vote until every other one has answered.
     pub fn guard_against_rollback(&mut self, cx: &mut Context<'_, Self>) {
@@ -102,7 +101,7 @@ impl<C: Command> Raft<C> {
         self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() && last >= guard.last)
     }
 
-    /// Stops waiting for responses as soon as possible, and removes the guard once this member has caught up.
+    /// Ends probing once all members respond or the guard gives up, and removes the guard after catching up.
     pub(super) fn advance_guard(&mut self, cx: &mut Context<'_, Self>) {
         if self.guard.is_none() {
             return;
@@ -137,8 +136,7 @@ impl<C: Command> Raft<C> {
         }
     }
 
-    /// Called at each election timeout: repeats the probes, and reports which members a rolled-back member is waiting
-    /// for.
+    /// Repeats the probes at each election timeout, and warns if a rolled-back member is still waiting for responses.
     pub(super) fn guard_tick(&mut self, cx: &mut Context<'_, Self>) {
         self.advance_guard(cx);
         self.probe(cx);

@@ -47,7 +47,7 @@ pub struct Status {
     pub log: u64,
     /// Number of sessions in a replica's call table, or at a front end.
     pub calls: u64,
-    /// Number of calls that wait for updates or for answers.
+    /// Number of calls waiting for updates or replies.
     pub waiting: u64,
     /// Gossip messages sent.
     pub gossip_sent: u64,
@@ -57,7 +57,7 @@ pub struct Status {
     pub executed: u64,
     /// Queries answered.
     pub queries: u64,
-    /// Whether it serves calls.
+    /// Whether the peer serves calls.
     pub service: Service,
     /// The members of the store, as known to this peer.
     pub members: Vec<PeerId>,

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::{HlcTimestamp, Order, SessionId};
 
-/// The bounds on operations and answers, which are sent in messages.
+/// The trait bounds for operations and answers, which are sent in messages.
 pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
 
 impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static> Operation for T {}
@@ -24,7 +24,7 @@ impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync +
 ///
 /// The state is divided into parts, each with a key, so that only the parts that changed have to be written.
 pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'static {
-    /// Examples of typed operations, and what each does, for the lab's request box.
+    /// Example commands and their descriptions, for the lab's request box.
     const REQUESTS: &'static [(&'static str, &'static str)] = &[];
 
     /// An operation that changes the state.
@@ -63,7 +63,7 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
     /// Returns the encoded part with this key, or `None` if there is none.
     fn part(&self, key: &[u8]) -> Option<Vec<u8>>;
 
-    /// Returns the smallest part key after `after`, or the smallest of all.
+    /// Returns the smallest part key greater than `after`, or the first key if `after` is `None`.
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>>;
 
     /// Restores a part from disk or from a snapshot, replacing any existing one.
@@ -119,7 +119,7 @@ pub struct PartError {
     pub why: String,
 }
 
-/// The keys of the parts that have changed, while changes are being tracked.
+/// The dirty set: the keys of tracked parts that have changed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Changed {
     keys: BTreeSet<Vec<u8>>,
@@ -191,7 +191,7 @@ impl Changed {
         self.tracked = Tracked::All;
     }
 
-    /// Tracks changes only of keys up to and including `last`.
+    /// Restricts tracking to keys up to and including `last`.
     pub(super) fn track_upto(&mut self, last: Vec<u8>) {
         self.tracked = Tracked::Upto(last);
     }

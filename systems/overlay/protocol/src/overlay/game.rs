@@ -111,8 +111,8 @@ impl Game {
         order.into_iter().map(|node| self.choose(node)).sum()
     }
 
-    /// Plays until a round adds no link, and returns the number of rounds. Returns `None` if `rounds` do not suffice:
-    /// the game need not converge.
+    /// Plays until a round adds no link, and returns the number of rounds. Returns `None` if the game has not converged
+    /// after `rounds` rounds, since it may cycle forever.
     pub fn settle(&mut self, rounds: usize) -> Option<usize> {
         (1..=rounds).find(|_| self.round() == 0)
     }

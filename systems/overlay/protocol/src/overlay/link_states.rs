@@ -1,5 +1,4 @@
-//! The link-state database: the newest known link state of each node, and the comparison that finds those a neighbor
-//! lacks.
+//! The link-state database, and the digests and summaries that anti-entropy compares.
 
 use std::sync::Arc;
 

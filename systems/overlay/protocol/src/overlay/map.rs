@@ -1,5 +1,4 @@
-//! One node's view of the overlay topology: all nodes, indexed in the ring order that some policies use, and their
-//! links.
+//! One node's view of the overlay topology. Nodes are indexed in ring order, which some policies rely on.
 //!
 //! Experiments order nodes by peer number, so real peers, whose ids are random, form the same ring as simulated ones.
 //! With open membership, nodes are ordered by id.
@@ -10,7 +9,6 @@ use smallvec::SmallVec;
 use super::wiring::{Graph, Metric, View};
 use super::{LinkState, Overlay, coordinates::Coordinates};
 
-/// One node's view of the overlay.
 pub(super) struct Map {
     /// All known nodes, including this one, in ring order.
     pub(super) nodes: Vec<PeerId>,
@@ -95,7 +93,6 @@ impl Map {
         }
     }
 
-    /// Converts node indices to peer IDs.
     pub(super) fn ids(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<PeerId> {
         nodes.into_iter().map(|node| self.nodes[node]).collect()
     }

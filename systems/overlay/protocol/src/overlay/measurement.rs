@@ -1,5 +1,4 @@
-//! Active measurement: delay and bandwidth to other nodes, the cost of reaching all nodes, and audits of the costs that
-//! others announce for links to this node.
+//! Measures delay and bandwidth, reports the node's routing cost, and audits the link costs that others announce.
 
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use super::map::Map;
 use super::wiring::Metric;
 use super::{Indication, LinkState, Message, Overlay, Timer, bandwidth};
 
-/// A node fails the audit if the cost it announces for a link to this node differs from the ping by this factor.
+/// An announced link cost fails the audit if it differs from the measured delay by more than this factor.
 const AUDIT_TOLERANCE: f64 = 1.5;
 
 const MINUTE_MS: f64 = 60_000.0;
@@ -56,7 +55,7 @@ impl Overlay {
         }
     }
 
-    /// Reports the cost of reaching all nodes, if any link state has changed. `map` is the view of the last rewiring.
+    /// Reports the mean path cost if any link state has changed. Reuses `map` if a rewiring has just built one.
     pub(super) fn report_cost(&mut self, cx: &mut Context<'_, Self>, map: Option<Map>) {
         if std::mem::replace(&mut self.reported_digest, self.states.sum()) == self.states.sum() {
             return;
@@ -91,7 +90,7 @@ impl Overlay {
         }
     }
 
-    /// Compares the cost that a node announces for its link to this one with this node's own measurement.
+    /// Checks the announced cost of an incoming link against the locally measured delay.
     pub(super) fn audit(&mut self, cx: &mut Context<'_, Self>, state: &LinkState) {
         if let Some(&(_, said)) = state.links.iter().find(|(to, _)| *to == cx.me)
             && cx.config.metric == Metric::Delay

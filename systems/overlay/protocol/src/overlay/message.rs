@@ -18,7 +18,7 @@ pub struct LinkState {
     pub node: PeerId,
     /// The sequence number, which increases with each change, even across restarts.
     pub number: u64,
-    /// Each link's target and cost, in microseconds, thousandths of a load, or kbit/s.
+    /// Each link's target and cost: delay in microseconds, load in thousandths, or bandwidth in kbit/s.
     pub links: SmallVec<[(PeerId, u32); 4]>,
 }
 
@@ -58,7 +58,7 @@ pub enum Message {
     Links(Vec<Arc<LinkState>>),
     /// Link-state summary: the link states that the sender has.
     Have {
-        /// The origin and sequence number of each.
+        /// The origin and sequence number of each link state.
         states: Vec<(PeerId, u64)>,
         /// Whether this responds to another summary. The receiver then sends none in return.
         is_answer: bool,
@@ -66,7 +66,7 @@ pub enum Message {
     /// Packet: source-routed data.
     #[doc(alias = "packet")]
     Parcel {
-        /// The source, and the packet's sequence number there.
+        /// The packet ID: the source node and its sequence number.
         of: (PeerId, u64),
         /// The remaining hops, from the next one to the destination.
         path: SmallVec<[PeerId; 4]>,

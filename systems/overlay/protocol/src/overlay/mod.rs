@@ -8,8 +8,7 @@
 //! A node that has found no improvement for a long time measures less often, until a node joins or leaves.
 //!
 //! Link-state updates are flooded over the overlay's links. Anti-entropy repairs missed updates: each ping over a link
-//! carries a digest of the sender's link states, and a receiver with a different digest replies with the list of its
-//! own.
+//! carries a digest of the sender's link states, and a receiver whose digest differs replies with a summary.
 
 mod bandwidth;
 mod by_peer;
@@ -51,14 +50,14 @@ use wiring::{Explanation, Metric, Objective, explain};
 /// The name of the progress target: consecutive epochs without rewiring, plus completed packets.
 pub const TARGET: &str = "steady";
 
-/// Relative cost changes below this are not announced: for a new node, and for an established one.
+/// The relative cost change above which a node announces its link state: during warm-up, and afterwards.
 const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
 /// Number of initial epochs in which a node rewires for any gain. Its first choices rest on poor data: delays measured
 /// during connection setup are too long, and so are those that other nodes announced.
 const WARM_UP_EPOCHS: u64 = 10;
 
-/// Backoff of a stable node: how many times it measures and rewires per doubling of its time without changes.
+/// A stable node backs off: after `n` quiet epochs, it rewires about every `n / REWIRINGS_PER_DOUBLING` epochs.
 const REWIRINGS_PER_DOUBLING: u64 = 4;
 
 /// Maximum interval between rewirings, in epochs. Must be a power of two.
@@ -67,7 +66,7 @@ const PAUSE_MAX: u64 = 64;
 /// Maximum number of discovered nodes, which limits the pings that forged link states can cause.
 const DISCOVERED_MAX: usize = 1_024;
 
-/// The radius of the network's drawing, in milliseconds.
+/// The distance from the center of the drawing to its edge, in milliseconds.
 const RADIUS_MS: f64 = 200.0;
 
 /// A node of the overlay.
@@ -106,7 +105,7 @@ pub struct Overlay {
     quiet: u64,
     /// Total number of new links.
     rewired: u64,
-    /// The highest sequence number of this node's own link state that others have sent back, as after a restart.
+    /// The highest sequence number seen on echoes of this node's own link state. It may predate a restart.
     #[serde(rename = "past")]
     highest_echoed: u64,
     /// Suspected cheaters, with the cost that each announced for its link to this node.
@@ -208,7 +207,7 @@ pub enum Indication {
     Explained {
         /// The peers that the explanation's node indices refer to.
         nodes: Vec<PeerId>,
-        /// The explanation.
+        /// The node's total cost and each link's contribution.
         explanation: Explanation,
     },
 }

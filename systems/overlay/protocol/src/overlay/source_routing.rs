@@ -17,7 +17,7 @@ const IN_FLIGHT_MAX: usize = 4_096;
 /// Maximum number of transmissions of a packet.
 const TRIES_MAX: u32 = 10;
 
-/// The timeout for the first acknowledgement. It doubles with each retransmission.
+/// The initial retransmission timeout. It doubles with each of the first four retransmissions.
 const INITIAL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Number of received packets remembered for deduplication.
@@ -76,7 +76,7 @@ impl Traffic {
         self.next = number;
     }
 
-    /// Records a received packet, and returns whether it is not a duplicate.
+    /// Records a received packet. Returns `false` for a duplicate.
     fn is_new(&mut self, packet: (PeerId, u64)) -> bool {
         if !self.seen.insert(packet) {
             return false;
@@ -104,8 +104,7 @@ impl Overlay {
         self.transmit_packet(cx, number);
     }
 
-    /// Sends or retransmits a packet. A retransmission uses a path that is node-disjoint from the earlier ones, if one
-    /// exists.
+    /// Sends or retransmits a packet. Retransmissions prefer a path that is node-disjoint from the earlier ones.
     pub(super) fn transmit_packet(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(mut open) = self.traffic.open.remove(&number) else { return };
         if open.tries >= TRIES_MAX {
@@ -134,7 +133,7 @@ impl Overlay {
         self.traffic.open.insert(number, open);
     }
 
-    /// The cheapest path to `to` that passes none of the nodes in `avoided`.
+    /// Returns the cheapest path to `to` that bypasses the nodes in `avoided`.
     fn best_path(&mut self, cx: &Context<'_, Self>, to: PeerId, avoided: &[PeerId]) -> Option<Path> {
         let find = |this: &Self| Map::of(this, cx).path(cx, to, avoided).filter(|route| route.len() <= HOPS_MAX);
         if !avoided.is_empty() {

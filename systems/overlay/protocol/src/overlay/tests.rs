@@ -1,4 +1,4 @@
-//! Simulations of overlays.
+//! Tests of single overlay nodes and of simulated overlays.
 
 use std::sync::Arc;
 use std::time::Duration;

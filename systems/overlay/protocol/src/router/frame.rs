@@ -11,9 +11,9 @@ pub const NAME_MAX: usize = 256;
 /// The ID of a stream, which both endpoints use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct StreamId {
-    /// The node that opened it.
+    /// The node that opened the stream.
     pub by: PeerId,
-    /// Its number at that node.
+    /// The stream number, unique at that node.
     pub number: u64,
 }
 
@@ -50,14 +50,14 @@ pub struct WiringReport {
     pub links: Vec<LinkUtility>,
 }
 
-/// The utility of a link to the node that has it. Costs are in milliseconds, for reaching all other nodes.
+/// Link utility: the effect of one link on its node's cost of reaching all other nodes. Costs are in milliseconds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LinkUtility {
     /// The link's target.
     pub to: PeerId,
     /// The link's own cost.
     pub direct: f64,
-    /// Number of destinations for which it is the first hop.
+    /// Number of destinations whose best path starts with this link.
     pub carries: u32,
     /// The node's cost without this link, or `None` if some nodes would be unreachable.
     pub without: Option<f64>,

@@ -33,7 +33,7 @@ pub const STREAMS_MAX: usize = 4_096;
 /// Maximum number of bytes in one write.
 pub const WRITE_MAX: usize = 64 << 10;
 
-/// An overlay node, as another node knows it.
+/// A router's view of one overlay node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Neighbor {
     /// Its ID.
@@ -60,7 +60,7 @@ impl Router {
         &self.overlay
     }
 
-    /// Returns the number of streams that end at this node.
+    /// Returns the number of streams with an endpoint at this node.
     #[must_use]
     pub fn streams(&self) -> usize {
         self.streams.len()
@@ -132,13 +132,13 @@ impl Router {
         }
     }
 
-    /// Returns the stream with this ID, if its other endpoint is at `with`.
+    /// Returns the stream `id` if its remote node is `with`.
     fn stream(&mut self, with: PeerId, id: StreamId) -> Option<&mut Stream> {
         self.streams.get_mut(&id).filter(|stream| stream.with == with)
     }
 
     fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
-        // A stream to this node itself is refused, because both endpoints would have the same ID.
+        // Refuse loopback streams: both endpoints would have the same ID.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
             return self.send_frame(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
         }
@@ -149,7 +149,7 @@ impl Router {
         cx.indicate(Indication::Wanted { stream: id, service });
     }
 
-    /// Marks a stream that this node requested as accepted.
+    /// Marks an outgoing stream as accepted.
     fn opened(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId) {
         let is_mine = id.by == cx.me;
         if let Some(stream) = self.stream(from, id).filter(|stream| is_mine && !stream.is_open) {
@@ -203,7 +203,6 @@ impl Router {
         self.asked.retain(|_, of| *of != to);
     }
 
-    /// This node's links with the utility of each.
     fn wiring_report(&mut self, cx: &mut Context<'_, Self>) -> WiringReport {
         let ask = |overlay: &mut Overlay, cx: &mut Context<'_, Overlay>| {
             rumormill_core::Protocol::on_request(overlay, cx, overlay::Request::Explain);

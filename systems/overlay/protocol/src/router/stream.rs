@@ -13,7 +13,7 @@ const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Stream {
-    /// The node with the other endpoint.
+    /// The remote node.
     pub(super) with: PeerId,
     /// Whether the stream has been accepted.
     pub(super) is_open: bool,
@@ -91,7 +91,6 @@ impl Stream {
         Ok(ready)
     }
 
-    /// Records the final offset.
     pub(super) fn end_at(&mut self, end: u64) -> Result<(), Overrun> {
         if end > self.granted || end < self.received || self.end.is_some_and(|known| known != end) {
             return Err(Overrun);

@@ -12,8 +12,7 @@
 //!                  TRD@                              the link is torn down
 //! ```
 //!
-//! `node` is `host:port` and `cost` is a number with up to six decimals. Lines end with CR LF. Any other input is
-//! rejected.
+//! `node` is `host:port` and `cost` has up to six decimals. Lines end with CR LF. Any other input is rejected.
 
 use std::fmt;
 use std::sync::Arc;
@@ -54,7 +53,7 @@ impl Node {
         self.0.rsplit_once(':').map_or("", |(host, _)| host).trim_matches(['[', ']'])
     }
 
-    /// Returns the host and port of the node's echo service, which is one above its own port.
+    /// Returns the address of the node's echo service: the same host, at `port + 1`.
     #[must_use]
     pub fn echo(&self) -> Option<(&str, u16)> {
         let port: u16 = self.0.rsplit_once(':')?.1.parse().ok()?;
@@ -133,15 +132,15 @@ impl fmt::Display for Cost {
 /// A link from one node to another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
-    /// The node that has the link.
+    /// The source node.
     pub source: Node,
-    /// The node that it leads to.
+    /// The target node.
     pub target: Node,
-    /// Its cost.
+    /// The link's cost.
     pub cost: Cost,
 }
 
-/// Update ID: the hash and sequence number by which duplicate and stale updates are recognized.
+/// Update ID: a hash to detect duplicates, and a sequence number to detect stale updates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stamp {
     /// The SHA-1 of source, time and number, in 40 hexadecimal digits.
@@ -177,7 +176,7 @@ pub enum Packet {
         source: Node,
         /// All its links.
         links: Vec<Link>,
-        /// The update ID, which is always present between nodes.
+        /// The update ID. Updates forwarded between nodes always have one.
         stamp: Option<Stamp>,
     },
     /// `RMV`: a node is suspected to have failed, or announces its own departure.
@@ -342,7 +341,7 @@ pub fn overlay_lines(nodes: Vec<Node>, links: Vec<Link>) -> Vec<Packet> {
     nodes.chain(links).collect()
 }
 
-/// Splits a list into at least one part, each of which fits in a line.
+/// Splits a list into segments that each fit in a line. An empty list yields one empty segment.
 fn segments<T>(all: Vec<T>, head: usize, bytes_of: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let (mut parts, mut bytes) = (vec![Vec::new()], head + SEGMENT.len());
     for one in all {

@@ -1,5 +1,4 @@
-//! The tracker's state machine: handles line protocol requests and maintains the membership table by the rules of
-//! [`rumormill_core::roll`].
+//! The tracker's state machine, which applies line protocol requests to a `MembershipTable`.
 
 use std::collections::BTreeMap;
 
@@ -69,7 +68,7 @@ impl Tracker {
         Self { config, table: self.table.with(config.rules()), ..self }
     }
 
-    /// Resumes after downtime. The tracker could not hear any node meanwhile, so silence until `now` does not count.
+    /// Resumes after downtime. Silence before `now` is ignored, because the tracker was not listening.
     #[must_use]
     pub fn resumed(mut self, now: Instant) -> Self {
         self.table.resume(now);
@@ -115,7 +114,7 @@ impl Tracker {
         Reply { lines: self.overlay(&node), close: false }
     }
 
-    /// Returns the reply to a registration: up to `told_max` nodes, from the new one onwards, and the links among them.
+    /// Returns the registration reply: up to `told_max` nodes, starting at `newcomer`, and the links among them.
     fn overlay(&self, newcomer: &Node) -> Vec<Packet> {
         let most = self.config.told_max.unwrap_or(usize::MAX);
         let after = self.members().range(newcomer.clone()..).chain(self.members().range(..newcomer.clone()));
@@ -192,7 +191,6 @@ impl Tracker {
         }
     }
 
-    /// Removes all links to a removed node.
     fn remove_links_to(&mut self, node: &Node) {
         self.table.members_mut().for_each(|member| member.about.links.retain(|(target, _)| target != node));
     }

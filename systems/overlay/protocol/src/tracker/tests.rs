@@ -1,5 +1,4 @@
-//! Tests over many seeds with nodes that join, leave, are falsely reported or are unreachable, and regression tests for
-//! the bugs of the original egoTracker.
+//! Tests of the tracker's failure detection, and regression tests for bugs in the original egoTracker.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,7 +34,7 @@ fn timeline<'a>(events: impl IntoIterator<Item = &'a EventRecord>) -> Vec<(u64, 
     events.into_iter().map(|happened| (happened.at.as_nanos() / 1_000_000_000, happened.event)).collect()
 }
 
-/// Sweeps at this second. `answers` decides which suspects respond to their probes.
+/// Sweeps at `now` seconds. `answers` decides which suspects respond to their probes.
 fn sweep(tracker: &mut Tracker, now: u64, answers: impl Fn(&Node) -> bool) {
     let config = *tracker.config();
     for suspect in tracker.periodic_rmv(at(now)) {
@@ -190,7 +189,7 @@ fn a_probe_that_fails_is_recorded() {
     assert_eq!(events[1].by.as_deref(), Some("10.0.0.3:7000"), "the reporter is recorded");
 }
 
-/// egoTracker executed input that was not text, such as a pickle.
+/// egoTracker unpickled its input, which could execute code.
 #[test]
 fn malformed_and_overlong_input_gets_a_nack() {
     let mut tracker = registered(2);

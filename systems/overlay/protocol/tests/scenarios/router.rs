@@ -19,7 +19,7 @@ const LENGTH: usize = 3 << 20;
 /// When the transfer starts, by which time the overlay is wired.
 const BEGIN: Duration = Duration::from_secs(200);
 
-/// The application at each node. Peer 1 sends data to the last peer, which replies with a hash of all that it received.
+/// The test application. Peer 1 sends data to the last peer, which replies with the data's hash.
 #[derive(Clone, Debug, Serialize)]
 struct Program {
     router: Router,

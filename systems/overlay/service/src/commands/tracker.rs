@@ -54,7 +54,7 @@ struct Ready {
     http: String,
 }
 
-/// A log entry, and the number of nodes after it.
+/// A journal entry, and the node count after applying it.
 #[derive(Serialize)]
 struct ReplayedEntry<'a> {
     #[serde(flatten)]
@@ -112,7 +112,7 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Announces the tracker to this user's labs, until the result is dropped.
+/// Announces the tracker to this user's labs. Dropping the returned guard withdraws the announcement.
 fn announced(args: &TrackerArgs, server: &Server) -> Option<Announcement> {
     announce(&RunningService {
         kind: ServiceKind::Tracker,

@@ -106,7 +106,7 @@ pub struct Reason {
 }
 
 impl Api {
-    /// Serves the clients of this listener. If the node's folder has a file `token`, they must send its contents.
+    /// Serves the API on `listener`. If the node's folder has a `token` file, clients must send that token.
     ///
     /// # Errors
     /// When the listener has no address, or the token cannot be read.

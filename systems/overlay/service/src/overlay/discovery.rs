@@ -1,8 +1,8 @@
-//! Peer discovery through a [tracker](crate::tracker). A node registers, asks the addresses that the tracker returns
-//! for their keys, and announces its links, so that the tracker knows that it is alive and can show the overlay.
+//! Peer discovery through a [tracker](crate::tracker). A node registers, fetches the key of each listed peer, and
+//! periodically announces its links. The announcements also serve as heartbeats.
 //!
-//! The tracker knows addresses but no keys. A node therefore trusts the key that is reported on the port above an
-//! address, and an on-path attacker can impersonate that node. Contacts that include keys do not have this weakness.
+//! The tracker stores addresses but no keys, so a node trusts the key served on a peer's echo port (`port + 1`). An
+//! on-path attacker can therefore impersonate that peer. Contacts that include keys do not have this weakness.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -38,14 +38,13 @@ const DISCOVERED_MAX: usize = 1_024;
 /// The line that requests a node's key. Any other line is echoed.
 const KEY_REQUEST: &str = "WHO";
 
-/// A tracker's address, and the token that is sent to it.
 pub(super) struct TrackerClient {
     address: String,
     token: Option<String>,
 }
 
 impl TrackerClient {
-    /// The tracker in a node's settings, if there is one, with the token in the node's folder.
+    /// Returns a client for the configured tracker, if any, using the token in the node's folder.
     pub(super) fn of(settings: &Settings) -> Option<Self> {
         let address = settings.tracker.clone()?;
         let token = rumormill_fs::token::load(&settings.folder).inspect_err(|error| tracing::warn!("{error}"));
@@ -90,8 +89,7 @@ pub(super) async fn run(weak: WeakNode, tracker: TrackerClient, number: u32) {
 }
 
 impl Discovery {
-    /// Registers and admits new nodes if `asks` is set, then announces this node's links. Returns false if the node
-    /// must register again.
+    /// Announces this node's links, after registering if `asks` is set. Returns `false` if it must register again.
     async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
         if asks {
             for other in register(&self.tracker, &self.me).await? {

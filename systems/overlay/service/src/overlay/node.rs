@@ -26,7 +26,7 @@ const KNOWN: &str = "overlay";
 /// Timeout for another node's response. It leaves time to detect a broken path and retry over another.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// An overlay node, as another node knows it.
+/// The local node's view of one overlay node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Known {
     /// Its links and its delay.
@@ -44,8 +44,7 @@ struct Inner {
     settings: Settings,
     endpoints: Arc<Endpoints>,
     forwards: Forwards,
-    /// Pending requests. Their ids also number streams, and start at the wall-clock time so that none repeats after a
-    /// restart.
+    /// Request IDs double as stream numbers. They start at the wall-clock time to stay unique across restarts.
     calls: PendingRequests<Indication>,
     discovery: Mutex<Option<JoinHandle<()>>>,
 }

@@ -29,7 +29,7 @@ pub struct Settings {
     pub listen: SocketAddr,
     /// The address advertised to other nodes, by default `listen`.
     pub advertise: Option<SocketAddr>,
-    /// Nodes to join through, of which one must respond. Without any, the node waits for others.
+    /// Bootstrap nodes. At least one must respond. If the list is empty, the node waits to be contacted.
     pub join: Vec<Contact>,
     /// A tracker's `HOST:PORT`. The node trusts the key of any peer that responds at an address from the tracker.
     pub tracker: Option<String>,

@@ -16,7 +16,6 @@ use tokio::sync::{mpsc, watch};
 #[derive(Debug)]
 pub(super) enum StreamEvent {
     Opened,
-    /// The next bytes.
     Data(Vec<u8>),
     /// The other endpoint has finished sending.
     Ended,
@@ -60,7 +59,7 @@ impl Endpoints {
         Endpoint { id, net, events: event_receiver, send_limit: limit_receiver, endpoints: self }
     }
 
-    /// Delivers an indication to its stream's endpoint. Returns indications that are not for an endpoint.
+    /// Delivers an indication to its stream's endpoint, or hands it back if it is not a stream event.
     pub fn dispatch(&self, indication: Indication) -> Option<Indication> {
         let (stream, events) = match indication {
             Indication::Room { stream, upto } => {
@@ -87,7 +86,7 @@ impl Endpoints {
 impl Drop for Endpoint<'_> {
     fn drop(&mut self) {
         self.endpoints.all().remove(&self.id);
-        // The router ignores this for a finished stream. If its queue is full, the other endpoint ends it later.
+        // A no-op for a finished stream. If the router's queue is full, the remote endpoint closes the stream later.
         let _ = self.net.try_request(Request::Reset(self.id));
     }
 }

@@ -1,8 +1,7 @@
-//! The tracker's log, one input per line. The tracker recovers from it, and an operator can read what happened.
+//! The tracker's journal: one input per line, for crash recovery and for operators to read.
 //!
 //! The first line is a snapshot of the state when the file was created, and a line such as
-//! `{"format":2,"restarted":NANOSECONDS}` marks each later start. A long file is compacted: it is replaced by a file
-//! that starts with a new snapshot.
+//! `{"format":2,"restarted":NANOSECONDS}` marks each later start. Compaction replaces a long file with a new snapshot.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -21,7 +20,7 @@ const FORMAT: u32 = 2;
 /// The size at which the journal is compacted.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// Maximum length of a line, which must fit the snapshot of a very large overlay.
+/// Maximum length of a line. It must be large enough for the snapshot of a very large overlay.
 const LINE_BYTES_MAX: u64 = 256 << 20;
 
 /// A journal entry: one input of the tracker.
@@ -66,7 +65,7 @@ struct Restart {
 /// The file that is locked while a tracker uses the folder.
 const LOCK_FILE: &str = "lock";
 
-/// An error in reading or opening a journal.
+/// An error that occurred while opening or reading a journal.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum JournalError {
@@ -109,7 +108,7 @@ pub(super) struct Journal {
     file: File,
     /// The length of the file's complete lines.
     bytes: u64,
-    /// Whether the last write failed. The warning is not repeated meanwhile.
+    /// Whether the last write failed. Suppresses repeated warnings.
     is_failing: bool,
     /// The operating system releases this lock when the process ends, even by a crash.
     _lock: File,
@@ -194,8 +193,8 @@ impl Journal {
         Ok((tracker, journal))
     }
 
-    /// Appends a line; `tracker` is the state after it. A failed write, as on a full disk, is not fatal, because nodes
-    /// announce themselves repeatedly.
+    /// Appends a line that `tracker` has already applied. A failed write (a full disk, for example) is not fatal,
+    /// because nodes announce themselves periodically.
     pub(super) fn write(&mut self, line: &impl Serialize, tracker: &Tracker) {
         let written = self.append(line, tracker);
         if let (Err(error), false) = (&written, self.is_failing) {

@@ -1,5 +1,4 @@
-//! Serves connections from nodes: a request line, a response, and usually a close. A silent or malformed client does
-//! not block others.
+//! Serves the line protocol over TCP. A stalled or misbehaving client does not block others.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,7 +15,7 @@ use super::journal::What;
 use super::{AUTH, Shared, UNAUTHORIZED};
 use rumormill_service::tcp;
 
-/// Maximum number of concurrent connections. A further one closes the oldest.
+/// Maximum number of concurrent connections. Beyond this limit, the oldest is closed.
 const CONNECTIONS_MAX: usize = 4_096;
 
 /// The timeout for reading a request line, and for writing a response.

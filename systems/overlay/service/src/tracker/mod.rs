@@ -1,7 +1,6 @@
 //! The tracker server: overlay nodes discover each other over its line protocol, and its status is served over HTTP.
 //!
-//! Its state machine is [`rumormill_overlay_protocol::tracker`], without I/O; this module adds the sockets and the
-//! [`journal`].
+//! This module adds sockets and a [`journal`] to the sans-I/O [`rumormill_overlay_protocol::tracker`].
 
 mod clock;
 pub mod journal;
@@ -42,7 +41,7 @@ pub struct Settings {
     pub config: Config,
 }
 
-/// An error in starting a tracker.
+/// Why a tracker failed to start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TrackerError {
@@ -54,7 +53,7 @@ pub enum TrackerError {
         /// The cause.
         source: io::Error,
     },
-    /// Its journal cannot be used.
+    /// The journal cannot be opened.
     #[error(transparent)]
     Journal(#[from] journal::JournalError),
 }

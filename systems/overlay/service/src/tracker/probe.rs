@@ -40,7 +40,7 @@ pub(super) async fn sweep(shared: Arc<Shared>) {
     }
 }
 
-/// Whether a node echoes a probe on the port above its own.
+/// Whether a node answers a probe on its echo port.
 async fn is_alive(node: &Node, within: Duration) -> bool {
     let begun = tokio::time::Instant::now();
     let echoed = async {

@@ -39,7 +39,7 @@ struct Overlay {
     silence_s: f64,
 }
 
-/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+/// An event as (age in seconds, event, reporter if any).
 type RecentEvent = (f64, Event, Option<String>);
 
 #[derive(Debug, Serialize)]
@@ -106,7 +106,7 @@ async fn overlay(State(shared): State<Arc<Shared>>) -> Json<Overlay> {
     })
 }
 
-/// `GET /metrics`: the text format of Prometheus.
+/// `GET /metrics`, in the Prometheus text format.
 async fn metrics(State(shared): State<Arc<Shared>>) -> Result<impl IntoResponse, Problem> {
     let both = shared.lock();
     let tracker = &both.0;

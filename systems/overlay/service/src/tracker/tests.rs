@@ -15,7 +15,7 @@ fn settings(folder: Option<PathBuf>, epoch: Duration) -> Settings {
     Settings { listen: any, http: any, folder, config }
 }
 
-/// Sends a line, and returns the response up to a line end or until the connection closes.
+/// Sends a line and reads the response until a newline or EOF.
 async fn request(address: SocketAddr, line: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(line.as_bytes()).await.unwrap();

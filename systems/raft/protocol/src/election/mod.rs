@@ -2,9 +2,8 @@
 //!
 //! This is the leader election of Raft (Ongaro and Ousterhout, USENIX ATC 2014, section 5.2). Time is divided into
 //! terms, a peer votes once per term, and the candidate with a quorum of votes leads the term. A peer persists its term
-//! and vote before it sends them, so it cannot vote twice after a crash. A term therefore has at most one leader; of
-//! two leaders, the one with the lower term has not yet learned that it was deposed. Every peer must know all the
-//! others.
+//! and vote before it sends them, so it cannot vote twice after a crash. Each term thus has at most one leader, though
+//! a deposed leader may not yet know of the newer term. Every peer must know all the others.
 
 mod config;
 mod message;
@@ -49,7 +48,7 @@ pub enum Role {
     Follower,
     /// Requests votes after an election timeout.
     Candidate,
-    /// Was elected by a quorum.
+    /// Has won a quorum of votes, and sends heartbeats.
     Leader,
 }
 
@@ -68,7 +67,7 @@ pub enum Timer {
     /// Election timeout. The number identifies the timeout, so that a superseded one is ignored.
     #[doc(alias = "ElectionTimeout")]
     Patience(u32),
-    /// Heartbeat of the leader of this term.
+    /// Heartbeat timer, tagged with the leader's term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
     /// Leader stability check. Carries the count of leader changes; the peer is done if that count is still current.
@@ -298,7 +297,7 @@ impl Election {
         cx.set_timer(cx.config.beat_every, Timer::Beat(term));
     }
 
-    /// Becomes a follower of `leader`, if there is one. A deposed leader restarts its election timeout.
+    /// Becomes a follower and records `leader`, if known. A deposed leader restarts its election timeout.
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<PeerId>) {
         let led = self.role == Role::Leader;
         if self.role != Role::Follower {

@@ -23,7 +23,7 @@ pub struct Config {
     pub shares: Arc<[u64]>,
     /// Total number of entries.
     pub total: u64,
-    /// Interval between two entries of one peer.
+    /// Interval at which each peer creates entries.
     pub create_every: Duration,
     /// Number of entries between compactions. The same number is retained for lagging followers.
     pub compact_every: u64,

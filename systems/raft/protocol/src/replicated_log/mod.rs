@@ -2,7 +2,7 @@
 //!
 //! This is a small layer above [`Raft`], and the protocol `raft` in experiments. Each peer creates entries and resends
 //! them to the leader until it has applied them itself; an entry that is committed twice is applied once. Each member's
-//! state machine consists of counts and a hash of everything applied, and its snapshots contain the same.
+//! state machine, which is also its snapshot, records which entries were applied and a hash of their order.
 //!
 //! The group must be bootstrapped once, with the request `bootstrap`. After that, a peer that is new or has lost its
 //! disk sends a join request and is admitted.
@@ -82,7 +82,7 @@ pub enum Request {
     HandOver(u32),
     /// `remove 3`: removes peer 3 from the group. Only the leader acts on it.
     Remove(u32),
-    /// ReadIndex read (`read 7`) of the entry count: the leader confirms its leadership and responds with id 7.
+    /// `read 7`: reads the entry count using ReadIndex. The response echoes the request ID, here 7.
     #[doc(alias = "ReadIndex")]
     Read(u64),
 }
@@ -118,7 +118,7 @@ pub enum Indication {
         /// Entry count: at least this many entries are committed.
         lines: u64,
     },
-    /// Failed read: this peer is not the leader.
+    /// Failed read: this peer is not the leader, or too many reads are pending.
     Unread {
         /// The request's ID.
         id: u64,
@@ -288,7 +288,7 @@ impl ReplicatedLog {
         &self.raft
     }
 
-    /// This peer's state machine.
+    /// Returns this peer's state machine.
     #[must_use]
     pub fn state_machine(&self) -> &StateMachine {
         &self.state_machine

@@ -1,5 +1,4 @@
-//! Raft's properties: the five safety properties of figure 3 of the Raft paper, and that every submitted entry is
-//! eventually applied.
+//! Raft's safety properties (figure 3 of the Raft paper), and liveness: every submitted entry is eventually applied.
 
 use std::collections::BTreeMap;
 
@@ -56,12 +55,12 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
 type Of<'a> = Peer<'a, ReplicatedLog>;
 type All<'a> = World<'a, ReplicatedLog>;
 
-/// For each peer, the part of its state that a check last saw. The check is skipped while that stays the same.
+/// The last checked value for each peer, so that unchanged peers can be skipped.
 #[derive(Clone, Default)]
 struct Seen<T>(Vec<T>);
 
 impl<T: Copy + Default + PartialEq> Seen<T> {
-    /// Stores a peer's value, and returns the previous one if that differs.
+    /// Stores a peer's value. Returns the previous value if it has changed.
     fn update(&mut self, peer: &Of<'_>, now: T) -> Option<T> {
         self.0.resize(peer.seat.peers as usize, T::default());
         Some(std::mem::replace(&mut self.0[peer.seat.peerid as usize - 1], now)).filter(|before| *before != now)
@@ -117,8 +116,7 @@ struct Commits {
 fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let raft = &peer.state.raft;
     let Some((led, _)) = commits.seen.update(peer, (led_term(peer), raft.commit())) else { return Ok(()) };
-    // Skip single-member groups: they commit before the write is durable, so a crash can undo a commit that no other
-    // peer has seen.
+    // Skip single-member groups: they commit before the write is durable, so a crash can undo an unobserved commit.
     let is_higher = commits.highest.last().is_none_or(|(index, ..)| raft.commit() > *index) && raft.members().len() > 1;
     if let Some(term) = raft.term_at(raft.commit()).filter(|_| is_higher) {
         commits.highest.pop_if(|(.., known_in)| *known_in == raft.term());
@@ -152,8 +150,8 @@ fn state_machine_safety(seen: &mut Seen<u64>, peer: &Of<'_>, world: &All<'_>) ->
     Ok(())
 }
 
-/// Checks that all indications called `name` with the same number after `key` agree: on the reporting peer if `by_peer`
-/// is set, and otherwise on their text.
+/// Checks uniqueness per term or index. Indications called `name` are grouped by the number after `key`. Each group
+/// must come from one peer if `by_peer` is set, and must otherwise have identical text.
 #[derive(Clone)]
 struct OncePer {
     name: &'static str,

@@ -134,7 +134,7 @@ fn bootstrap_takes_effect_once_and_only_at_initial_members() {
     assert_eq!((group.raft(3).role(), group.raft(3).last_index()), (Role::Learner, 0));
 }
 
-/// Three initial members and a fourth peer, which alone received the entry that adds it before the leader changed.
+/// Returns a group whose leader changed after the entry adding peer 4 had been replicated only to peer 4.
 fn with_uncommitted_member() -> (Group, Member) {
     let mut group = Group::new(4);
     (1..=3).for_each(|peer| group.request(peer, Request::Found { members: (1..=3).map(PeerId).collect() }));

@@ -1,4 +1,4 @@
-//! A test harness of a few members whose messages the test delivers.
+//! A test harness for small Raft groups with manual message delivery.
 
 mod codec;
 mod elections;

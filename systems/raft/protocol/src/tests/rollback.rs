@@ -1,4 +1,4 @@
-//! A member whose disk is replaced with an earlier copy.
+//! Tests of the rollback guard: a member's disk is replaced with an earlier copy.
 
 use super::*;
 

@@ -1,5 +1,4 @@
-//! Leader election under faults, over many seeds: a term has at most one leader, and eventually all peers follow the
-//! same one.
+//! Leader election under random faults: each term has at most one leader, and all peers eventually agree on one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,8 +12,7 @@ use rumormill_sim::{Settings, Simulation};
 const SEEDS: u64 = 150;
 const NO_PEERS: Peers = Peers::Numbers(Vec::new());
 
-/// Runs with 15 s of crashes, pauses, clock faults and partitions. The peers in `lose_disks` may restart without a
-/// disk.
+/// Runs with 15 s of crashes, pauses, clock faults and partitions. Peers in `lose_disks` may also lose their disks.
 fn elect(seed: u64, lose_disks: Peers) -> (Outcome, Vec<Event>) {
     let mut rng = Rng::new(seed);
     let peers = 3 + rng.below(5) as u32;

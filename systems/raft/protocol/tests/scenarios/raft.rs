@@ -46,9 +46,8 @@ fn bootstrap() -> Plan {
         .with_fault(FAULTS_END, Fault::Conditions(Conditions::default()))
 }
 
-/// A plan with 40 reads, and 18 s of faults from `nemeses` nemeses in turn. A nemesis's rate of faults is inversely
-/// proportional to its duration. Only a fixed minority of the `founders` ever loses its disk: a quorum must stay
-/// intact.
+/// Returns a plan with 40 reads and 18 s of faults, split among `nemeses` consecutive nemeses: more nemeses mean more
+/// faults. Only a fixed minority of the `founders` may lose their disks, so that a quorum stays intact.
 fn reads_and_faults(rng: &mut Rng, founders: u32, nemeses: u32) -> Plan {
     let (mut plan, start, duration) = (bootstrap(), Duration::from_millis(300), Duration::from_secs(18) / nemeses);
     for read in 0..40 {
@@ -151,7 +150,7 @@ fn random_settings(seed: u64, bug: &str) -> Settings {
 
 /// An adversary that watches the peers. It isolates each leader at or soon after its election and reconnects the
 /// previous one, restarts voters right after they vote, and forces elections and concurrent leadership transfers.
-/// It reads Raft's state, and so needs at most 100 runs for bugs on which a nemesis spends millions of events.
+/// By inspecting Raft's state, it finds within 100 runs bugs that take a random nemesis millions of events.
 struct Adversary {
     simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,

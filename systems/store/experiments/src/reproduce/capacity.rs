@@ -60,8 +60,8 @@ fn capacity((setting, tally): &(Setting, Tally), weight: f64) -> f64 {
     f64::from(setting.replicas) / tally.busiest(weight)
 }
 
-/// Returns the gain that the formulas predict. A call and its reply are work for one replica. Each update is also
-/// gossiped in batches to all others, which is work for sender and receiver, and is executed there.
+/// Returns the predicted capacity gain. A call and its reply load one replica. Each update also costs its share of a
+/// gossip batch at both sender and receiver, plus its execution at every other replica.
 fn expected(setting: &Setting, weight: f64) -> f64 {
     let (replicas, others) = (f64::from(setting.replicas), f64::from(setting.replicas - 1));
     let gossip_cost = setting.updates * others * (2.0 / f64::from(BATCH) + weight);
@@ -72,8 +72,7 @@ fn expected(setting: &Setting, weight: f64) -> f64 {
 mod tests {
     use super::*;
 
-    /// Evaluates the claims for runs in which `shared(replicas)` replicas share the work and updates cost `costlier`
-    /// times as much.
+    /// Evaluates the claims with the work spread over `shared(replicas)` replicas and update costs times `costlier`.
     fn holds(shared: fn(u32) -> u32, costlier: f64) -> Vec<bool> {
         let measure = |setting: Setting| {
             let (_, mut tally) = setting.ordered();

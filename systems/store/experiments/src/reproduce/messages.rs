@@ -171,7 +171,7 @@ pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
     table
 }
 
-/// Returns the messages per call that the formulas count, which excludes periodic ones.
+/// Returns the messages per call, excluding periodic messages as the formulas do.
 fn needed(tally: &Tally) -> f64 {
     let Tally { updates, queries, replies, orders, gossip_messages, .. } = tally;
     (updates + queries + replies + orders + gossip_messages) as f64 / tally.calls()

@@ -9,7 +9,7 @@ use rumormill_cli::reproduce::{Table, Unit, deviation};
 /// Tolerated deviation from a single replica's response time, in percent.
 const TOLERANCE_PERCENT: f64 = 5.0;
 
-/// Returns the runs, which have the same few clients for every number of replicas.
+/// Returns one run per replica count, all with the same light load.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let span = Duration::from_secs(if quick { 30 } else { 240 });
     let of = |replicas| Setting { front_ends: 7, updates: 0.5, span, ..Setting::new(replicas) };

@@ -29,13 +29,13 @@ pub(super) struct Setting {
     pub(super) span: Duration,
 }
 
-/// Maximum total number of calls of the synthetic clients.
+/// Maximum number of calls across all synthetic clients.
 const CALLS_MAX: u32 = 1 << 20;
 
 /// Minimum warm-up before messages are counted.
 const MIN_WARM_UP: Duration = Duration::from_secs(5);
 
-/// Maximum number of calls of one client.
+/// Maximum number of calls per client.
 const CALLS_OF_CLIENT_MAX: u32 = 100_000;
 
 impl Setting {

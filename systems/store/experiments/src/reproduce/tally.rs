@@ -65,7 +65,6 @@ pub(super) struct Work {
     pub(super) gossiped: u64,
 }
 
-/// Accumulates latencies.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Latency {
     count: u32,
@@ -120,7 +119,6 @@ impl Tally {
         self.work.values().map(of).fold(0.0, f64::max)
     }
 
-    /// Determines the purpose of a message that is being sent.
     fn classify(&mut self, event: &Event, other: PeerId) -> Message {
         let caused_by_consensus = event.cause.is_some_and(|cause| self.consensus_events.contains(&cause));
         match &*event.name {

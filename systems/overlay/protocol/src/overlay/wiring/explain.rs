@@ -21,7 +21,7 @@ pub struct Reason {
     pub to: usize,
     /// The link's own cost.
     pub direct: f64,
-    /// Number of destinations for which it is the first hop.
+    /// Number of destinations whose best path starts with this link.
     pub carries: usize,
     /// The node's cost without this link.
     pub without: f64,

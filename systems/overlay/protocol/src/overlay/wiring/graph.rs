@@ -42,7 +42,7 @@ impl Metric {
         }
     }
 
-    /// Encodes a cost for a link state: in thousandths, and with a bandwidth made positive.
+    /// Encodes a cost for a link state, in thousandths of its unit. Bandwidth is encoded as a positive number.
     #[must_use]
     pub fn said(self, cost: f64) -> u32 {
         (1_000.0 * if self == Self::Bandwidth { -cost } else { cost }) as u32

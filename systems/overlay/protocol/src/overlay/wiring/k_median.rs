@@ -120,7 +120,7 @@ impl Offers {
         self.objective.total((0..self.weights.len()).map(best).zip(self.weights.iter().copied()))
     }
 
-    /// Like [`Offers::cost`], for the element-wise minimum of two rows. It is the search's hot loop, and so vectorized.
+    /// Like [`Offers::cost`], for the element-wise minimum of two rows. Vectorized because it is the hot loop.
     fn cost_of_both(&self, one: &[f64], other: &[f64]) -> f64 {
         const LANES: usize = 4;
         let (mut sums, mut worst) = ([0.0; LANES], [f64::NEG_INFINITY; LANES]);

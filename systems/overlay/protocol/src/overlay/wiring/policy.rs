@@ -11,7 +11,7 @@ use super::view::View;
 
 /// A neighbor selection policy.
 pub trait Policy: Debug + Send + Sync {
-    /// Returns the node's new links: only to live nodes, and within its degree limit.
+    /// Returns the node's new links. They must point to live nodes and respect the degree limit.
     fn choose(&self, view: &View<'_>, rng: &mut Rng) -> Vec<usize>;
 }
 
@@ -25,7 +25,7 @@ pub struct BestResponse {
     /// An even number of links donated to cycles through all nodes, which keep the overlay connected under churn.
     /// HybridBR donates 2.
     pub donated: usize,
-    /// Nodes that already have this many incoming links from others get no new one.
+    /// In-degree limit: candidates with at least this many incoming links from other nodes are skipped.
     pub in_degree_max: Option<usize>,
     /// The candidates that the node considers.
     pub sample: Sample,

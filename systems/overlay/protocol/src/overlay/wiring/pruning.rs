@@ -1,5 +1,4 @@
-//! Prunes the candidates before the best-response search, keeping those that could be part of a sufficiently cheaper
-//! wiring.
+//! Prunes candidates that cannot lower the cost enough, before the best-response search runs.
 //!
 //! Savings are submodular: a set of links saves at most the sum of what each saves when added alone to the current
 //! links. One link's saving is computed by visiting only the nodes that it brings closer, whereas the search traverses
@@ -10,8 +9,8 @@ use super::k_median::{GAIN_MIN, Objective};
 use super::view::View;
 
 /// Returns the candidates that could be part of a wiring that saves more than `epsilon` of the cost. The first
-/// `present` candidates are the current links, of which the last `free` can be replaced. An empty result makes a search
-/// futile.
+/// `present` candidates are the current links, and the last `free` of those can be replaced. If the result is empty,
+/// the search can be skipped.
 pub(super) fn promising(
     view: &View<'_>,
     candidates: &[usize],

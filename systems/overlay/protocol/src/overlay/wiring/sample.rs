@@ -15,11 +15,11 @@ pub enum Sample {
     All,
     /// A random sample of this size.
     Random(usize),
-    /// Topology-biased sampling (BRtp): from a larger random sample, the nodes with many others near them.
+    /// Topology-biased sampling (BRtp): draws a random sample and keeps the nodes with the closest neighborhoods.
     Biased {
         /// The size of the random sample.
         drawn: usize,
-        /// Number of its nodes that are kept.
+        /// Number of sampled nodes to keep.
         kept: usize,
         /// The radius of a node's neighborhood, in hops.
         radius: usize,

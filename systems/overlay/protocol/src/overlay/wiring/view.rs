@@ -15,7 +15,7 @@ pub struct View<'a> {
     pub weights: &'a [f64],
     /// The node's current links.
     pub links: &'a [usize],
-    /// Its maximum number of links.
+    /// The node's maximum out-degree.
     pub degree: usize,
     /// The cost metric.
     pub metric: Metric,
@@ -56,7 +56,7 @@ impl View<'_> {
         (!up.is_empty()).then(|| up[(next + offset.saturating_sub(1)) % up.len()])
     }
 
-    /// Returns the node that is `offset` steps behind on that ring.
+    /// Returns the node that is `offset` steps behind on the ring of live nodes.
     pub(super) fn before(&self, offset: usize) -> Option<usize> {
         let up = self.up().len();
         self.after(up + 1 - offset.min(up))

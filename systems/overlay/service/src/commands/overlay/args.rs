@@ -137,7 +137,7 @@ pub(crate) struct UnforwardArgs {
     pub(super) ask: AskArgs,
 }
 
-/// Parses a port on loopback, or a full address.
+/// Parses a socket address. A bare port implies loopback.
 fn socket_address(text: &str) -> Result<SocketAddr, String> {
     let port = text.parse().map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
     port.or_else(|_| text.parse()).map_err(|_| "write a port such as 8080, or ADDRESS:PORT".into())

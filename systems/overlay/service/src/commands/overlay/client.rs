@@ -9,7 +9,7 @@ use rumormill_cli::Failure;
 use rumormill_cli::client::escaped;
 use rumormill_cli::client::{ClientError, Server};
 
-/// The default ports. A node takes the first free one, and the one above it.
+/// The default ports. A node uses the first free even port and the port above it.
 pub(super) const PORTS: std::ops::Range<u16> = 7400..7464;
 
 /// The response timeout. It exceeds the node's own timeouts, so that the node's error message arrives first.

@@ -91,12 +91,12 @@ impl Cell {
         tail.record(hlc, action, value);
     }
 
-    /// Computes the value that the cell's writes produce if all of them are effective.
+    /// Folds the cell's writes into a value, assuming that none fails with a type error.
     pub(super) fn fold(&self) -> Option<Bytes> {
         self.tail.as_ref().map_or_else(|| self.seen.clone(), |tail| tail.fold())
     }
 
-    /// Drops the base value and all writes up to and including `upto`, when the key was set or deleted.
+    /// Applies a SET or DEL at `upto`: drops the base value and all writes up to and including that timestamp.
     pub(super) fn prune(&mut self, upto: HlcTimestamp) {
         self.tail = self.tail.take().and_then(|mut tail| {
             tail.base = None;
@@ -135,8 +135,7 @@ impl Cell {
         old
     }
 
-    /// Compacts up to `most` writes before `low_watermark` and returns them. All of the cell's writes must be
-    /// effective.
+    /// Compacts and returns up to `most` writes before `low_watermark`. The cell must match the key's kind throughout.
     pub(super) fn compact(&mut self, low_watermark: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let old = self.take_before(low_watermark, most);
         let Some(tail) = &mut self.tail else { return old };

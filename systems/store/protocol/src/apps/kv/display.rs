@@ -23,7 +23,6 @@ impl fmt::Debug for Answer {
     }
 }
 
-/// Formats an optional value.
 struct Found<'a>(Option<&'a Bytes>);
 
 impl fmt::Debug for Found<'_> {

@@ -11,7 +11,7 @@ use crate::HlcTimestamp;
 use crate::application::fingerprint;
 use crate::apps::Bytes;
 
-/// The kinds of an existing key.
+/// Every kind except `Kind::None`.
 const KINDS: [Kind; 3] = [Kind::String, Kind::Hash, Kind::Set];
 
 /// Identifies one of a key's cells.
@@ -74,7 +74,7 @@ pub(super) struct WriteSummary {
     base: Kind,
     /// Whether any write is a removal.
     removals: bool,
-    /// The written cells, each once, with the time of its oldest write when it was queued.
+    /// The compaction queue: one item per written cell, with the time of its oldest write when it was queued.
     pub(super) cells: VecDeque<(u64, Register)>,
 }
 
@@ -163,8 +163,8 @@ impl Entry {
         self.replay();
     }
 
-    /// Writes to a cell. A write that follows all known ones fails as it would in Redis. An out-of-order write is
-    /// inserted at its position and never fails; its effect shows in the visible state.
+    /// Writes to a cell. An in-order write returns the same errors as in Redis. An out-of-order write is inserted in
+    /// timestamp order, updates the visible state, and never returns an error.
     pub(super) fn write(
         &mut self,
         hlc: HlcTimestamp,
@@ -239,7 +239,7 @@ impl Entry {
         self.kind = if is_present { register.kind() } else { Kind::None };
     }
 
-    /// Returns the only kind that the key has whenever it exists, if that is clear without replaying its writes.
+    /// Returns the key's kind if the summary shows, without a replay, that the key never has a different one.
     /// Writes of other kinds then have no effect, and the cells are independent.
     pub(super) fn sole_kind(&self) -> Option<Kind> {
         let Some(later) = &self.later else {
@@ -318,7 +318,7 @@ impl Entry {
         }
     }
 
-    /// Compacts all writes before `low_watermark` when the kind changes among them. Returns the writes by cell.
+    /// Compacts all writes before `low_watermark` by replay, for a key whose kind changes. Returns them by cell.
     pub(super) fn compact_all(&mut self, low_watermark: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);

@@ -2,10 +2,10 @@
 //!
 //! A deadline that passes acts as a deletion at that time. Unlike `DEL` it can be revoked: an older `PERSIST`, or an
 //! older removal that empties the key, may still arrive. The key's [`Entry`] therefore keeps all writes until the low
-//! watermark has passed the deadline, and readers use a copy without the writes before it.
+//! watermark has passed the deadline, and readers use a copy that omits the expired writes.
 //!
-//! Whether a deadline applies depends on when the key existed. Writes in timestamp order, and late ones that cannot
-//! change that, take logarithmic time. Any other late write replays the key's uncompacted writes.
+//! Whether a deadline applies depends on the key's lifetimes. In-order writes, and late writes that cannot change a
+//! lifetime, take logarithmic time. Any other late write replays the key's uncompacted writes.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -21,7 +21,7 @@ use crate::HlcTimestamp;
 /// One millisecond in nanoseconds. Timestamps are in nanoseconds, and deadlines in milliseconds.
 pub(super) const MILLISECOND: u64 = 1_000_000;
 
-/// The end of a lifetime that has not ended.
+/// Sentinel for the end of an open-ended lifetime.
 const OPEN: u64 = u64::MAX;
 
 /// Converts a deadline from milliseconds to nanoseconds.
@@ -34,16 +34,16 @@ pub(super) fn has_passed(deadline: Option<u64>, now: u64) -> bool {
     deadline.is_some_and(|deadline| nanos(deadline) <= now)
 }
 
-/// The writes of one key's deadline, and their effect on its [`Entry`].
+/// One key's deadline writes, and their effect on its [`Entry`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Expiry {
     /// The writes since the key was last set or deleted; `None` is `PERSIST`. All other fields are derived.
     pub(super) writes: Ops<Option<u64>>,
     /// The deadline after the key's last write.
     pub(super) deadline: Option<u64>,
-    /// The last deadline that passed before a write, and the entry without the writes before that.
+    /// The last deadline that passed before a write, and a copy of the entry without the expired writes.
     expired: Option<(u64, Box<Entry>)>,
-    /// Ranges of time in which the key existed, and that no removal ended.
+    /// The intervals during which the key existed, except those ended by a removal.
     lifetimes: SmallVec<[Range<u64>; 1]>,
 }
 
@@ -63,12 +63,12 @@ impl Expiry {
         self.expired.as_ref().map_or(entry, |(_, rest)| rest)
     }
 
-    /// Whether only one write of the deadline remains, and that write is in effect.
+    /// Whether exactly one deadline write remains and is in effect.
     pub(super) fn is_compact(&self) -> bool {
         self.expired.is_none() && self.deadline.is_some() && self.writes.iter().nth(1).is_none()
     }
 
-    /// Applies a write of the key's value. `may_remove` tells whether it can leave the key empty.
+    /// Applies a value write. Set `may_remove` if the write can leave the key empty.
     pub(super) fn write_value<T>(
         &mut self,
         entry: &mut Entry,
@@ -94,7 +94,7 @@ impl Expiry {
         result
     }
 
-    /// Applies a write of the deadline, which must lie after `hlc`.
+    /// Sets or clears the deadline. A new deadline must be later than `hlc`.
     pub(super) fn write_deadline(&mut self, entry: &Entry, hlc: HlcTimestamp, deadline: Option<u64>) {
         let is_last = self.advance(entry, hlc);
         self.writes.insert(hlc, deadline);
