@@ -293,7 +293,7 @@ fn the_report_is_complete_and_self_contained() {
 }
 
 #[test]
-fn a_report_shows_what_led_to_a_violation_and_how_to_repeat_the_run() {
+fn a_report_shows_the_causes_of_a_violation_and_the_replay_command() {
     let scenario = scenario();
     let runs = tempfile::tempdir().unwrap();
     let mut recorder =

@@ -253,7 +253,7 @@ fn record(runs: &std::path::Path, events: &[Event], mode: Mode) -> Run {
 }
 
 #[test]
-fn gauge_readings_are_summed_and_end_with_their_process() {
+fn gauges_are_summed_over_live_processes() {
     let mut meter = Meter::default();
     let mut read = |ms: u64, peer: u64, kind: Kind, value: u64| {
         let mut event = Event::new(EventId(ms), Instant::from_nanos(ms * 1_000_000), PeerId(0), kind);
