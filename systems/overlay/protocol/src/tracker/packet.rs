@@ -495,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn costs_are_parsed_in_python_float_notation() {
+    fn costs_accept_python_float_notation() {
         let costs = ["12.3456789012", "1e-05", "1.5e+03", "-1", "nan", "inf", "1e+16"].map(Cost::parse);
         assert_eq!(costs, [Some(Cost(12_345_679)), Some(Cost(10)), Some(Cost(1_500_000_000)), None, None, None, None]);
     }

@@ -180,7 +180,7 @@ fn updates_are_accepted_after_wraparound_and_restart() {
 }
 
 #[test]
-fn a_probe_that_fails_is_recorded() {
+fn a_failed_probe_and_the_reporter_are_recorded() {
     let mut tracker = registered(5);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
     sweep(&mut tracker, 50, |_| false);

@@ -47,7 +47,7 @@ fn a_quorum_elects_a_leader_and_a_higher_term_deposes_it() {
 }
 
 #[test]
-fn a_voter_votes_once_in_a_term_even_when_it_crashes_in_between() {
+fn a_voter_votes_once_per_term_even_across_a_crash() {
     let mut voter = voter(1, 3);
     voter.start();
     assert_eq!(sent(&voter.message(PeerId(2), Message::Ask { term: 7 })), [(2, vote(7, true))]);

@@ -75,7 +75,7 @@ fn members_with_a_leader_vote_only_in_a_leadership_transfer() {
 }
 
 #[test]
-fn a_voter_votes_once_in_a_term_even_when_it_crashes_in_between() {
+fn a_voter_votes_once_per_term_even_across_a_crash() {
     for flaw in [None, Some(InjectedBug::ForgetsVotes)] {
         let mut group = Group::bootstrapped(3);
         group.peer(1).config.flaw = flaw;

@@ -39,7 +39,7 @@ fn nothing_is_committed_without_a_majority() {
 }
 
 #[test]
-fn a_follower_replaces_conflicting_entries_with_the_leaders() {
+fn a_follower_overwrites_entries_that_conflict_with_the_leader() {
     let mut group = Group::with_leader(3);
     group.isolated = BTreeSet::from([2, 3]);
     group.propose(1, 0..20);

@@ -161,7 +161,7 @@ fn a_member_whose_addition_was_lost_asks_to_join_again() {
 }
 
 #[test]
-fn a_snapshot_without_an_uncommitted_member_does_not_remove_it() {
+fn a_snapshot_that_undoes_an_uncommitted_addition_is_not_a_removal() {
     let (mut group, _) = with_uncommitted_member();
     let metadata = group.raft(2).snapshot_metadata_at(group.raft(2).commit()).unwrap();
     group.request(4, Request::Installed(metadata));

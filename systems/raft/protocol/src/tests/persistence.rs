@@ -5,7 +5,7 @@ use rumormill_core::SET_ASIDE;
 use super::*;
 
 #[test]
-fn a_restart_reports_the_entries_after_the_snapshot_again() {
+fn a_restart_replays_the_entries_after_the_snapshot() {
     let mut group = Group::with_leader(3);
     group.propose(1, [7, 8, 9]);
     group.heartbeat(1);
@@ -131,7 +131,7 @@ fn a_disk_that_cannot_be_decoded_is_set_aside() {
 }
 
 #[test]
-fn a_restarted_member_can_snapshot_what_it_had_applied() {
+fn snapshot_metadata_is_available_beyond_the_commit_index_after_a_restart() {
     let mut group = Group::with_leader(3);
     group.propose(1, 0..10);
     let metadata = group.raft(1).snapshot_metadata_at(12);

@@ -64,7 +64,7 @@ fn under_faults_each_term_has_at_most_one_leader_and_peers_converge() {
 
 /// Shows that the test above can fail: a peer that loses its disk votes twice in a term.
 #[test]
-fn a_lost_vote_can_elect_a_second_leader() {
+fn a_vote_forgotten_after_disk_loss_allows_two_leaders_in_a_term() {
     let broken = (0..20 * SEEDS).find(|&seed| elected(&elect(seed, Peers::All).1).is_err());
     assert!(broken.is_some(), "no seed shows it");
 }

@@ -361,7 +361,7 @@ fn no_injected_bug_trips_an_assertion() {
 }
 
 #[test]
-fn forgotten_votes_are_found() {
+fn an_unpersisted_vote_is_detected() {
     let (seed, violation) = find_violation("forgets-votes");
     assert!(violation.property.contains("leader"), "seed {seed}: {violation:?}");
 }
@@ -373,7 +373,7 @@ fn committing_old_term_entries_by_replica_count_is_detected() {
 }
 
 #[test]
-fn reused_incarnations_are_found() {
+fn reusing_an_incarnation_after_disk_loss_is_detected() {
     find_violation("reuses-incarnations");
 }
 

@@ -219,7 +219,7 @@ mod tests {
     use crate::CallId;
 
     #[test]
-    fn the_parts_of_both_applications_are_ordered_and_restore_the_state() {
+    fn parts_are_listed_in_key_order_and_restore_both_applications() {
         let (mut rng, mut state, mut changed) = (Rng::new(7), Bundle::default(), Changed::default());
         let mut disk = BTreeMap::new();
         for nth in 1..=2_000 {

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_add_up_and_bandwidth_is_that_of_the_bottleneck() {
+    fn delay_is_additive_and_bandwidth_is_limited_by_the_bottleneck() {
         let graph = ring();
         assert_eq!(graph.costs(Metric::Delay, 0, None), [0.0, 1.0, 3.0, 6.0]);
         assert_eq!(graph.path(Metric::Delay, 0, 3), Some(vec![0, 1, 2, 3]));
